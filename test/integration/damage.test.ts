@@ -21,7 +21,10 @@ import {
 } from '../support/node-directory.ts'
 import { stageAllPages } from '../support/staging.ts'
 
-const LIMITS = { checkpointLogBytes: 64 << 10, experimental: { trailingEntries: 4 } }
+const LIMITS = {
+  checkpointLogBytes: 64 << 10,
+  experimental: { trailingEntries: 4, commitHistoryMs: 0 },
+}
 const CONTENT =
   'select count(*) as n, sum(k) as keys, sum(length(v)) as bytes, max(hex(v)) as top from t'
 

@@ -30,7 +30,10 @@ let image: string
 beforeAll(async () => {
   scratch = await Scratch.create('formats')
   image = join(scratch.path, 'image')
-  const limits = { checkpointLogBytes: 64 << 10, experimental: { trailingEntries: 4 } }
+  const limits = {
+    checkpointLogBytes: 64 << 10,
+    experimental: { trailingEntries: 4, commitHistoryMs: 0 },
+  }
   const node = await open({ dataDir: image, bootstrap: true, threads: 'inline', limits })
   await node.db.execute('create table t (k integer primary key, v blob)')
   for (let i = 0; i < 30; i++) {

@@ -32,7 +32,10 @@ let copies = 0
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'quorumlite-verify-'))
   image = join(root, 'image')
-  const limits = { checkpointLogBytes: 64 << 10, experimental: { trailingEntries: 16 } }
+  const limits = {
+    checkpointLogBytes: 64 << 10,
+    experimental: { trailingEntries: 16, commitHistoryMs: 0 },
+  }
   const node = await open({ dataDir: image, bootstrap: true, threads: 'inline', limits })
   await node.db.execute('create table t (k integer primary key, v blob)')
   for (let i = 0; i < 60; i++) {

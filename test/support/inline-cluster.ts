@@ -225,7 +225,10 @@ export class InlineCluster {
     )
     // Without a size, a node that has bootstrapped accepts no members. With this one, five vote.
     const size = resolved.peers.length === 0 ? 5 : resolved.size
-    const limits = { ...resolved.limits, ...given.limits }
+    // A test that shortens the log wants it to be cut.
+    const { trailingEntries, trailingBytes } = given.limits ?? {}
+    const history = (trailingEntries ?? trailingBytes) !== undefined && { commitHistoryMs: 0 }
+    const limits = { ...resolved.limits, ...history, ...given.limits }
     const options = { ...resolved, size, limits, pipeline: this.#options.pipeline ?? true }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock

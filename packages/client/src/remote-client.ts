@@ -23,7 +23,6 @@ import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream.ts'
 import type { Database } from './api/database.ts'
 import type {
-  ChunkedReadOptions,
   CopyDatabaseOptions,
   CreateDatabaseOptions,
   DropDatabaseOptions,
@@ -36,7 +35,6 @@ import type {
 import type { PageStream, PageStreamOptions } from './api/page-stream.ts'
 import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
 import type { StatementInput } from './api/statement.ts'
-import type { ExportStream } from './api/streams.ts'
 import type { ClusterTopology } from './connections/cluster-topology.ts'
 import type { ConnectionPool } from './connections/connection-pool.ts'
 import type { MemberRefresh } from './connections/member-refresh.ts'
@@ -47,8 +45,8 @@ import { closedAsUnavailable } from './connections/target-errors.ts'
 import { toWriteOutcome } from './encoding/decode-result.ts'
 import { encodeQuery } from './encoding/encode-statement.ts'
 import { RowAssembler } from './encoding/row-assembler.ts'
+import { type FeedContext, openCommitStream, openPageStream } from './feed/feed-requests.ts'
 import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, GROUP, IMPORT_TIMEOUT_MS } from './limits.ts'
-import { RemoteExportStream } from './reads/remote-streams.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
@@ -154,12 +152,12 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
   commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
-  commits(_options: CommitStreamOptions = {}): CommitStream<unknown> {
-    throw new QuorumliteError('UPGRADE_REQUIRED', 'no node serves commits yet')
+  commits(options: CommitStreamOptions = {}): CommitStream<unknown> {
+    return openCommitStream(this.#feedContext(), options)
   }
 
-  pages(_options: PageStreamOptions = {}): PageStream {
-    throw new QuorumliteError('UPGRADE_REQUIRED', 'no node serves pages yet')
+  pages(options: PageStreamOptions = {}): PageStream {
+    return openPageStream(this.#feedContext(), options)
   }
 
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {
@@ -224,12 +222,6 @@ export class RemoteClient extends RemoteDatabase implements Client {
     )
   }
 
-  streamBackup(options: ChunkedReadOptions): ExportStream {
-    const { reads } = this.context
-    const chunks = reads.backup(options, this.streamTimeouts(options))
-    return new RemoteExportStream(chunks, (position) => reads.observe(position))
-  }
-
   queryInProcess(
     statement: StatementInput,
     params: SqlParameters | undefined,
@@ -257,6 +249,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
+  }
+
+  #feedContext(): FeedContext {
+    const { reads, router, topology } = this.#options
+    return { reads, router, topology, timeoutsOf: (options) => this.streamTimeouts(options) }
   }
 
   /** One attempt at one member. */
@@ -335,12 +332,6 @@ export function accessRequestsOf(
 ): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   return client
-}
-
-/** The bytes that `BackupRequest` describes. For `backup` of the package quorumlite, which writes them to files. */
-export function streamBackup(client: Client, options: ChunkedReadOptions): ExportStream {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  return client.streamBackup(options)
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

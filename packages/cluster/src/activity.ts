@@ -22,7 +22,7 @@ export interface Activity {
   /** The id of its client, and of the transaction that a statement is part of. */
   readonly client: string
   readonly transaction?: string
-  /** Absent for a client and a backup. */
+  /** Absent for a client, and for a stream of all databases. */
   readonly database?: string
   /** `(secret)` for a holder of the cluster secret. */
   readonly principal: string

@@ -109,7 +109,6 @@ export {
   type RoleChange,
   type SqlValue,
 } from '@quorumlite/wire'
-export { backup, type BackupOptions } from './backup/backup.ts'
 export type { BackupDatabase, BackupManifest } from './backup/manifest.ts'
 export type { BackupProgress, ProgressOptions } from './backup/progress.ts'
 export {
@@ -119,7 +118,6 @@ export {
   type RestoreDatabaseOptions,
   verifyBackup,
 } from './backup/restore.ts'
-export { type BackupScheduleOptions, runBackupSchedule } from './backup/schedule.ts'
 export { freeAddresses } from './free-addresses.ts'
 export { readDatabaseFile } from './load/read-database-file.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'

@@ -161,7 +161,7 @@ export declare const ActivityList: MessageCodec<ActivityList>
 export interface ActivityRecord {
   /** The id of the node and a dot, then a part that only that node reads. */
   readonly id: string
-  /** "client", "transaction", "write", "query", "import", "export" or "backup". */
+  /** "client", "transaction", "write", "query", "import", "export", "pages" or "commits". */
   readonly kind: string
   /** "running", "waiting" or "idle". */
   readonly state: string
@@ -298,6 +298,8 @@ export interface ClientRequestAlternatives {
   readonly waitFor: WaitForRequest
   readonly export: ExportRequest
   readonly backup: BackupRequest
+  readonly commits: CommitsRequest
+  readonly pages: PagesRequest
   readonly grantCredit: GrantCreditRequest
   readonly setPolicy: SetPolicyRequest
   readonly activity: ActivityRequest
@@ -473,17 +475,42 @@ export interface ExportRequest {
 
 export declare const ExportRequest: MessageCodec<ExportRequest>
 
-/**
- * All databases at one log position. Answered by ExportChunks; docs/formats.md describes their
- * bytes.
- */
-export interface BackupRequest {
-  /** Otherwise linearizable. */
-  readonly stale: boolean
+/** Release 0.2 has sent this for a backup. It is refused. */
+export interface BackupRequest {}
+
+export declare const BackupRequest: MessageCodec<BackupRequest>
+
+/** Follows the effects of applied entries. From protocol 4 on, like PagesRequest. */
+export interface CommitsRequest {
+  /** Absent: the position that a linearizable read would see. */
+  readonly after?: LogPosition | undefined
+  /** Empty: all. */
+  readonly database: string
+  /** Otherwise notices. */
+  readonly pages: boolean
+  /** As for an export. */
   readonly window: number
 }
 
-export declare const BackupRequest: MessageCodec<BackupRequest>
+export declare const CommitsRequest: MessageCodec<CommitsRequest>
+
+/** The catalog of a new checkpoint, and pages of it. */
+export interface PagesRequest {
+  /** Empty: all. */
+  readonly database: string
+  readonly consistency: number
+  readonly minimum?: LogPosition | undefined
+  readonly stalenessMaxMs: number
+  /** As for an export. */
+  readonly window: number
+  /** Ids, and for each the index after which its changed pages are sent. */
+  readonly databases: readonly number[]
+  readonly since: readonly number[]
+  /** All pages of the other databases are sent, too. */
+  readonly sendsUnlisted: boolean
+}
+
+export declare const PagesRequest: MessageCodec<PagesRequest>
 
 /** Allows this many more chunks of a response with a window. Has no response. */
 export interface GrantCreditRequest {
@@ -657,6 +684,8 @@ export interface ClientResponseAlternatives {
   readonly metrics: NodeMetrics
   readonly joined: Joined
   readonly exportChunk: ExportChunk
+  readonly commitsChunk: CommitsChunk
+  readonly pagesChunk: PagesChunk
   readonly activity: ActivityList
   readonly cancelOutcome: CancelOutcome
   readonly tokenUses: TokenUses
@@ -790,6 +819,32 @@ export interface ExportChunk {
 }
 
 export declare const ExportChunk: MessageCodec<ExportChunk>
+
+/** The answer to a CommitsRequest has no last chunk. */
+export interface CommitsChunk {
+  readonly records: readonly CommitRecord[]
+  /** All effects up to here were sent. */
+  readonly position: LogPosition
+  /** The node has applied nothing more. Set about once a second. */
+  readonly isProgress: boolean
+  /** Of the last entry that the node has applied. */
+  readonly timeMs: number
+}
+
+export declare const CommitsChunk: MessageCodec<CommitsChunk>
+
+/** The chunks with the catalog precede those with pages. */
+export interface PagesChunk {
+  /** The next bytes of an encoded ReplicatedState, without sessions and members. */
+  readonly catalog: Uint8Array
+  readonly catalogContinues: boolean
+  readonly runs: readonly PageRun[]
+  readonly last: boolean
+  readonly position: LogPosition
+  readonly nodeId: number
+}
+
+export declare const PagesChunk: MessageCodec<PagesChunk>
 
 export interface Begun {
   readonly transaction: number
@@ -1040,6 +1095,47 @@ export interface TimelineState {
 }
 
 export declare const TimelineState: MessageCodec<TimelineState>
+
+/** What an applied entry has changed. A driver fails at a kind that it does not know. */
+export interface CommitRecord {
+  /**
+   * With pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped', 'settings'; and
+   * 'fragment' for page records of the commit that follows. Without: 'created', 'changed', 'dropped'.
+   */
+  readonly kind: string
+  readonly index: number
+  readonly timeMs: number
+  /** Of a commit or a notice. */
+  readonly databaseId: number
+  readonly sequence: number
+  /** Of a notice. */
+  readonly name: string
+  /** An encoded commit, or its header after fragments; page records; or page 1 of a new database. */
+  readonly data: Uint8Array
+  readonly database?: DatabaseState | undefined
+  /** The target, if `database` is a draft. */
+  readonly draftOf: number
+  /** The source of a copy, the adopted draft, or the discarded ones. */
+  readonly others: readonly number[]
+}
+
+export declare const CommitRecord: MessageCodec<CommitRecord>
+
+/** Pages of one database. */
+export interface PageRun {
+  readonly database: number
+  readonly pageNumbers: readonly number[]
+  /** 8 bytes for each page. */
+  readonly hashes: Uint8Array
+  /** 4096 bytes for each page. */
+  readonly data: Uint8Array
+  /** Pairs of a page number and a count. */
+  readonly holes: readonly number[]
+  /** The last run of this database. */
+  readonly last: boolean
+}
+
+export declare const PageRun: MessageCodec<PageRun>
 
 export interface Hello {
   /** The highest and the lowest protocol version of the sender. */
@@ -1414,6 +1510,8 @@ export declare const SnapshotResponse: MessageCodec<SnapshotResponse>
 export interface EntryPayload {
   /** Milliseconds; never decreases along the log. Sessions expire by this clock. */
   readonly logClockMs: number
+  /** Milliseconds since 1970, by the clock of the leader. From cluster version 3 on. */
+  readonly timeMs?: number | undefined
   readonly body: OneOf<EntryPayloadAlternatives> | undefined
 }
 
@@ -1788,6 +1886,8 @@ export interface ReplicatedState {
   readonly drafts?: readonly DraftState[] | undefined
   /** Those of each database in the order of the log. */
   readonly adoptions?: readonly Adoption[] | undefined
+  /** The highest `timeMs` of the applied entries. */
+  readonly timeMs?: number | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>

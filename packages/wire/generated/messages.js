@@ -1914,6 +1914,10 @@ export const ClientRequest = {
       CancelActivityRequest.encode(m.body.value, w.uint32(1050).fork(), q + 1).ldelim()
     if (m.body.kind === 'tokenUses')
       TokenUsesRequest.encode(m.body.value, w.uint32(1058).fork(), q + 1).ldelim()
+    if (m.body.kind === 'commits')
+      CommitsRequest.encode(m.body.value, w.uint32(2722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'pages')
+      PagesRequest.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2231,6 +2235,30 @@ export const ClientRequest = {
             m.body?.kind === 'backup' ? m.body.value : undefined,
           )
           m.body = { kind: 'backup', value }
+          continue
+        }
+        case 340: {
+          if (u !== 2) break
+          const value = CommitsRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'commits' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'commits', value }
+          continue
+        }
+        case 341: {
+          if (u !== 2) break
+          const value = PagesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'pages' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'pages', value }
           continue
         }
         case 30: {
@@ -3387,13 +3415,11 @@ export const ExportRequest = {
 }
 
 export const BackupRequest = {
-  create: () => ({ stale: false, window: 0 }),
+  create: () => ({}),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.stale != null && m.stale !== false) w.uint32(8).bool(m.stale)
-    if (m.window != null && m.window !== 0) w.uint32(16).uint32(m.window)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3401,7 +3427,7 @@ export const BackupRequest = {
     if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
+    var c, m
     if (l === undefined) c = r.len
     else {
       c = r.pos + l
@@ -3417,18 +3443,210 @@ export const BackupRequest = {
         z = undefined
         break
       }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CommitsRequest = {
+  create: () => ({ after: undefined, database: '', pages: false, window: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.after != null) LogPosition.encode(m.after, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
+    if (m.pages != null && m.pages !== false) w.uint32(24).bool(m.pages)
+    if (m.window != null && m.window !== 0) w.uint32(32).uint32(m.window)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CommitsRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
       var u = t & 7
       switch ((t >>>= 3)) {
         case 1: {
+          if (u !== 2) break
+          m.after = LogPosition.decode(r, r.size(), undefined, q + 1, m.after)
+
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 3: {
           if (u !== 0) break
-          if ((v = r.bool())) m.stale = v
-          else m.stale = false
+          if ((v = r.bool())) m.pages = v
+          else m.pages = false
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.window = v
+          else m.window = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PagesRequest = {
+  create: () => ({
+    database: '',
+    consistency: 0,
+    minimum: undefined,
+    stalenessMaxMs: 0,
+    window: 0,
+    databases: [],
+    since: [],
+    sendsUnlisted: false,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.consistency != null && m.consistency !== 0) w.uint32(16).int32(m.consistency)
+    if (m.minimum != null) LogPosition.encode(m.minimum, w.uint32(26).fork(), q + 1).ldelim()
+    if (
+      m.stalenessMaxMs != null &&
+      (typeof m.stalenessMaxMs === 'object'
+        ? m.stalenessMaxMs.low || m.stalenessMaxMs.high
+        : m.stalenessMaxMs !== 0)
+    )
+      w.uint32(32).uint64(m.stalenessMaxMs)
+    if (m.window != null && m.window !== 0) w.uint32(40).uint32(m.window)
+    if (m.databases != null && m.databases.length) {
+      w.uint32(50).uint64s(m.databases)
+    }
+    if (m.since != null && m.since.length) {
+      w.uint32(58).uint64s(m.since)
+    }
+    if (m.sendsUnlisted != null && m.sendsUnlisted !== false) w.uint32(64).bool(m.sendsUnlisted)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PagesRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
           continue
         }
         case 2: {
           if (u !== 0) break
+          if ((v = r.int32())) m.consistency = v
+          else m.consistency = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          m.minimum = LogPosition.decode(r, r.size(), undefined, q + 1, m.minimum)
+
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
+          else m.stalenessMaxMs = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
           if ((v = r.uint32())) m.window = v
           else m.window = 0
+          continue
+        }
+        case 6: {
+          if (u === 2) {
+            if (!(m.databases && m.databases.length)) m.databases = []
+            r.uint64s(m.databases)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.databases && m.databases.length)) m.databases = []
+          m.databases.push(r.uint64())
+          continue
+        }
+        case 7: {
+          if (u === 2) {
+            if (!(m.since && m.since.length)) m.since = []
+            r.uint64s(m.since)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.since && m.since.length)) m.since = []
+          m.since.push(r.uint64())
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.sendsUnlisted = v
+          else m.sendsUnlisted = false
           continue
         }
       }
@@ -4558,6 +4776,10 @@ export const ClientResponse = {
     if (m.body.kind === 'resultPart') w.uint32(1442).bytes(m.body.value)
     if (m.body.kind === 'importProgress')
       ImportProgress.encode(m.body.value, w.uint32(1922).fork(), q + 1).ldelim()
+    if (m.body.kind === 'commitsChunk')
+      CommitsChunk.encode(m.body.value, w.uint32(2722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'pagesChunk')
+      PagesChunk.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4743,6 +4965,30 @@ export const ClientResponse = {
             m.body?.kind === 'exportChunk' ? m.body.value : undefined,
           )
           m.body = { kind: 'exportChunk', value }
+          continue
+        }
+        case 340: {
+          if (u !== 2) break
+          const value = CommitsChunk.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'commitsChunk' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'commitsChunk', value }
+          continue
+        }
+        case 341: {
+          if (u !== 2) break
+          const value = PagesChunk.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'pagesChunk' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'pagesChunk', value }
           continue
         }
         case 130: {
@@ -5679,6 +5925,192 @@ export const ExportChunk = {
       r.len = l
     }
     if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CommitsChunk = {
+  create: () => ({ records: [], position: undefined, isProgress: false, timeMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.records != null && m.records.length) {
+      for (var i = 0; i < m.records.length; ++i)
+        CommitRecord.encode(m.records[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.position != null) LogPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.isProgress != null && m.isProgress !== false) w.uint32(24).bool(m.isProgress)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(32).uint64(m.timeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CommitsChunk.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.records && m.records.length)) m.records = []
+          m.records.push(CommitRecord.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.position = LogPosition.decode(r, r.size(), undefined, q + 1, m.position)
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isProgress = v
+          else m.isProgress = false
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.position) throw Error('CommitsChunk.position is missing')
+    return m
+  },
+}
+
+export const PagesChunk = {
+  create: () => ({
+    catalog: EMPTY_BYTES,
+    catalogContinues: false,
+    runs: [],
+    last: false,
+    position: undefined,
+    nodeId: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.catalog != null && m.catalog.length) w.uint32(10).bytes(m.catalog)
+    if (m.catalogContinues != null && m.catalogContinues !== false)
+      w.uint32(16).bool(m.catalogContinues)
+    if (m.runs != null && m.runs.length) {
+      for (var i = 0; i < m.runs.length; ++i)
+        PageRun.encode(m.runs[i], w.uint32(26).fork(), q + 1).ldelim()
+    }
+    if (m.last != null && m.last !== false) w.uint32(32).bool(m.last)
+    if (m.position != null) LogPosition.encode(m.position, w.uint32(42).fork(), q + 1).ldelim()
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(48).uint64(m.nodeId)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PagesChunk.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.catalog = v
+          else m.catalog = EMPTY_BYTES
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.catalogContinues = v
+          else m.catalogContinues = false
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if (!(m.runs && m.runs.length)) m.runs = []
+          m.runs.push(PageRun.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.last = v
+          else m.last = false
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.position = LogPosition.decode(r, r.size(), undefined, q + 1, m.position)
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.position) throw Error('PagesChunk.position is missing')
     return m
   },
 }
@@ -7406,6 +7838,277 @@ export const TimelineState = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
           else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CommitRecord = {
+  create: () => ({
+    kind: '',
+    index: 0,
+    timeMs: 0,
+    databaseId: 0,
+    sequence: 0,
+    name: '',
+    data: EMPTY_BYTES,
+    database: undefined,
+    draftOf: 0,
+    others: [],
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.kind != null && m.kind !== '') w.uint32(10).string(m.kind)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(16).uint64(m.index)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(24).uint64(m.timeMs)
+    if (
+      m.databaseId != null &&
+      (typeof m.databaseId === 'object'
+        ? m.databaseId.low || m.databaseId.high
+        : m.databaseId !== 0)
+    )
+      w.uint32(32).uint64(m.databaseId)
+    if (
+      m.sequence != null &&
+      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
+    )
+      w.uint32(40).uint64(m.sequence)
+    if (m.name != null && m.name !== '') w.uint32(50).string(m.name)
+    if (m.data != null && m.data.length) w.uint32(58).bytes(m.data)
+    if (m.database != null) DatabaseState.encode(m.database, w.uint32(66).fork(), q + 1).ldelim()
+    if (
+      m.draftOf != null &&
+      (typeof m.draftOf === 'object' ? m.draftOf.low || m.draftOf.high : m.draftOf !== 0)
+    )
+      w.uint32(72).uint64(m.draftOf)
+    if (m.others != null && m.others.length) {
+      w.uint32(82).uint64s(m.others)
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CommitRecord.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.kind = v
+          else m.kind = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databaseId = v
+          else m.databaseId = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          else m.sequence = 0
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.data = v
+          else m.data = EMPTY_BYTES
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          m.database = DatabaseState.decode(r, r.size(), undefined, q + 1, m.database)
+
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draftOf = v
+          else m.draftOf = 0
+          continue
+        }
+        case 10: {
+          if (u === 2) {
+            if (!(m.others && m.others.length)) m.others = []
+            r.uint64s(m.others)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.others && m.others.length)) m.others = []
+          m.others.push(r.uint64())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PageRun = {
+  create: () => ({
+    database: 0,
+    pageNumbers: [],
+    hashes: EMPTY_BYTES,
+    data: EMPTY_BYTES,
+    holes: [],
+    last: false,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.database != null &&
+      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
+    )
+      w.uint32(8).uint64(m.database)
+    if (m.pageNumbers != null && m.pageNumbers.length) {
+      w.uint32(18).uint32s(m.pageNumbers)
+    }
+    if (m.hashes != null && m.hashes.length) w.uint32(26).bytes(m.hashes)
+    if (m.data != null && m.data.length) w.uint32(34).bytes(m.data)
+    if (m.holes != null && m.holes.length) {
+      w.uint32(42).uint32s(m.holes)
+    }
+    if (m.last != null && m.last !== false) w.uint32(48).bool(m.last)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PageRun.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+            r.uint32s(m.pageNumbers)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+          m.pageNumbers.push(r.uint32())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.hashes = v
+          else m.hashes = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.data = v
+          else m.data = EMPTY_BYTES
+          continue
+        }
+        case 5: {
+          if (u === 2) {
+            if (!(m.holes && m.holes.length)) m.holes = []
+            r.uint32s(m.holes)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.holes && m.holes.length)) m.holes = []
+          m.holes.push(r.uint32())
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.last = v
+          else m.last = false
           continue
         }
       }
@@ -10180,6 +10883,11 @@ export const EntryPayload = {
       SetSizeLimit.encode(m.body.value, w.uint32(90).fork(), q + 1).ldelim()
     if (m.body.kind === 'groupCommit')
       GroupCommit.encode(m.body.value, w.uint32(98).fork(), q + 1).ldelim()
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(104).uint64(m.timeMs)
     if (m.body.kind === 'changeAccess')
       ChangeAccess.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'raiseClusterVersion')
@@ -10219,6 +10927,12 @@ export const EntryPayload = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.logClockMs = v
           else m.logClockMs = 0
+          continue
+        }
+        case 13: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else delete m.timeMs
           continue
         }
         case 2: {
@@ -12611,6 +13325,11 @@ export const ReplicatedState = {
       for (var i = 0; i < m.adoptions.length; ++i)
         Adoption.encode(m.adoptions[i], w.uint32(1770).fork(), q + 1).ldelim()
     }
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(2720).uint64(m.timeMs)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12765,6 +13484,12 @@ export const ReplicatedState = {
           if (u !== 2) break
           if (!(m.adoptions && m.adoptions.length)) m.adoptions = []
           m.adoptions.push(Adoption.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 340: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else delete m.timeMs
           continue
         }
       }

@@ -86,8 +86,6 @@ export const ROW_BYTES_MAX: number = 72 * MIB
 export const CHUNK_CREDIT_MAX = 64
 /** A chunk of an exported database file. */
 export const EXPORT_CHUNK_BYTES_MAX: number = 256 * KIB
-/** A page and its hash, in the answer to a backup request. All zeros for a page that was never written. */
-export const BACKUP_RECORD_BYTES: number = PAGE_BYTES + 8
 /** Pages in one frame of a snapshot: 256 KiB, so that heartbeats are not delayed. */
 export const SNAPSHOT_FRAME_PAGES_MAX = 64
 

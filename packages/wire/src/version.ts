@@ -32,6 +32,9 @@ export const FIRST_CLUSTER_VERSION = 1
 /** From this version on, only the disk limits the size of a commit and of a database. */
 export const DRAFTS_CLUSTER_VERSION = 3
 
+/** From this version on, entries have the time of their leader. */
+export const ENTRY_TIMES_CLUSTER_VERSION = 3
+
 /** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
 export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 
@@ -183,6 +186,8 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   changeAccess: 3,
   metrics: 3,
   backup: 3,
+  commits: 4,
+  pages: 4,
   setPolicy: 3,
   activity: 4,
   cancelActivity: 4,

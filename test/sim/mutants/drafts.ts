@@ -24,16 +24,11 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
     ],
   }),
   ...mutantsOfTests('test/unit/node/drafts.test.ts', {
-    'a draft is stored, but not listed, counted or backed up': {
+    'a draft is stored, but not listed or counted': {
       'a checkpoint forgets its drafts': [
         STATE,
         '...this.databases.encodeDrafts(),',
         '...this.databases.encodeDrafts(), drafts: [],',
-      ],
-      'a backup has the drafts': [
-        'node/src/replica/checkpoint/encode-backup.ts',
-        'nextId, pagesMax)',
-        'nextId, pagesMax, state.databases.encodeDrafts())',
       ],
     },
     'a draft ends with': {

@@ -25,6 +25,7 @@ test('a follower without room applies the rest of a fragmented commit, so that a
     queue,
     epochs: { term: 0 },
     pages: { apply: nothing },
+    history: { catchUp: nothing, record: nothing },
     leader: { activate: nothing, endIfLost: nothing },
     checkpointer: { onApplied: nothing },
     onStateChanged: nothing,

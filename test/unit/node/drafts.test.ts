@@ -7,7 +7,6 @@ import {
   type AdoptDraft,
 } from '@quorumlite/wire'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { encodeBackup } from '../../../packages/node/src/replica/checkpoint/encode-backup.ts'
 import {
   StateMachine,
   type ApplyResult,
@@ -80,7 +79,7 @@ test('a draft begins as a copy of its target or blank, on the sequence number th
   expect(begin({ target: target + 1 })).toEqual({ kind: 'rejected', reason: 'unknownDatabase' })
 })
 
-test('a draft is stored, but not listed, counted or backed up', async () => {
+test('a draft is stored, but not listed or counted', async () => {
   const before = state.databases.encode()
   const draft = fill()
   const later = create('b')
@@ -93,9 +92,6 @@ test('a draft is stored, but not listed, counted or backed up', async () => {
     expect(databases.stored().map(({ id }) => id)).toEqual([target, draft, later + 1])
   }
   expect(storedDatabases(decodeReplicatedState(encoded))).toEqual(state.databases.stored())
-  const { chunks } = encodeBackup({ checkpoint: { state: encoded } } as never)
-  const { value: head } = await chunks[Symbol.asyncIterator]().next()
-  expect(storedDatabases(decodeReplicatedState((head as Uint8Array).subarray(4)))).toHaveLength(2)
 })
 
 test('an adoption is one commit, and records its result once, also after a restart', () => {
@@ -174,16 +170,13 @@ describe('a provisional database', () => {
     state.restore(state.encode())
   })
 
-  test('is stored, but not found, listed or backed up, until it is dropped', () => {
+  test('is stored, but not found or listed, until it is dropped', () => {
     expect(state.databases.stored().map((each) => each.id)).toEqual([target, id])
     expect([state.databases.find('new'), state.databases.list().length]).toEqual([undefined, 1])
     const copy = { source: 'a', name: 'new', request: key(0, 0), ifNotExists: false }
     expect(append({ kind: 'copyDatabase', value: copy }).kind).toBe('none')
-    const backupBytes = (): number =>
-      encodeBackup({ checkpoint: { state: state.encode() } } as never).bytesTotal
-    const before = backupBytes()
     expect(append({ kind: 'dropDraft', value: { draft: id } }).kind).toBe('dropped')
-    expect([state.databases.stored().length, backupBytes()]).toEqual([1, before])
+    expect(state.databases.stored()).toHaveLength(1)
   })
 
   test.each<[string, () => unknown]>([

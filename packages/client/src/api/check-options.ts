@@ -40,6 +40,11 @@ export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
   transport: rule.withMethods('open', 'close'),
 })
 
+export const POSITION_RULE: OptionRule = rule.where(
+  'a position of a result or a client',
+  isPosition,
+)
+
 /** Every call accepts the options of all calls, so that one object can serve for several. */
 const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   timeoutMs: rule.number(0),
@@ -48,7 +53,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   integers: CLIENT_RULES.integers,
   rowsBytesMax: CLIENT_RULES.rowsBytesMax,
   consistency: rule.oneOf('linearizable', 'session', 'stale'),
-  position: rule.where('a position of a result or a client', isPosition),
+  position: POSITION_RULE,
   maxStalenessMs: rule.number(0),
   readFrom: rule.where(
     "a node id, 'leader' or 'any'",

@@ -2,9 +2,10 @@ import type { LogPosition, PrincipalState, TokenState } from '@quorumlite/wire'
 import type { ChunkedReadOptions } from './options.ts'
 
 /**
- * `consistency` says what the checkpoint has at least. Use `session` with a `position` whenever
- * `since` comes from an earlier call: the stream then fails with TIMELINE_CHANGED if the cluster has
- * another timeline, in which those indexes mean nothing. `timeoutMs` is 60,000 by default.
+ * `consistency` says what the checkpoint has at least. With `session`, the node takes its last one if
+ * that is recent enough. Use it with a `position` whenever `since` comes from an earlier call: the
+ * stream then fails with TIMELINE_CHANGED if the cluster has another timeline, in which those indexes
+ * mean nothing. `timeoutMs` is 60,000 by default.
  */
 export interface PageStreamOptions extends ChunkedReadOptions {
   /**
@@ -25,7 +26,7 @@ export interface PageStreamOptions extends ChunkedReadOptions {
 }
 
 /**
- * One checkpoint of one node, which it writes for this stream: the catalog, then pages. The request
+ * One checkpoint of one node, which it usually writes for this stream: the catalog, then pages. The request
  * is sent when either is requested. The cost depends on the pages that are sent, not on the size
  * of the databases. The node ends a stream that is not read for five minutes.
  *

@@ -423,7 +423,7 @@ const LIMITED_KINDS: ReadonlySet<ClientRequestBody['kind']> = new Set([
   'write',
   'query',
   'export',
-  'backup',
+  'pages',
   'begin',
 ])
 

@@ -114,19 +114,6 @@ export class ReadRequests {
     )
   }
 
-  backup(options: ChunkedReadOptions, timeouts: StreamTimeouts): ChunkStream<ExportChunk> {
-    const value = {
-      stale: options.consistency === 'stale',
-      window: options.window ?? STREAM_WINDOW,
-    }
-    return this.#openStream(
-      { kind: 'backup', value },
-      options,
-      timeouts,
-      () => (body) => expectAnswer(body, 'exportChunk'),
-    )
-  }
-
   async waitFor(position: LogPosition, deadline: Deadline): Promise<void> {
     const body: ClientRequestBody = { kind: 'waitFor', value: { position } }
     await this.tryNodes(undefined, deadline, (connection) =>
@@ -224,7 +211,7 @@ export class ReadRequests {
   }
 
   #openStream<Chunk extends { readonly last: boolean }>(
-    body: Extract<ClientRequestBody, { kind: 'query' | 'export' | 'backup' }>,
+    body: Extract<ClientRequestBody, { kind: 'query' | 'export' }>,
     { readFrom }: ChunkedReadOptions,
     timeouts: StreamTimeouts,
     createDecoder: ChunkStreamOptions<Chunk>['createDecoder'],

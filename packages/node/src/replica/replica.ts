@@ -6,6 +6,7 @@ import type { NodeLimits } from '../api/limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import type { StallDetector } from '../monitoring/stall-detector.ts'
+import type { CommitHistory } from './feed/commit-history.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { Membership } from './membership/membership.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
@@ -48,6 +49,7 @@ export interface Replica {
   readonly membership: Membership
   readonly leadership: Leadership
   readonly snapshots: SnapshotExchange
+  readonly history: CommitHistory
   readonly memory: MemoryMonitor
   readonly stalls: StallDetector
   readonly metrics: MetricRegistry

@@ -17,7 +17,7 @@ export interface ClientTask {
   /** Unique on its stream. */
   readonly id: string
   readonly kind: Exclude<ActivityKind, 'client'>
-  /** Empty for a backup. */
+  /** Empty for a stream of all databases. */
   readonly database: string
   readonly startedMs: number
   /** What it waits for, or else its request id at the SQL worker. Undefined: it runs elsewhere. */
@@ -70,6 +70,8 @@ export class ClientActivity {
   /** The rights of the client have changed. Unlike `cancel`, this lets the driver send its writes again. */
   stopAll(): void {
     for (const task of this.tasks()) {
+      // It ends with the connection, and its driver asks again with the new rights.
+      if (task.kind === 'commits') continue
       if (task.transaction || !task.needsWriter || task.kind === 'transaction') task.cancel()
       else if (task.key) this.#replica.writes.interrupt(task.key)
     }
@@ -100,11 +102,15 @@ export class ClientActivity {
     switch (kind) {
       case 'query':
       case 'export':
-      case 'backup': {
+      case 'pages':
+      case 'commits': {
         const read = this.#reads.find(requestId)
         if (!read) return undefined
         const readSql = (): string[] => (kind === 'query' ? peekStatement(value.statement) : [])
-        const cancel = (): void => read.interrupt(cancelled(kind))
+        const cancel = (): void =>
+          read.interrupt(
+            cancelled(kind === 'query' || kind === 'export' ? kind : `stream of ${kind}`),
+          )
         return { ...common, kind, progress: read.progress, needsWriter: false, readSql, cancel }
       }
       case 'step': {

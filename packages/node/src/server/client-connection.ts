@@ -120,7 +120,7 @@ export class ClientConnection implements ActiveClient {
       replica.clock,
     )
     this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
-    this.#reads = new ReadHandler(replica, quotas)
+    this.#reads = new ReadHandler(replica, quotas, login)
     this.#transactions = new TransactionHandler(
       replica,
       transactions,
@@ -269,7 +269,7 @@ export class ClientConnection implements ActiveClient {
   #attribute({ kind, value }: ClientRequest['body'], bytes: number, responder: Responder): void {
     if (kind === 'query' || kind === 'export')
       this.#responses.attribute(responder, value.database, 'reads', bytes)
-    else if (kind === 'begin')
+    else if (kind === 'begin' || kind === 'pages' || kind === 'commits')
       this.#responses.attribute(responder, value.database, undefined, bytes)
     else if (kind === 'write' && value.operation.kind === 'execute')
       this.#responses.attribute(responder, value.operation.value.database, 'writes', bytes)
@@ -317,11 +317,14 @@ export class ClientConnection implements ActiveClient {
         return this.#writes.handle(body, timeoutMs, responder)
       case 'query':
       case 'export':
-      case 'backup':
+      case 'pages':
+      case 'commits':
       case 'waitFor':
       case 'listDatabases':
       case 'listAccess':
         return this.#reads.handle(id, body, timeoutMs, responder)
+      case 'backup':
+        throw backupsAreReplaced()
       case 'begin':
       case 'step':
       case 'commit':
@@ -367,7 +370,7 @@ export class ClientConnection implements ActiveClient {
   #beginsWork({ kind, value }: ClientRequest['body']): boolean {
     if (kind === 'write' || (kind === 'begin' && !value.readOnly))
       return this.#replica.writes.isOpen
-    return kind === 'begin' || kind === 'query' || kind === 'export' || kind === 'backup'
+    return ['begin', 'query', 'export', 'pages', 'commits'].includes(kind)
   }
 
   #onClosed(): void {
@@ -387,6 +390,8 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'write',
   'query',
   'export',
+  'pages',
+  'commits',
   'begin',
   'waitFor',
   'listDatabases',
@@ -416,6 +421,12 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
 function tooManyRequests(): QuorumliteError {
   const message = `${STREAM_REQUESTS_MAX} requests are in flight on this stream`
   return limitExceeded('TOO_MANY_REQUESTS', 'requestsPerStreamMax', message)
+}
+
+function backupsAreReplaced(): QuorumliteError {
+  return new QuorumliteError('UPGRADE_REQUIRED', 'this node no longer sends backups of format 1', {
+    hint: "Upgrade quorumlite where the backup runs, and use 'quorumlite backup' or 'quorumlite archive run'.",
+  })
 }
 
 function unknownGroup(group: number): QuorumliteError {

@@ -1,37 +1,46 @@
 import {
   SequentialIdMap,
-  type BackupRequest,
   type ClientRequest,
   type GrantCreditRequest,
   type QuorumliteError,
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
-import { BackupStream } from './backup-stream.ts'
+import type { Login } from './access/login.ts'
+import { CommitStream } from './commit-stream.ts'
+import type { CreditStream } from './credit-stream.ts'
+import { PageStream } from './page-stream.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
+import type { Quota } from './quotas/quota.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 import { ResultStream, type StreamedRead } from './result-stream.ts'
 
 type Body =
   | StreamedRead
-  | Extract<ClientRequest['body'], { kind: 'backup' | 'waitFor' | 'listDatabases' | 'listAccess' }>
+  | Extract<
+      ClientRequest['body'],
+      { kind: 'pages' | 'commits' | 'waitFor' | 'listDatabases' | 'listAccess' }
+    >
 
 /** Reads of one client stream. */
 export class ReadHandler {
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
+  readonly #login: Login
   readonly #slots = new QuerySlots()
-  /** Queries, exports and backups, by request id. */
-  readonly #streams = new SequentialIdMap<ResultStream | BackupStream>()
+  /** Queries, exports, and streams of pages and commits, by request id. */
+  readonly #streams = new SequentialIdMap<ResultStream | CreditStream>()
 
-  constructor(replica: Replica, quotas: ClientQuotas) {
+  constructor(replica: Replica, quotas: ClientQuotas, login: Login) {
+    this.#login = login
     this.#replica = replica
     this.#quotas = quotas
   }
 
+  /** Streams of commits do not count: they never end. */
   get isBusy(): boolean {
-    return this.#streams.size > 0
+    return this.#streams.entries().some(([, stream]) => !(stream instanceof CommitStream))
   }
 
   handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
@@ -42,8 +51,14 @@ export class ReadHandler {
       case 'query':
       case 'export':
         return this.#stream(requestId, body, timeoutMs, responder)
-      case 'backup':
-        return this.#backup(requestId, body.value, timeoutMs, responder)
+      case 'pages': {
+        const stream = new PageStream(this.#replica, body.value, responder)
+        return this.#start(stream, this.#quotas.pageStreams, timeoutMs, responder)
+      }
+      case 'commits': {
+        const stream = new CommitStream(this.#replica, body.value, this.#login, responder)
+        return this.#start(stream, this.#quotas.commitStreams, timeoutMs, responder)
+      }
       case 'waitFor': {
         const { position } = body.value
         const done = (): void => responder.sendInTurn(() => ({ kind: 'done', value: { position } }))
@@ -67,7 +82,7 @@ export class ReadHandler {
   }
 
   /** Undefined before the request is dispatched, and after its end. */
-  find(requestId: number): ResultStream | BackupStream | undefined {
+  find(requestId: number): ResultStream | CreditStream | undefined {
     return this.#streams.get(requestId)
   }
 
@@ -106,19 +121,12 @@ export class ReadHandler {
     }
   }
 
-  #backup(
-    requestId: number,
-    request: BackupRequest,
-    timeoutMs: number,
-    responder: Responder,
-  ): void {
-    const { openReads } = this.#quotas
-    openReads.acquire(responder.stream, 1)
-    const stream = new BackupStream(this.#replica, request, responder)
-    this.#streams.set(requestId, stream)
+  #start(stream: CreditStream, quota: Quota, timeoutMs: number, responder: Responder): void {
+    quota.acquire(responder.stream, 1)
+    this.#streams.set(responder.id, stream)
     responder.whenAnswered(() => {
-      openReads.release(responder.stream, 1)
-      this.#streams.delete(requestId)
+      quota.release(responder.stream, 1)
+      this.#streams.delete(responder.id)
     })
     stream.start(timeoutMs)
   }

@@ -24,6 +24,7 @@ import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
 export type ChunkBody = Extract<ResponseBody, { kind: 'rows' | 'exportChunk' }>
+export type FeedChunkBody = Extract<ResponseBody, { kind: 'pagesChunk' | 'commitsChunk' }>
 
 /** Gets the last response, unless that was sent before the listener was added. */
 type AnswerListener = (response?: ResponseBody) => void
@@ -114,8 +115,13 @@ export class Responder {
   }
 
   /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
-  sendChunk(body: ChunkBody): Promise<void> | undefined {
-    return this.stream.send(this.id, this.count, body, body.value.last)
+  sendChunk(body: ChunkBody | FeedChunkBody): Promise<void> | undefined {
+    return this.stream.send(
+      this.id,
+      this.count,
+      body,
+      body.kind !== 'commitsChunk' && body.value.last,
+    )
   }
 
   sendProgress(value: ImportProgress): void {

@@ -6,14 +6,8 @@ import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Engine } from '@quorumlite/sqlite'
-import {
-  BACKUP_RECORD_BYTES,
-  PAGE_BYTES,
-  QuorumliteError,
-  type DatabaseState,
-} from '@quorumlite/wire'
+import { PAGE_BYTES } from '@quorumlite/wire'
 import { ByteReader } from './byte-reader.ts'
-import { writeDurably } from './durable-files.ts'
 import { toBackupError, type BackupDatabase } from './manifest.ts'
 
 const BATCH_PAGES = 256
@@ -24,45 +18,7 @@ const BATCH_PAGES = 256
  * rollback-journal mode, so that they can be opened on a read-only medium.
  */
 const MODE_RANGE = [18, 20] as const
-const ROLLBACK_MODE = 1
 const WAL_MODE = 2
-
-/** @throws QuorumliteError DIVERGED if a page does not match its hash, or the hashes do not match the checksum */
-export async function writeBackupFile(
-  path: string,
-  { name, pageCount, checksum }: DatabaseState,
-  records: ByteReader,
-  engine: Engine,
-): Promise<Pick<BackupDatabase, 'sha256' | 'holes'>> {
-  const sha256 = createHash('sha256')
-  const holes: number[] = []
-  let sum = 0n
-  const toPages = (first: number, batch: Buffer): Buffer => {
-    const pages: Buffer[] = []
-    for (let at = 0, pgno = first; at < batch.length; at += BACKUP_RECORD_BYTES, pgno++) {
-      const page = batch.subarray(at, at + PAGE_BYTES)
-      const hash = batch.subarray(at + PAGE_BYTES, at + BACKUP_RECORD_BYTES)
-      pages.push(page)
-      sum ^= hash.readBigUInt64LE()
-      if (hash.every((byte) => byte === 0)) holes.push(pgno)
-      else if (!engine.matchesHash(pgno, page, hash))
-        throw corruptSource(name, `page ${pgno} does not match its hash`)
-    }
-    return Buffer.concat(pages)
-  }
-  async function* content(): AsyncGenerator<Uint8Array> {
-    for (let first = 1; first <= pageCount; first += BATCH_PAGES) {
-      const count = Math.min(BATCH_PAGES, pageCount - first + 1)
-      const pages = toPages(first, await records.read(count * BACKUP_RECORD_BYTES))
-      if (first === 1) pages.fill(ROLLBACK_MODE, ...MODE_RANGE)
-      sha256.update(pages)
-      yield pages
-    }
-  }
-  await writeDurably(path, content())
-  if (sum !== BigInt(`0x${checksum}`)) throw corruptSource(name, 'a page is missing or outdated')
-  return { sha256: sha256.digest('hex'), holes }
-}
 
 /** Yields the bytes of the file. @throws QuorumliteError BACKUP_DAMAGED, at the latest after the last ones */
 export async function* readBackupFile(
@@ -123,10 +79,4 @@ function assertFirstPage(pages: Uint8Array, holes: ReadonlySet<number>, engine: 
   const writer = store.restore()
   if (!holes.has(1)) writer.put(1, pages.subarray(0, PAGE_BYTES))
   writer.finish(1)
-}
-
-function corruptSource(name: string, why: string): QuorumliteError {
-  return new QuorumliteError('DIVERGED', `the node has sent a corrupt database '${name}': ${why}`, {
-    hint: "Make the backup from another node, and check this one with 'quorumlite verify'.",
-  })
 }

@@ -44,6 +44,7 @@ function writeBody(body: ClientRequestBody): Body {
       return { ...body, value: { ...pb.BeginRequest.create(), ...body.value, consistency } }
     }
     case 'query':
+    case 'pages':
     case 'export': {
       const consistency = CONSISTENCIES.indexOf(body.value.consistency)
       return { kind: body.kind, value: { ...body.value, consistency } } as Body
@@ -64,9 +65,8 @@ function writeBody(body: ClientRequestBody): Body {
 }
 
 function readBody(body: Body): ClientRequestBody {
-  if ((body.kind === 'export' || body.kind === 'backup') && body.value.window === 0) {
-    throw malformed('an export has no window')
-  }
+  const needsWindow = body.kind === 'export' || body.kind === 'pages' || body.kind === 'commits'
+  if (needsWindow && body.value.window === 0) throw malformed('a stream has no window')
   switch (body.kind) {
     case 'openSession':
       // A client must not choose the other fields, such as the owner.
@@ -78,6 +78,7 @@ function readBody(body: Body): ClientRequestBody {
       }
     case 'query':
     case 'begin':
+    case 'pages':
     case 'export': {
       const consistency = readEnum(CONSISTENCIES, body.value.consistency, 'a consistency')
       return { kind: body.kind, value: { ...body.value, consistency } } as ClientRequestBody

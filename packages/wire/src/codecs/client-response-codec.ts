@@ -25,6 +25,13 @@ function writeBody(body: ClientResponseBody): Body {
   switch (body.kind) {
     case 'metrics':
       return { ...body, value: writeNodeMetrics(body.value) }
+    case 'commitsChunk': {
+      const records = body.value.records.map((record) => ({
+        ...record,
+        database: record.database && writeDatabaseState(record.database),
+      }))
+      return { ...body, value: { ...body.value, records } }
+    }
     case 'databases':
     case 'status': {
       const databases = body.value.databases.map(writeDatabaseState)
@@ -44,6 +51,13 @@ function readBody(body: Body): ClientResponseBody {
     case 'databases': {
       const databases = body.value.databases.map(readDatabaseState)
       return { ...body, value: { ...body.value, databases } }
+    }
+    case 'commitsChunk': {
+      const records = body.value.records.map((record) => ({
+        ...record,
+        database: record.database && readDatabaseState(record.database),
+      }))
+      return { ...body, value: { ...body.value, records } }
     }
     case 'access': {
       const principals = body.value.principals.map(readPrincipalState)

@@ -10,7 +10,8 @@ export type ActivityKind =
   | 'query'
   | 'import'
   | 'export'
-  | 'backup'
+  | 'pages'
+  | 'commits'
 
 /** A client or transaction is `running` while it has a statement, and otherwise `idle`. */
 export type ActivityState = 'running' | 'waiting' | 'idle'

@@ -6,9 +6,9 @@ import type { Role } from './roles.ts'
 import type { EncodedWrites } from './statement.ts'
 
 export type {
-  BackupRequest,
   CancelRequest,
   CommitRequest,
+  CommitsRequest,
   CopyDatabaseRequest,
   CreateDatabaseRequest,
   DropDatabaseRequest,
@@ -43,6 +43,7 @@ interface ConvertedBodies {
   readonly query: QueryRequest
   readonly begin: BeginRequest
   readonly export: ExportRequest
+  readonly pages: PagesRequest
   readonly step: StepRequest
   readonly status: StatusRequest
   readonly changeRole: ChangeRoleRequest
@@ -72,6 +73,8 @@ export type BeginRequest = Omit<WithConsistency<pb.BeginRequest>, keyof BeginDur
   Partial<BeginDuration>
 type BeginDuration = Pick<pb.BeginRequest, 'durationMs' | 'isDefaultDuration'>
 export type ExportRequest = WithConsistency<pb.ExportRequest>
+
+export type PagesRequest = WithConsistency<pb.PagesRequest>
 
 export interface StepRequest {
   readonly transaction: number

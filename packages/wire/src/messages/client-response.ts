@@ -12,6 +12,8 @@ export type {
   ExportChunk,
   ImportProgress,
   Joined,
+  PageRun,
+  PagesChunk,
   Rows,
   SessionOpened,
   WriteResult,
@@ -25,12 +27,21 @@ export type ClientResponseBody = pb.OneOf<ClientResponseBodies>
 
 export interface ClientResponseBodies extends Omit<
   pb.ClientResponseAlternatives,
-  'databases' | 'status' | 'metrics'
+  'databases' | 'status' | 'metrics' | 'commitsChunk'
 > {
+  readonly commitsChunk: CommitsChunk
   readonly databases: DatabaseList
   readonly access: AccessList
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
+}
+
+export interface CommitsChunk extends Omit<pb.CommitsChunk, 'records'> {
+  readonly records: readonly CommitRecord[]
+}
+
+export interface CommitRecord extends Omit<pb.CommitRecord, 'database'> {
+  readonly database: DatabaseState | undefined
 }
 
 export interface DatabaseList extends Omit<pb.DatabaseList, 'databases'> {

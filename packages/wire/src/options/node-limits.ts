@@ -80,6 +80,10 @@ export const EXPERIMENTAL_LIMITS = {
   readerThreadsReserve: [1, 0, 2] as Setting,
   /** Read-only transactions, row streams and exports on a node. */
   openReadsMax: [128, 1] as Setting,
+  /** Streams of commits or notices on a node. */
+  commitStreamsMax: [1_024, 1] as Setting,
+  /** Streams of pages on a node. Each keeps the pages of a checkpoint on disk. */
+  pageStreamsMax: [16, 1] as Setting,
   /** The result of a write, or of a statement in a transaction. The node holds all of it in memory. */
   resultBytesMax: [128 * MIB, MIB, RESULT_BYTES_MAX] as Setting,
   /** Responses that clients have not read. */
@@ -124,6 +128,10 @@ export const EXPERIMENTAL_LIMITS = {
   trailingEntries: [8_192, 0] as Setting,
   /** Their size. If they are large, fewer are kept. */
   trailingBytes: [64 * MIB, 0] as Setting,
+  /** The log of this time is kept as well, for streams of commits that lag or move to this node. */
+  commitHistoryMs: [60_000, 0, DAY] as Setting,
+  /** Its size. */
+  commitHistoryBytes: [512 * MIB, 0] as Setting,
   /** The highest rate at which pages are checked against their hashes, in memory and again on disk. 0: none. */
   scrubBytesPerSecond: [MIB, 0] as Setting,
   /** The checks are slower if all pages would take less than this time. 0: always at the highest rate. */
@@ -138,6 +146,10 @@ export const EXPERIMENTAL_LIMITS = {
 export const FIXED_LIMITS = {
   openReadsPerStreamMax: times(1 / 2, 'openReadsMax') as Value,
   openReadsPerPrincipalMax: times(1.5, 'openReadsMax') as Value,
+  commitStreamsPerStreamMax: times(1 / 4, 'commitStreamsMax') as Value,
+  commitStreamsPerPrincipalMax: times(1 / 2, 'commitStreamsMax') as Value,
+  pageStreamsPerStreamMax: times(1 / 2, 'pageStreamsMax') as Value,
+  pageStreamsPerPrincipalMax: times(1 / 2, 'pageStreamsMax') as Value,
   requestBytesPerPrincipalMax: times(1.5, 'requestBytesMax') as Value,
   unreadBytesPerPrincipalMax: times(1.5, 'unreadBytesMax') as Value,
   uploadBytesPerStreamMax: times(1 / 2, 'uploadBytesMax') as Value,

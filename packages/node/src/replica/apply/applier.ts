@@ -1,7 +1,8 @@
 import type { Entry, RawNode } from '@quorumlite/raft'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
+import type { CommitHistory } from '../feed/commit-history.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
-import type { StateMachine } from '../state-machine/state-machine.ts'
+import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
 import type { WriterEpochs } from '../writes/writer-epochs.ts'
 import type { ApplyQueue } from './apply-queue.ts'
 import type { PageApplier } from './page-applier.ts'
@@ -10,6 +11,7 @@ export interface ApplierOptions {
   readonly raft: RawNode
   readonly state: StateMachine
   readonly pages: PageApplier
+  readonly history: Pick<CommitHistory, 'catchUp' | 'record'>
   readonly queue: ApplyQueue
   readonly epochs: Pick<WriterEpochs, 'term'>
   readonly leader: LeaderActivation
@@ -60,13 +62,16 @@ export class Applier {
   }
 
   #run(): void {
-    const { raft, state, pages, queue, leader, checkpointer } = this.#options
+    const { raft, state, pages, history, queue, leader, checkpointer } = this.#options
     leader.endIfLost()
+    history.catchUp()
     let membersChanged = false
     let count = 0
     for (const entry of this.#entries) {
       if (this.#mustPause) break
-      const result = state.apply(entry, (change) => raft.applyConfChange(change))
+      const payload = decodePayload(entry)
+      const result = state.apply(entry, (change) => raft.applyConfChange(change), payload)
+      history.record(entry, payload, result)
       pages.apply(entry, result)
       if (result.kind === 'configured') membersChanged = true
       // After each entry: batches could always end inside a fragmented commit.

@@ -143,8 +143,10 @@ export class Checkpointer {
   /** Starts a checkpoint that is due by time, or for which enough log accumulated while the last one was written. */
   tick(): void {
     void this.#collectGarbage()
-    this.#options.roots.tick()
-    this.#startIfDue(this.#schedule.isDueByTime)
+    const { roots, retention, state } = this.#options
+    roots.tick()
+    retention.tick(state.appliedIndex)
+    this.#startIfDue(this.#schedule.isDueByTime || retention.isDue)
   }
 
   /** Starts a checkpoint of what is applied now, or joins the running one. Resolves when it has ended. */

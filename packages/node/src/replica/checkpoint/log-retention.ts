@@ -8,6 +8,12 @@ import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 const CATCH_UP_MS = 60_000
 /** Assumed if the free space is not known. */
 const SPARE_BYTES = 2 ** 30
+const MARK_MS = 1_000
+
+type RetentionLimits = Pick<
+  NodeLimits,
+  'trailingEntries' | 'trailingBytes' | 'keptEntriesMax' | 'commitHistoryMs' | 'commitHistoryBytes'
+>
 
 interface Hold {
   readonly nodeId: number
@@ -17,20 +23,24 @@ interface Hold {
   endMs: number
 }
 
-/** Decides how much of the log is kept after a checkpoint: for followers that lag, and for peers that receive a snapshot. */
+/** Decides how much of the log is kept after a checkpoint: for followers that lag, for peers that receive a snapshot, and for streams of commits. */
 export class LogRetention {
   readonly #storage: GroupStorage
   readonly #raft: RawNode
   readonly #clock: Clock
-  readonly #limits: Pick<NodeLimits, 'trailingEntries' | 'trailingBytes' | 'keptEntriesMax'>
+  readonly #limits: RetentionLimits
   readonly #diskSpace: DiskSpace
   readonly #holds = new Set<Hold>()
+  /** What was applied when, by this node's clock. The first one is at least `commitHistoryMs` old, or from the start. */
+  readonly #marks: { readonly atMs: number; readonly index: number }[] = []
+  /** When the log that was only kept as history has expired. */
+  #dueAtMs = Infinity
 
   constructor(
     storage: GroupStorage,
     raft: RawNode,
     clock: Clock,
-    limits: Pick<NodeLimits, 'trailingEntries' | 'trailingBytes' | 'keptEntriesMax'>,
+    limits: RetentionLimits,
     diskSpace: DiskSpace,
   ) {
     this.#diskSpace = diskSpace
@@ -38,6 +48,19 @@ export class LogRetention {
     this.#raft = raft
     this.#clock = clock
     this.#limits = limits
+  }
+
+  /** Whether a checkpoint would delete log that the last one has kept as history. */
+  get isDue(): boolean {
+    return this.#clock.nowMs() >= this.#dueAtMs
+  }
+
+  tick(appliedIndex: number): void {
+    const atMs = this.#clock.nowMs()
+    const marks = this.#marks
+    if (atMs - (marks.at(-1)?.atMs ?? -Infinity) >= MARK_MS)
+      marks.push({ atMs, index: appliedIndex })
+    while (marks.length > 1 && atMs - marks[1]!.atMs >= this.#limits.commitHistoryMs) marks.shift()
   }
 
   /** Keeps the entries after `index` while `send` sends a snapshot of that index to the peer, and until the peer has caught up. */
@@ -59,7 +82,10 @@ export class LogRetention {
     const { trailingEntries, trailingBytes, keptEntriesMax } = this.#limits
     const end = Math.min(checkpointIndex, storage.lastIndex())
     const trailing = Math.max(end - trailingEntries, storage.indexBeforeBytes(trailingBytes, end))
-    const needed = this.neededFrom(trailing)
+    const history = this.#historyFrom(end)
+    const expiresMs = this.#clock.nowMs() + this.#limits.commitHistoryMs + 2 * MARK_MS
+    this.#dueAtMs = history < trailing ? expiresMs : Infinity
+    const needed = Math.min(this.neededFrom(trailing), history)
     const wanted = needed < trailing ? Math.max(needed, this.#affordableFrom(end)) : trailing
     const cut = Math.max(Math.min(wanted, trailing), end - keptEntriesMax)
     if (cut >= storage.firstIndex()) await storage.compact(cut)
@@ -80,6 +106,13 @@ export class LogRetention {
       else neededFrom = Math.min(neededFrom, Math.max(index, match))
     }
     return neededFrom
+  }
+
+  #historyFrom(end: number): number {
+    const { commitHistoryMs, commitHistoryBytes } = this.#limits
+    const [oldest] = this.#marks
+    if (!oldest || commitHistoryMs === 0) return Infinity
+    return Math.max(oldest.index, this.#storage.indexBeforeBytes(commitHistoryBytes, end))
   }
 
   /** The log for peers may be as large as the space that stays free above the reserve: it takes half of what there was. */

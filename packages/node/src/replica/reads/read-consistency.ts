@@ -96,7 +96,7 @@ export class ReadConsistency {
   ): void {
     this.#assertReplicates()
     this.#assertJoined()
-    this.#assertSameTimeline(position)
+    this.assertSameTimeline(position)
     this.#whenPublished(position.index, this.#deadlineMs(timeoutMs), run, fail)
   }
 
@@ -104,6 +104,15 @@ export class ReadConsistency {
   positionAt(index: number): LogPosition {
     const { group, state, term } = this.#options
     return { group, timelineId: state.timelineId, index, term: term() }
+  }
+
+  /** @throws QuorumliteError INVALID_ARGUMENT, TIMELINE_CHANGED */
+  assertSameTimeline({ group, timelineId }: LogPosition): void {
+    const { state, group: ownGroup } = this.#options
+    if (group !== ownGroup)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'the position is of another group')
+    if (Buffer.compare(timelineId, state.timelineId) !== 0)
+      throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }
 
   /** Checks after each election timeout whether the read should go to another node. */
@@ -164,14 +173,6 @@ export class ReadConsistency {
     if (this.#options.state.timelineId.length > 0) return
     const message = 'this node has not received the state of the cluster yet'
     throw new QuorumliteError('UNAVAILABLE', message)
-  }
-
-  #assertSameTimeline({ group, timelineId }: LogPosition): void {
-    const { state, group: ownGroup } = this.#options
-    if (group !== ownGroup)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'the position is of another group')
-    if (Buffer.compare(timelineId, state.timelineId) !== 0)
-      throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }
 
   #assertNotStale(stalenessMaxMs: number): void {

@@ -51,11 +51,14 @@ export class SnapshotExchange {
     return this.#installer.install(snapshot, hardState)
   }
 
-  /** For backups: writes a checkpoint, and pins it if it has at least this index. @throws QuorumliteError UNAVAILABLE, DIVERGED */
-  async pinCheckpoint(indexMin: number): Promise<PinnedCheckpoint> {
+  /** For streams of pages: writes a checkpoint, and pins it if it has at least this index. @throws QuorumliteError UNAVAILABLE, DIVERGED */
+  async pinCheckpoint(
+    indexMin: number,
+    { reusesLast }: { readonly reusesLast?: boolean } = {},
+  ): Promise<PinnedCheckpoint> {
     const { storage, databases } = this.#options
     for (let attempt = 0; attempt < PIN_ATTEMPTS; attempt++) {
-      await this.#refreshCheckpoint()
+      if (attempt > 0 || !reusesLast) await this.#refreshCheckpoint()
       if (databases.corruption) throw databases.corruption
       const isRecent = (storage.checkpoint?.index ?? 0) >= indexMin
       const pinned = isRecent && storage.pinCheckpoint()

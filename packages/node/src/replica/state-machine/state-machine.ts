@@ -113,6 +113,8 @@ export class StateMachine {
   appliedTerm = 0
   confState: ConfState = NO_MEMBERS
   logClockMs = 0
+  /** Milliseconds since 1970: the latest time of an applied entry; 0 if none has one. */
+  timeMs = 0
   /** The log and the state use only formats of this version. It never decreases. */
   clusterVersion: number = FIRST_CLUSTER_VERSION
 
@@ -143,6 +145,7 @@ export class StateMachine {
     this.appliedTerm = state.appliedTerm
     this.confState = state.confState
     this.logClockMs = state.logClockMs
+    this.timeMs = state.timeMs ?? 0
     this.#setClusterVersion(state.clusterVersion)
   }
 
@@ -153,6 +156,7 @@ export class StateMachine {
       appliedTerm: this.appliedTerm,
       confState: this.confState,
       logClockMs: this.logClockMs,
+      timeMs: this.timeMs,
       databases: this.databases.encode(),
       ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
@@ -194,6 +198,7 @@ export class StateMachine {
 
   #applyPayload(entry: Entry, payload: EntryPayload): ApplyResult {
     this.logClockMs = Math.max(this.logClockMs, payload.logClockMs)
+    this.timeMs = Math.max(this.timeMs, payload.timeMs ?? 0)
     this.sessions.expire(this.logClockMs)
     switch (payload.body.kind) {
       case 'commit':

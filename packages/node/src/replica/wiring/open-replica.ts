@@ -189,7 +189,7 @@ function buildCluster(
 function buildPages(
   context: ReplicaContext,
   { storage, network, compression, scrubPosition, onApplied, onMembersChanged }: ReplicaOptions,
-  { raft, state, sql, loop, published, retention, checkpointer }: ReplicaCore,
+  { raft, state, sql, loop, published, retention, history, checkpointer }: ReplicaCore,
   { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
   { leadership, membership, reporter }: Parts['cluster'],
 ) {
@@ -204,6 +204,7 @@ function buildPages(
     state,
     queue,
     epochs,
+    history,
     pages: new PageApplier({ state, sql, queue, proposals, epochs }),
     leader: leadership.activation,
     checkpointer,
@@ -423,6 +424,7 @@ function createReplica(parts: Parts): Replica {
     membership,
     leadership,
     snapshots,
+    history: core.history,
     memory,
     stalls,
     get members() {

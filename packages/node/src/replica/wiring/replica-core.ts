@@ -10,6 +10,7 @@ import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
 import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
+import { CommitHistory } from '../feed/commit-history.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -25,6 +26,7 @@ export interface ReplicaCore {
   readonly blank: Started
   readonly diskSpace: DiskSpaceMonitor
   readonly retention: LogRetention
+  readonly history: CommitHistory
   readonly checkpointer: Checkpointer
   readonly startMs: number
   readonly serving: { hasBegun: boolean }
@@ -84,6 +86,7 @@ export async function restoreCore(
     blank,
     diskSpace,
     retention,
+    history: new CommitHistory(state, storage, clock),
     checkpointer,
     sql,
     startMs,

@@ -3,6 +3,7 @@ import { encodeEntryPayload, type AdoptDraft, type RequestOutcome } from '@quoru
 /** A commit without its pages. */
 export interface CommitEntry extends RequestOutcome {
   readonly logClockMs: number
+  readonly timeMs: number
   readonly database: number
   readonly term: number
   readonly baseSequence: number
@@ -21,7 +22,7 @@ const NOT_FRAGMENTED: Fragments = { fragments: 0, commitId: 0 }
 
 /** The data of an entry that holds a whole commit or, if it is fragmented, the header that completes its fragments. */
 export function encodeCommit(
-  { logClockMs, database, term, request, result, count, baseSequence, others }: CommitEntry,
+  { logClockMs, timeMs, database, term, request, result, count, baseSequence, others }: CommitEntry,
   pages: Uint8Array,
   { fragments, commitId }: Fragments = NOT_FRAGMENTED,
 ): Uint8Array {
@@ -31,14 +32,14 @@ export function encodeCommit(
     others.length > 0
       ? ({ kind: 'groupCommit', value: { commit, others } } as const)
       : ({ kind: 'commit', value: commit } as const)
-  return encodeEntryPayload({ logClockMs, body })
+  return encodeEntryPayload({ logClockMs, timeMs, body })
 }
 
 /** The data of the entry that commits a complete draft. */
 export function encodeAdoption(
-  { logClockMs, request, result }: CommitEntry,
+  { logClockMs, timeMs, request, result }: CommitEntry,
   draft: Omit<AdoptDraft, 'request' | 'result'>,
 ): Uint8Array {
   const value = { ...draft, request, result }
-  return encodeEntryPayload({ logClockMs, body: { kind: 'adoptDraft', value } })
+  return encodeEntryPayload({ logClockMs, timeMs, body: { kind: 'adoptDraft', value } })
 }

@@ -1,6 +1,7 @@
 import {
   QuorumliteError,
   encodeEntryPayload,
+  ENTRY_TIMES_CLUSTER_VERSION,
   KEPT_RESULT_BYTES_MAX,
   RESULT_PART_BYTES,
   type AdoptDraft,
@@ -93,6 +94,7 @@ export class CommitProposer {
       baseSequence:
         draft?.baseSequence ?? epochs.nextBase(database, isFragmented || pages.length > 0),
       logClockMs: this.#logClock.nowMs(),
+      timeMs: this.#timeMs(),
     }
     const payload = draft
       ? encodeAdoption(commit, draft)
@@ -164,8 +166,15 @@ export class CommitProposer {
     body: EntryPayload['body'],
     listener: Pick<Proposal, 'onApplied' | 'onLost' | 'orderingKey'>,
   ): void {
-    const payload = encodeEntryPayload({ logClockMs: this.#logClock.nowMs(), body })
+    const logClockMs = this.#logClock.nowMs()
+    const payload = encodeEntryPayload({ logClockMs, timeMs: this.#timeMs(), body })
     this.#options.proposals.enqueue({ payload, ...listener })
+  }
+
+  /** Members of an older release would drop the time from their state. */
+  #timeMs(): number {
+    const { state, clock } = this.#options
+    return state.clusterVersion < ENTRY_TIMES_CLUSTER_VERSION ? 0 : Math.floor(clock.wallMs())
   }
 
   /** After a large result the writer suspends its stream, so that results are not produced faster than the client reads them. */

@@ -28,7 +28,12 @@ export function authorize(
       return needsRole(principal, 'read', value.database)
     // The free space of a file contains deleted rows.
     case 'export':
+    case 'pages':
       return needsRole(principal, 'admin', value.database)
+    case 'commits':
+      if (value.pages) return needsRole(principal, 'admin', value.database)
+      // Without a name, `CommitStream` leaves out the other databases.
+      return value.database === '' ? undefined : needsRole(principal, 'read', value.database)
     case 'begin':
       return needsRole(principal, value.readOnly ? 'read' : 'write', value.database)
     case 'write':

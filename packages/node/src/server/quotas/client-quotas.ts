@@ -11,6 +11,8 @@ export class ClientQuotas {
   readonly requestBytes: Quota
   readonly unreadBytes: Quota
   readonly openReads: Quota
+  readonly commitStreams: Quota
+  readonly pageStreams: Quota
   readonly connections: Quota
   readonly relayedStreams: Quota
   readonly requests: Quota
@@ -28,6 +30,8 @@ export class ClientQuotas {
     this.requestBytes = quota('requestBytes', 'bytes of unanswered requests', true)
     this.unreadBytes = quota('unreadBytes', 'bytes of unread responses', true)
     this.openReads = quota('openReads', 'open read transactions, streams and exports', true)
+    this.commitStreams = quota('commitStreams', 'streams of commits', true)
+    this.pageStreams = quota('pageStreams', 'streams of pages', true)
     this.connections = quota('connections', 'connections to this node')
     this.relayedStreams = quota('relayedStreams', 'streams that this node forwards')
     this.requests = quota('requests', 'unanswered requests')
@@ -42,6 +46,8 @@ export class ClientQuotas {
       this.requestBytes,
       this.unreadBytes,
       this.openReads,
+      this.commitStreams,
+      this.pageStreams,
       this.uploads.quota,
       this.files.quota,
       this.connections,

@@ -1,0 +1,139 @@
+// Opens the streams of commits and of pages, and chooses their nodes.
+
+import {
+  checkDatabaseName,
+  checkOption,
+  type ErrorCode,
+  type LogPosition,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import { POSITION_RULE } from '../api/check-options.ts'
+import type { CommitStreamOptions } from '../api/commit-stream.ts'
+import type { ChunkedReadOptions } from '../api/options.ts'
+import type { PageStreamOptions } from '../api/page-stream.ts'
+import type { ClusterTopology } from '../connections/cluster-topology.ts'
+import { expectAnswer, type NodeConnection } from '../connections/node-connection.ts'
+import type { Router } from '../connections/router.ts'
+import { STREAM_WINDOW } from '../limits.ts'
+import { ChunkStream, type ChunkStreamOptions } from '../reads/chunk-stream.ts'
+import type { ReadRequests, StreamTimeouts } from '../reads/read-requests.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { type CommitChunks, RemoteCommitStream } from './remote-commit-stream.ts'
+import { RemotePageStream } from './remote-page-stream.ts'
+
+export interface FeedContext {
+  readonly reads: ReadRequests
+  readonly router: Router
+  readonly topology: ClusterTopology
+  /** Checks the options. */
+  readonly timeoutsOf: (options: ChunkedReadOptions) => StreamTimeouts
+}
+
+type Attempt = (connection: NodeConnection) => Promise<void>
+
+/** The node writes a checkpoint before it sends anything. */
+const PAGES_TIMEOUT_MS = 60_000
+/** After one node has lacked a position, how long those that do not answer are waited for. */
+const OTHER_NODES_MS = 3_000
+/** No other node would continue a stream after these. */
+const FINAL_CODES: ReadonlySet<ErrorCode> = new Set(['CANCELLED', 'MALFORMED', 'INTERNAL'])
+
+const SINCE_RULE = rule.where(
+  'a Map of database ids to log indexes',
+  (it) => it instanceof Map && [...it].flat().every(rule.integer(0).accepts),
+)
+
+export function openCommitStream(
+  context: FeedContext,
+  { after, database, pages = true, ...call }: CommitStreamOptions,
+): RemoteCommitStream {
+  const timeouts = context.timeoutsOf(call)
+  checkOption('after', after, POSITION_RULE)
+  checkOption('pages', pages, rule.boolean)
+  if (database !== undefined) checkDatabaseName(database)
+  const { reads, router } = context
+  const { readFrom, window = STREAM_WINDOW } = call
+  const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, attempt) => {
+    const first = (): Promise<NodeConnection> => router.reader(readFrom, new Set(), scope)
+    return tryFirst(reads, first, scope, askingAllNodes(context.topology, scope, attempt))
+  }
+  const open = (position: LogPosition | undefined): CommitChunks =>
+    new ChunkStream({
+      ...timeouts,
+      body: {
+        kind: 'commits',
+        value: { after: position, database: database ?? '', pages, window },
+      },
+      window,
+      tryNodes,
+      createDecoder: () => (body) => ({ ...expectAnswer(body, 'commitsChunk'), last: false }),
+    })
+  const canMove = (error: unknown): boolean =>
+    error instanceof QuorumliteError && !FINAL_CODES.has(error.code)
+  return new RemoteCommitStream({ after, pages, open, canMove, observe: (it) => reads.observe(it) })
+}
+
+export function openPageStream(
+  { reads, router, topology, timeoutsOf }: FeedContext,
+  { since, unlisted, database, preferFollower, ...call }: PageStreamOptions,
+): RemotePageStream {
+  const timeouts = timeoutsOf({ ...call, timeoutMs: call.timeoutMs ?? PAGES_TIMEOUT_MS })
+  checkOption('since', since, SINCE_RULE)
+  checkOption('unlisted', unlisted, rule.oneOf('skip', 'all'))
+  checkOption('preferFollower', preferFollower, rule.boolean)
+  if (database !== undefined) checkDatabaseName(database)
+  const { readFrom, window = STREAM_WINDOW } = call
+  const value = {
+    ...reads.requirement(call),
+    database: database ?? '',
+    databases: [...(since?.keys() ?? [])],
+    since: [...(since?.values() ?? [])],
+    sendsUnlisted: !since || unlisted === 'all',
+    window,
+  }
+  const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, attempt) => {
+    if (!preferFollower || readFrom !== undefined) return reads.tryNodes(readFrom, scope, attempt)
+    const leader = new Set([topology.leader?.nodeId ?? 0])
+    return tryFirst(reads, () => router.reader(undefined, leader, scope), scope, attempt)
+  }
+  const chunks = new ChunkStream({
+    ...timeouts,
+    body: { kind: 'pages', value },
+    window,
+    tryNodes,
+    createDecoder: () => (body) => expectAnswer(body, 'pagesChunk'),
+  })
+  return new RemotePageStream(chunks, (position) => reads.observe(position))
+}
+
+/** Tries one preferred node, and then all. */
+async function tryFirst(
+  reads: ReadRequests,
+  connect: () => Promise<NodeConnection>,
+  scope: Deadline,
+  attempt: Attempt,
+): Promise<void> {
+  const connection = await connect().catch(() => undefined)
+  if (!connection) return reads.tryNodes(undefined, scope, attempt)
+  try {
+    await attempt(connection)
+  } catch (error) {
+    await reads.tryNodes(undefined, scope, attempt, { connection, error })
+  }
+}
+
+/** Nodes keep different parts of the log. So POSITION_TOO_OLD is retryable until all have answered. */
+function askingAllNodes(topology: ClusterTopology, { clock }: Deadline, attempt: Attempt): Attempt {
+  const lacking = new Set<number>()
+  let untilMs = Infinity
+  return (connection) =>
+    attempt(connection).catch((error: unknown) => {
+      if (!(error instanceof QuorumliteError) || error.code !== 'POSITION_TOO_OLD') throw error
+      lacking.add(connection.nodeId)
+      untilMs = Math.min(untilMs, clock.nowMs() + OTHER_NODES_MS)
+      const areAll = topology.members.every(({ nodeId, spare }) => spare || lacking.has(nodeId))
+      if (areAll || clock.nowMs() >= untilMs) throw error
+      throw new QuorumliteError(error.code, error.message, { retryable: true })
+    })
+}

@@ -1,0 +1,135 @@
+import {
+  checksumAt,
+  type CommitRecord,
+  type CommitsChunk,
+  type LogPosition,
+  malformed,
+  QuorumliteError,
+} from '@quorumlite/wire'
+import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream.ts'
+import type { ChunkStream } from '../reads/chunk-stream.ts'
+import { toStoredDatabase } from './remote-page-stream.ts'
+
+export type CommitChunks = ChunkStream<CommitsChunk & { readonly last: false }>
+
+export interface CommitSource {
+  readonly after: LogPosition | undefined
+  /** False: notices. */
+  readonly pages: boolean
+  /** Requests what follows this position from the first node that serves it. */
+  readonly open: (after: LogPosition | undefined) => CommitChunks
+  /** Whether another node may continue after this error of one that has served the stream. */
+  readonly canMove: (error: unknown) => boolean
+  readonly observe: (position: LogPosition) => LogPosition
+}
+
+/** In an encoded commit: see docs/formats.md. */
+const HEADER_BYTES = 32
+const FLAGS_AT = 1
+const FRAGMENTED_FLAG = 2
+const PAGE_COUNT_AT = 4
+const LENGTH_AT = 12
+const CHECKSUM_AFTER_AT = 24
+
+/** Joins the answers of one node after another into one sequence of events. */
+export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNotice> {
+  readonly #source: CommitSource
+  /** All events up to here are delivered. */
+  #after: LogPosition | undefined
+  #chunks: CommitChunks
+  #isRead = false
+  #isClosed = false
+
+  constructor(source: CommitSource) {
+    this.#source = source
+    this.#after = source.after
+    this.#chunks = source.open(source.after)
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<CommitEvent | CommitNotice, undefined> {
+    if (this.#isRead)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
+    this.#isRead = true
+    return this.#events()
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    this.#chunks.close()
+    return Promise.resolve()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async *#events(): AsyncGenerator<CommitEvent | CommitNotice, undefined> {
+    let fragments: Uint8Array[] = []
+    try {
+      for (let isServed = false; ;) {
+        let chunk: CommitsChunk
+        try {
+          chunk = (await this.#chunks.peek())!
+        } catch (error) {
+          if (this.#isClosed) return undefined
+          if (!isServed || this.#chunks.reason || !this.#source.canMove(error)) throw error
+          this.#chunks = this.#source.open(this.#after)
+          ;[isServed, fragments] = [false, []]
+          continue
+        }
+        isServed = true
+        this.#chunks.consume()
+        const end = this.#source.observe(chunk.position)
+        for (const record of chunk.records) {
+          if (this.#chunks.reason) break
+          if (record.kind === 'fragment') fragments.push(record.data)
+          else yield this.#toEvent(record, { ...end, index: record.index }, fragments.splice(0))
+        }
+        this.#after = end
+        if (chunk.isProgress && !this.#chunks.reason)
+          yield { kind: 'progress', position: end, timeMs: chunk.timeMs }
+      }
+    } finally {
+      void this.close()
+    }
+  }
+
+  #toEvent(
+    record: CommitRecord,
+    position: LogPosition,
+    fragments: readonly Uint8Array[],
+  ): CommitEvent | CommitNotice {
+    const { kind, timeMs, databaseId, sequence, name, others } = record
+    if (!this.#source.pages && (kind === 'created' || kind === 'changed' || kind === 'dropped'))
+      return { kind, position, timeMs, databaseId, name, sequence }
+    if (kind === 'commit') {
+      const data = joinCommit(record.data, fragments)
+      const pageCount = readUint32(data, PAGE_COUNT_AT)
+      const checksum = checksumAt(data, CHECKSUM_AFTER_AT)
+      return { kind, position, timeMs, databaseId, sequence, pageCount, checksum, data }
+    }
+    if (kind === 'discarded') return { kind, position, timeMs, draftIds: others }
+    const database = record.database && toStoredDatabase(record.database, record.draftOf)
+    if (kind === 'settings') return { kind, position, timeMs, database }
+    if (!database) throw malformed(`an event '${kind}' has no database`)
+    const event = { position, timeMs, database }
+    if (kind === 'created') return { kind, ...event, page1: record.data }
+    if (kind === 'copied') return { kind, ...event, sourceId: others[0]! }
+    if (kind === 'adopted') return { kind, ...event, draftId: others[0]! }
+    if (kind === 'dropped') return { kind, ...event }
+    throw malformed(`an event has the unknown kind '${kind}'`)
+  }
+}
+
+/** The header of a fragmented commit counts all its records and bytes already. */
+function joinCommit(head: Uint8Array, fragments: readonly Uint8Array[]): Uint8Array {
+  const data = fragments.length > 0 ? Buffer.concat([head, ...fragments]) : head
+  if (data.length < HEADER_BYTES || readUint32(data, LENGTH_AT) !== data.length)
+    throw malformed('a commit does not have the length that it states')
+  data[FLAGS_AT]! &= ~FRAGMENTED_FLAG
+  return data
+}
+
+function readUint32({ buffer, byteOffset }: Uint8Array, offset: number): number {
+  return new DataView(buffer, byteOffset).getUint32(offset, true)
+}

@@ -1,0 +1,143 @@
+import assert from 'node:assert'
+import type { Entry } from '@quorumlite/raft'
+import {
+  decodeEntryPayload,
+  EXPORT_CHUNK_BYTES_MAX,
+  QuorumliteError,
+  type CommitRecord,
+} from '@quorumlite/wire'
+import type { Database } from '../state-machine/database-catalog.ts'
+import type { CommitHistory, Effect } from './commit-history.ts'
+
+export interface CommitSelection {
+  /** False: notices. */
+  readonly pages: boolean
+  /** Called with a database, or with the target of a draft; with undefined for settings of the cluster. */
+  readonly includes: (database: Database | undefined) => boolean
+}
+
+export interface CommitBatch {
+  readonly records: CommitRecord[]
+  /** `full`: more can be read at once. `unstored`: the next entry is not in the log of this node yet. */
+  readonly end: 'current' | 'full' | 'unstored'
+}
+
+/** Bounds the time of one batch, also if it selects nothing. */
+const EFFECTS_MAX = 2_048
+/** About what a record takes besides its data. */
+const RECORD_BYTES = 48
+const NO_BYTES = new Uint8Array(0)
+const EMPTY = { name: '', data: NO_BYTES, database: undefined, draftOf: 0, others: [] } as const
+
+/** Reads the history from one position on, in batches of about one chunk. It holds no part of the log. */
+export class CommitReader {
+  readonly #history: CommitHistory
+  readonly #selection: CommitSelection
+  /** All effects up to here were read. */
+  #index: number
+  /** Of the next effect, those that were read. */
+  #fragments = 0
+  /** Consecutive entries, kept during one batch. */
+  #entries: readonly Entry[] = []
+
+  constructor(history: CommitHistory, after: number, selection: CommitSelection) {
+    this.#history = history
+    this.#index = after
+    this.#selection = selection
+  }
+
+  get index(): number {
+    return this.#index
+  }
+
+  /** @throws QuorumliteError POSITION_TOO_OLD */
+  read(appliedIndex: number): CommitBatch {
+    if (this.#index < this.#history.floor) throw this.#tooOld(this.#history.floor)
+    const records: CommitRecord[] = []
+    const end = this.#fill(records)
+    this.#entries = []
+    if (end === 'current') this.#index = Math.max(this.#index, appliedIndex)
+    return { records: this.#selection.pages ? records : merge(records), end }
+  }
+
+  #fill(records: CommitRecord[]): CommitBatch['end'] {
+    let [bytes, count] = [0, 0]
+    for (const effect of this.#history.after(this.#index)) {
+      if (++count > EFFECTS_MAX) return 'full'
+      while (this.#index < effect.index) {
+        if (bytes >= EXPORT_CHUNK_BYTES_MAX) return 'full'
+        const record = this.#selection.pages ? this.#toRecord(effect) : this.#toNotice(effect)
+        if (record === 'unstored') return record
+        if (record) records.push(record)
+        if (record) bytes += RECORD_BYTES + record.data.length
+        if (record?.kind === 'fragment') this.#fragments++
+        else [this.#index, this.#fragments] = [effect.index, 0]
+      }
+    }
+    return 'current'
+  }
+
+  #toRecord(effect: Effect): CommitRecord | 'unstored' | undefined {
+    const { index, term, timeMs, databaseId, sequence, owner, detail } = effect
+    const { kind = 'commit', database, drafts, others = [] } = detail ?? {}
+    const { includes } = this.#selection
+    const record = { ...EMPTY, kind, index, timeMs, databaseId, sequence }
+    if (drafts) {
+      const ids = drafts.filter((draft) => includes(draft.owner)).map(({ id }) => id)
+      return ids.length > 0 ? { ...record, others: ids } : undefined
+    }
+    if (!includes(owner)) return undefined
+    const draftOf = database && 'target' in database ? database.target : 0
+    if (kind !== 'commit' && kind !== 'created') return { ...record, database, draftOf, others }
+    const fragment = kind === 'commit' ? others[this.#fragments] : undefined
+    const data = this.#readPages(fragment ?? index, term)
+    if (!data) return 'unstored'
+    return { ...record, kind: fragment ? 'fragment' : kind, data, database, draftOf }
+  }
+
+  #toNotice(effect: Effect): CommitRecord | undefined {
+    const { index, timeMs, databaseId, sequence, owner } = effect
+    const kind = owner?.id === databaseId ? noticeKindOf(effect) : undefined
+    if (!kind || !this.#selection.includes(owner)) return undefined
+    return { ...EMPTY, kind, index, timeMs, databaseId, sequence, name: owner!.name }
+  }
+
+  /** An entry can be applied before this node has stored it, while the log still has the one that it replaces. */
+  #readPages(index: number, term: number): Uint8Array | undefined {
+    const { log } = this.#history
+    if (index < log.firstIndex()) throw this.#tooOld(log.firstIndex() - 1)
+    if (index > log.lastIndex()) return undefined
+    const find = (): Entry | undefined => this.#entries[index - (this.#entries[0]?.index ?? 0)]
+    if (!find()) this.#entries = log.entries(index, log.lastIndex() + 1, EXPORT_CHUNK_BYTES_MAX)
+    const entry = find()
+    if (entry?.term !== term) return undefined
+    const { kind, value } = decodeEntryPayload(entry.data).body
+    if (kind === 'commit' || kind === 'fragment') return value.pages
+    if (kind === 'groupCommit') return value.commit.pages
+    assert(kind === 'createDatabase' || kind === 'beginDraft', 'the entry of an effect has pages')
+    return value.page1
+  }
+
+  #tooOld(floor: number): QuorumliteError {
+    const message = `the commits after index ${this.#index} are no longer kept: the log begins after ${floor}`
+    return new QuorumliteError('POSITION_TOO_OLD', message)
+  }
+}
+
+/** Clients see a provisional database when it is confirmed. */
+function noticeKindOf({ detail }: Effect): 'created' | 'changed' | 'dropped' | undefined {
+  if (!detail) return 'changed'
+  if (detail.confirms) return 'created'
+  if (detail.database?.provisional) return undefined
+  const { kind } = detail
+  if (kind === 'commit' || kind === 'adopted') return 'changed'
+  if (kind === 'created' || kind === 'copied') return 'created'
+  return kind === 'dropped' ? kind : undefined
+}
+
+/** Keeps the last change of each database. */
+function merge(notices: readonly CommitRecord[]): CommitRecord[] {
+  const last = new Map<number, CommitRecord>()
+  for (const notice of notices) if (notice.kind === 'changed') last.set(notice.databaseId, notice)
+  return notices.filter((each) => each.kind !== 'changed' || last.get(each.databaseId) === each)
+}

@@ -1,0 +1,84 @@
+import { ALL_DATABASES, QuorumliteError, type CommitsRequest } from '@quorumlite/wire'
+import { CommitReader } from '../replica/feed/commit-reader.ts'
+import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { Database } from '../replica/state-machine/database-catalog.ts'
+import { hasRole, type Login } from './access/login.ts'
+import { CreditStream } from './credit-stream.ts'
+import type { Responder } from './responder.ts'
+
+/** From one chunk to the next, unless that is full: commits that follow each other closely share one. */
+const BATCH_MS = 10
+const PROGRESS_MS = 1_000
+/** A node that has not heard from a leader for so long lets its client ask another one. */
+const STALENESS_MAX_MS = 2_000
+
+/** Sends the effects of entries as they are applied, until the client cancels or this node falls behind. */
+export class CommitStream extends CreditStream {
+  readonly #request: CommitsRequest
+  readonly #login: Login
+
+  constructor(replica: Replica, request: CommitsRequest, login: Login, responder: Responder) {
+    super(replica, request.window, responder)
+    this.#request = request
+    this.#login = login
+  }
+
+  protected async run(timeoutMs: number): Promise<void> {
+    const { history, state, reads, clock } = this.replica
+    const { after: minimum, pages } = this.#request
+    const session = { consistency: 'session', minimum, stalenessMaxMs: 0 } as const
+    // The timeline is checked also for index 0.
+    if (minimum?.index === 0) reads.assertSameTimeline(minimum)
+    await this.waitUntilRecent(minimum ? session : LINEARIZABLE, timeoutMs)
+    const includes = (database: Database | undefined): boolean => this.#includes(database)
+    const after = minimum?.index ?? state.appliedIndex
+    const reader = new CommitReader(history, after, { pages, includes })
+    let [sentAtMs, progressAtMs] = [-Infinity, -Infinity]
+    for (;;) {
+      await this.waitForCredit(Infinity)
+      const { records, end, index, timeMs } = await this.responder.stream.tasks.run(() => ({
+        ...reader.read(state.appliedIndex),
+        index: reader.index,
+        timeMs: history.timeMs,
+      }))
+      const nowMs = clock.nowMs()
+      if (end !== 'full' && records.length === 0) this.#assertCurrent()
+      const isProgress = end === 'current' && nowMs >= progressAtMs + PROGRESS_MS
+      if (isProgress) progressAtMs = nowMs
+      if (isProgress || records.length > 0 || nowMs >= sentAtMs + 2 * PROGRESS_MS) {
+        sentAtMs = nowMs
+        const value = { records, position: reads.positionAt(index), isProgress, timeMs }
+        await this.send({ kind: 'commitsChunk', value })
+      }
+      await this.pause(end === 'full' ? 0 : BATCH_MS)
+      if (index >= state.appliedIndex) await this.#waitForEffect(progressAtMs + PROGRESS_MS)
+    }
+  }
+
+  async #waitForEffect(untilMs: number): Promise<void> {
+    const { history, clock } = this.replica
+    const unsubscribe = history.onNext(this.wake)
+    await this.pause(Math.max(0, untilMs - clock.nowMs())).finally(unsubscribe)
+  }
+
+  /** A grant for a name does not cover earlier databases of that name: their drop has revoked theirs. */
+  #includes(database: Database | undefined): boolean {
+    const { database: name, pages } = this.#request
+    if (name !== '' && database?.name !== name) return false
+    const role = pages ? 'admin' : 'read'
+    const { principal } = this.#login
+    if (hasRole(principal, role, ALL_DATABASES)) return true
+    if (!database || !this.replica.state.databases.get(database.id)) return false
+    return hasRole(principal, role, database.name)
+  }
+
+  /** Without this, the client would take the silence of a node that is cut off for that of the cluster. */
+  #assertCurrent(): void {
+    const { messages, stalls, membership, nodeId } = this.replica
+    if (membership.spare.refusal) throw membership.spare.refusal
+    if (stalls.stall) throw stalls.refusal('it may not have the last commits')
+    if (Math.max(messages.stalenessMs, stalls.behindMs) < STALENESS_MAX_MS) return
+    throw new QuorumliteError('NO_LEADER', `node ${nodeId} does not receive commits from a leader`)
+  }
+}

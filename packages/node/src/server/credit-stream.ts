@@ -1,0 +1,90 @@
+import { CHUNK_CREDIT_MAX, QuorumliteError, type ActivityWait } from '@quorumlite/wire'
+import type { ReadRequirement } from '../replica/reads/read-consistency.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { FeedChunkBody, Responder } from './responder.ts'
+
+/** An answer that the replica sends in chunks as its client grants credit. The SQL worker is not involved. */
+export abstract class CreditStream {
+  protected readonly replica: Replica
+  protected readonly responder: Responder
+  #credit: number
+  #failure: { readonly error: unknown } | undefined
+  #wake: () => void = () => undefined
+
+  constructor(replica: Replica, window: number, responder: Responder) {
+    this.replica = replica
+    this.responder = responder
+    this.#credit = Math.min(window, CHUNK_CREDIT_MAX)
+  }
+
+  /** Resolves after the last chunk. */
+  protected abstract run(timeoutMs: number): Promise<void>
+
+  /** Answers the request, with chunks or with an error. */
+  start(timeoutMs: number): void {
+    this.run(timeoutMs).catch((cause: unknown) => {
+      this.interrupt(cause)
+      this.replica.snapshots.onReadFailed(cause)
+    })
+  }
+
+  grantCredit(chunks: number): void {
+    const wasBlocked = this.#credit === 0
+    this.#credit = Math.min(this.#credit + chunks, CHUNK_CREDIT_MAX)
+    if (wasBlocked && this.#credit > 0) this.#wake()
+  }
+
+  cancel(): void {
+    this.interrupt(new QuorumliteError('ABORTED', 'the stream was cancelled'))
+  }
+
+  /** What the stream waits for; undefined while it runs. */
+  get progress(): ActivityWait | undefined {
+    return this.#credit === 0 ? 'client' : undefined
+  }
+
+  /** Fails the stream at once, also while it waits for the disk. */
+  interrupt(error: unknown): void {
+    if (this.#failure) return
+    this.#failure = { error }
+    this.#wake()
+    this.responder.fail(error)
+  }
+
+  protected waitUntilRecent(requirement: ReadRequirement, timeoutMs: number): Promise<void> {
+    const { schedule } = this.responder.stream.tasks
+    return new Promise((resolve, reject) =>
+      this.replica.reads.wait(requirement, timeoutMs, resolve, reject, schedule),
+    )
+  }
+
+  /** @throws QuorumliteError TIMEOUT */
+  protected async waitForCredit(timeoutMs: number): Promise<void> {
+    if (this.#credit === 0) await this.pause(timeoutMs)
+    if (this.#credit > 0) return
+    throw new QuorumliteError('TIMEOUT', `the stream was not read for ${timeoutMs} ms`)
+  }
+
+  /** Needs credit. @throws the cause if the stream has failed */
+  protected async send(chunk: FeedChunkBody): Promise<void> {
+    this.#throwIfFailed()
+    this.#credit--
+    await this.responder.sendChunk(chunk)
+  }
+
+  /** Ends early with `wake`, and with the first credit. @throws the cause if the stream fails */
+  protected async pause(durationMs: number): Promise<void> {
+    this.#throwIfFailed()
+    const { clock } = this.replica
+    const timer = durationMs < Infinity ? clock.setTimer(durationMs, this.wake) : undefined
+    await new Promise<void>((resolve) => (this.#wake = resolve))
+    timer?.cancel()
+    this.#throwIfFailed()
+  }
+
+  protected readonly wake = (): void => this.#wake()
+
+  #throwIfFailed(): void {
+    if (this.#failure) throw this.#failure.error
+  }
+}

@@ -1,0 +1,63 @@
+import type { Timer } from '@quorumlite/runtime'
+import type { PinnedCheckpoint } from '@quorumlite/storage'
+import type { PagesRequest } from '@quorumlite/wire'
+import { checkpointChunks } from '../replica/feed/checkpoint-chunks.ts'
+import type { Replica } from '../replica/replica.ts'
+import { CreditStream } from './credit-stream.ts'
+import type { Responder } from './responder.ts'
+
+/** While the stream is open, the disk keeps the pages that later checkpoints replace. */
+const IDLE_MS_MAX = 5 * 60_000
+const STALL_CHECK_MS = 250
+
+/** Writes a checkpoint, and sends its catalog and the requested pages from the disk. */
+export class PageStream extends CreditStream {
+  readonly #request: PagesRequest
+  /** Set until the checkpoint is pinned. */
+  #stallCheck: Timer | undefined
+
+  constructor(replica: Replica, request: PagesRequest, responder: Responder) {
+    super(replica, request.window, responder)
+    this.#request = request
+    responder.whenAnswered(() => this.#stallCheck?.cancel())
+  }
+
+  protected async run(timeoutMs: number): Promise<void> {
+    const { reads, state, history, nodeId } = this.replica
+    const request = this.#request
+    this.#checkStall()
+    await this.waitUntilRecent(request, timeoutMs)
+    const index = request.since.reduce((a, b) => Math.max(a, b), 0)
+    if (index > state.appliedIndex) {
+      const minimum = reads.positionAt(index)
+      await this.waitUntilRecent({ consistency: 'session', minimum, stalenessMaxMs: 0 }, timeoutMs)
+    }
+    using pinned = await this.#pin(index)
+    this.#stallCheck?.cancel()
+    const position = reads.positionAt(pinned.checkpoint.index)
+    const { tasks } = this.responder.stream
+    for await (const chunk of await tasks.run(() =>
+      checkpointChunks(pinned, request, history.timeMs),
+    )) {
+      await this.waitForCredit(IDLE_MS_MAX)
+      await this.send({ kind: 'pagesChunk', value: { ...chunk, position, nodeId } })
+    }
+  }
+
+  /** `index`: the highest of `since`. */
+  #pin(index: number): Promise<PinnedCheckpoint> {
+    const { snapshots, state } = this.replica
+    const { consistency, minimum } = this.#request
+    if (consistency === 'session' && minimum)
+      return snapshots.pinCheckpoint(Math.max(index, minimum.index), { reusesLast: true })
+    // A stale stream takes the last checkpoint if a fragmented commit keeps the node from a new one.
+    return snapshots.pinCheckpoint(consistency === 'stale' ? index : state.appliedIndex)
+  }
+
+  /** The checkpoint needs the disk and the SQL worker. Without a chunk, the stream can still move to another node. */
+  #checkStall(): void {
+    const { stalls, clock } = this.replica
+    if (stalls.stall) this.interrupt(stalls.refusal('it cannot write a checkpoint'))
+    else this.#stallCheck = clock.setTimer(STALL_CHECK_MS, () => this.#checkStall())
+  }
+}
