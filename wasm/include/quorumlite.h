@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 16                   /* changes when a signature or a layout below does */
+#define QL_ABI 17                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
 #define QL_ROOT_BYTES 32

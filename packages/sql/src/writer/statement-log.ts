@@ -2,8 +2,6 @@ import type { Connection, StatementInputs } from '@quorumlite/sqlite'
 import {
   decodeParameters,
   decodeRows,
-  decodeStatement,
-  encodeStatement,
   type Failure,
   firstTokens,
   firstWord,
@@ -33,6 +31,7 @@ const TIME_MS_MAX = 100
 const FINAL_CODES = new Set(['CANCELLED', 'ENGINE_FAILED'])
 const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
+const LISTED_INTEGER = /(?<=[(,\s])-?\d+(?=\s*[,)])/g
 /** Hidden columns are those of virtual tables, whose key is the rowid. */
 const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from pragma_table_xinfo(?)`
 
@@ -113,15 +112,16 @@ export class StatementLog {
   /** Keeps copies: a statement is a view of a request of any size, and the buffer of a result may move to another thread. */
   #keep(logged: LoggedStatement): void {
     const { statement, outcome } = logged
-    const mayFit = statement.sql.length + statement.parameters.cells.length <= BYTES_MAX
-    const encoded = this.#logged && mayFit ? encodeStatement(statement) : undefined
-    this.#bytes +=
-      (encoded?.length ?? Infinity) + ('code' in outcome ? outcome.message : outcome).length
+    const { cells, names } = statement.parameters
+    this.#bytes += statement.sql.length + cells.length
+    this.#bytes += ('code' in outcome ? outcome.message : outcome).length
+    for (const name of names) this.#bytes += name.length + 1
     const isFull = this.#bytes > BYTES_MAX || this.#logged?.length === STATEMENTS_MAX
-    if (!encoded || isFull) return void (this.#logged = undefined)
-    this.#logged!.push({
+    if (!this.#logged || isFull) return void (this.#logged = undefined)
+    const parameters = { ...statement.parameters, cells: new Uint8Array(cells) }
+    this.#logged.push({
       ...logged,
-      statement: decodeStatement(new Uint8Array(encoded)),
+      statement: { ...statement, parameters },
       outcome: 'code' in outcome ? outcome : new Uint8Array(outcome),
     })
   }
@@ -193,7 +193,7 @@ function hasGeneratedId(
   if (lastInsertRowid.length === 0) return false
   if (sql.length + parameters.cells.length > BYTES_MAX) return true
   const id = String(decodeRows(lastInsertRowid, 1, ['rowid'], 'mixed')[0]![0] as number | bigint)
-  if (new RegExp(`[(,\\s]${id}\\s*[,)]`).test(sql)) return false
+  for (const [literal] of sql.matchAll(LISTED_INTEGER)) if (literal === id) return false
   // Adapters bind numbers as REAL.
   const isId = (value: SqlValue): boolean => typeof value !== 'object' && String(value) === id
   try {

@@ -205,11 +205,6 @@ export class WasmConnection implements Connection, StatementConnection {
     return this.#changes
   }
 
-  get generation(): number | undefined {
-    const ownsSchema = this.#hasTemporaryObjects || this.profile === 'writer'
-    return ownsSchema ? undefined : this.runtime.generation
-  }
-
   get isResettable(): boolean {
     return this.runtime.heap.u32(this.#queryState() + 44) === 0
   }

@@ -12,6 +12,7 @@ import {
   SQLITE_OK,
   SQLITE_MISUSE,
   SQLITE_ROW,
+  SQLITE_STMTSTATUS_REPREPARE,
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
 import { copyOut, joinSlices } from '../module/heap.ts'
@@ -108,8 +109,6 @@ export interface StatementConnection {
   readonly runtime: Runtime
   readonly storeName: string
   readonly integers: IntegerMode
-  /** `Runtime.generation`; undefined if the schema can change without it. */
-  readonly generation: number | undefined
   /** Reads autocommit state, changes and rowid from the header of an output. */
   readState(output: Pointer): void
   /** Called after a run without output: the connection has to query its state again. */
@@ -143,9 +142,8 @@ export class WasmStatement implements Statement {
   #columns: readonly string[] | undefined
   /** Cleared whenever `#columns` is read again. */
   #columnTypes: readonly string[] | undefined
-  /** `Runtime.generation` at the last run, and when `#columns` was read. */
-  #lastRunGeneration: number | undefined
-  #columnsGeneration: number | undefined
+  /** How often SQLite had compiled the statement again when `#columns` was read. */
+  #columnsCompilation = 0
   #parameterNames: readonly (string | undefined)[] | undefined
   readonly #columnName = (column: number): string => this.columns[column] ?? String(column + 1)
 
@@ -173,19 +171,17 @@ export class WasmStatement implements Statement {
 
   get columns(): readonly string[] {
     const pointer = this.usePointer()
-    const { runtime, generation } = this.#connection
+    const runtime = this.#runtime
     // A schema change does not make a statement return rows.
     if (this.#columns?.length === 0) return this.#columns
-    // SQLite recompiles a statement when it runs, so its columns are current if it has run on this
-    // generation.
-    const isCurrent = generation !== undefined && this.#lastRunGeneration === generation
-    if (isCurrent && this.#columns && this.#columnsGeneration === generation) return this.#columns
+    const compilation = runtime.exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
+    if (this.#columns && this.#columnsCompilation === compilation) return this.#columns
     const count = runtime.exports.sqlite3_column_count(pointer)
     this.#columns = Array.from({ length: count }, (_, column) => {
       return runtime.heap.readText(runtime.exports.sqlite3_column_name(pointer, column) >>> 0) ?? ''
     })
     this.#columnTypes = undefined
-    this.#columnsGeneration = isCurrent ? generation : undefined
+    this.#columnsCompilation = compilation
     return this.#columns
   }
 
@@ -450,7 +446,6 @@ export class WasmStatement implements Statement {
     heap.refreshUpTo(output + OUTPUT_HEADER_BYTES)
     const code = heap.i32[output >>> 2] as number
     heap.refreshUpTo(output + heap.i32[(output >>> 2) + 2]!)
-    this.#lastRunGeneration = this.#runtime.generation
     this.#connection.readState(output)
     this.#running = code === SQLITE_ROW
     if (code !== SQLITE_ROW && code !== SQLITE_DONE && code !== SQLITE_OK) throw this.#error(code)

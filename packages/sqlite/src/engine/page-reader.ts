@@ -44,8 +44,6 @@ export function loadPageReader(shared: boolean): Promise<WebAssemblyModule> {
 }
 
 export class RemotePages {
-  /** Changes when a read begins on another version than the previous one. The schema stays the same until then. */
-  generation = 0
   readonly #exports: PageReaderExports
   readonly #sharing: EngineSharing
   readonly #reader: number
@@ -69,7 +67,7 @@ export class RemotePages {
     return {
       remote_pin: (store: Pointer, id: number, to: Pointer): number => {
         const pin = exports.ql_reader_pin(sharing, reader, store, id)
-        if (pin >= 0 && views.copyChanged(mark, to >>> 0, store)) this.generation++
+        if (pin >= 0) views.copy(mark, to >>> 0, READER_MARK_BYTES)
         return pin
       },
       remote_unpin: (store: Pointer, pin: number): void => exports.ql_reader_unpin(store, pin),
@@ -99,9 +97,6 @@ export class RemotePages {
   }
 }
 
-/** A mark begins with version and change id, which identify the content of the store. */
-const MARK_NAME_WORDS = 4
-
 /** Copies from the writer's memory to the reader's. */
 class MemoryPair {
   readonly #from: WebAssemblyMemory
@@ -110,8 +105,6 @@ class MemoryPair {
   #fromWords: Int32Array
   #toBytes: Uint8Array
   #toWords: Int32Array
-  #lastStore: Pointer = 0
-  readonly #lastMark = new Int32Array(MARK_NAME_WORDS)
 
   constructor(from: WebAssemblyMemory, to: WebAssemblyMemory) {
     this.#from = from
@@ -120,21 +113,6 @@ class MemoryPair {
     this.#fromWords = new Int32Array(from.buffer)
     this.#toBytes = new Uint8Array(to.buffer)
     this.#toWords = new Int32Array(to.buffer)
-  }
-
-  /** Copies a mark. Returns whether mark or store differ from the last call. */
-  copyChanged(from: Pointer, to: Pointer, store: Pointer): boolean {
-    this.copy(from, to, READER_MARK_BYTES)
-    const at = to >>> 2
-    let changed = this.#lastStore !== store
-    this.#lastStore = store
-    for (let word = 0; word < MARK_NAME_WORDS; word++) {
-      const now = this.#toWords[at + word] as number
-      if (this.#lastMark[word] === now) continue
-      this.#lastMark[word] = now
-      changed = true
-    }
-    return changed
   }
 
   copy(from: Pointer, to: Pointer, bytes: number): void {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 16
+export const ABI_VERSION = 17
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -23,6 +23,7 @@ export const SQLITE_DONE = 101
 export const SQLITE_ABORT_ROLLBACK = 516
 export const SQLITE_ERROR_SNAPSHOT = 769
 export const SQLITE_PREPARE_PERSISTENT = 1
+export const SQLITE_STMTSTATUS_REPREPARE = 5
 export const QL_PREPARE_HOST_CONTROL = 0x10000
 export const SQLITE_FULL = 13
 /** The type of a value. */
@@ -208,6 +209,7 @@ export interface Exports {
   sqlite3_errmsg(connection: Pointer): Pointer
   sqlite3_extended_errcode(connection: Pointer): number
   sqlite3_error_offset(connection: Pointer): number
+  sqlite3_stmt_status(statement: Pointer, counter: number, reset: number): number
   sqlite3_column_count(statement: Pointer): number
   sqlite3_column_name(statement: Pointer, column: number): Pointer
   sqlite3_column_decltype(statement: Pointer, column: number): Pointer

@@ -72,13 +72,11 @@ export class Runtime {
   readonly connections: Map<Pointer, { abandon(): void }> = new Map()
   /** The number of traps so far. */
   traps = 0
-  readonly #remote: RemotePages | undefined
   #closed: ClosedReason | undefined
   #cause: unknown
 
   constructor(options: RuntimeOptions) {
     this.interrupts = new Interrupts(options)
-    this.#remote = options.remote
     this.scratch = new ScratchHandles(options.createScratchFile ?? noScratchFile)
     const { exports, memory, unwind } = instantiate({
       ...options,
@@ -94,11 +92,6 @@ export class Runtime {
     this.exports = exports
     this.unwind = unwind
     this.heap = new Heap(memory, exports)
-  }
-
-  /** In a reader engine: changes when a read begins on another version than the previous one. */
-  get generation(): number | undefined {
-    return this.#remote?.generation
   }
 
   get closedReason(): ClosedReason | undefined {
