@@ -1,4 +1,4 @@
-// How the frequent messages of reads and writes are packed. All others are cloned.
+// How the frequent messages of reads, writes and transactions are packed. All others are cloned.
 
 import assert from 'node:assert'
 import { COALESCED_WRITES_BYTES_MAX } from '@quorumlite/wire'
@@ -22,6 +22,9 @@ const Tag = {
   executed: 6,
   applied: 7,
   rows: 8,
+  step: 9,
+  commit: 10,
+  stepped: 11,
 } as const
 
 export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
@@ -52,6 +55,18 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
       case 'markApplied':
         writer.u8(Tag.markApplied)
         writer.number(command.index)
+        return true
+      case 'step':
+        if (command.statement.length > PACKED_BYTES_MAX || command.begin) return false
+        writer.u8(Tag.step)
+        writer.number(command.requestId)
+        writer.number(command.transaction)
+        writer.bytes(command.statement)
+        return true
+      case 'commit':
+        writer.u8(Tag.commit)
+        writer.number(command.requestId)
+        writer.number(command.transaction)
         return true
       case 'query': {
         const { requestId, database, statement, credit } = command
@@ -94,6 +109,15 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         }
       case Tag.markApplied:
         return { kind: 'markApplied', index: reader.number() }
+      case Tag.step:
+        return {
+          kind: 'step',
+          requestId: reader.number(),
+          transaction: reader.number(),
+          statement: reader.bytes(),
+        }
+      case Tag.commit:
+        return { kind: 'commit', requestId: reader.number(), transaction: reader.number() }
       default: {
         assert(tag === Tag.query, 'a tag stands for a command')
         const requestId = reader.number()
@@ -133,6 +157,13 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         writer.u8(Tag.applied)
         writer.number(report.index)
         return true
+      case 'stepped':
+        if (report.result.length > PACKED_BYTES_MAX) return false
+        writer.u8(Tag.stepped)
+        writer.number(report.requestId)
+        writer.bytes(report.result)
+        writer.flag(report.yields ?? false)
+        return true
       case 'rows':
         if (report.cells.length > PACKED_BYTES_MAX || !areShort(report.columns)) return false
         if (report.columnTypes && !areShort(report.columnTypes)) return false
@@ -168,6 +199,13 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         }
       case Tag.applied:
         return { kind: 'applied', index: reader.number() }
+      case Tag.stepped:
+        return {
+          kind: 'stepped',
+          requestId: reader.number(),
+          result: reader.bytes(),
+          yields: reader.flag(),
+        }
       default:
         assert(tag === Tag.rows, 'a tag stands for a report')
         return {
