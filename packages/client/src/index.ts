@@ -96,7 +96,7 @@ export {
   toAdapterSettings,
 } from './scripts/run-statement.ts'
 export { fromDriverRows, toDriverParameters } from './scripts/adapter-values.ts'
-export { parseSettingChange } from './scripts/handle-settings.ts'
+export { keepingForeignKeys, parseSettingChange } from './scripts/handle-settings.ts'
 export { applyMigration, type Migration } from './scripts/apply-migration.ts'
 export {
   endsTransaction,

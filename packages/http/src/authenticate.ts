@@ -20,6 +20,7 @@ export function createAuthentication(
       clients.acquire(token) ?? (await clients.login(token, incoming?.socket.remoteAddress ?? ''))
     const body = new BodyReader(c.req.raw, incoming, limits, bodies, entry)
     c.set('client', entry.client)
+    c.set('caller', entry)
     c.set('user', user)
     c.set('body', body)
     try {

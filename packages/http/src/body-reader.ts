@@ -7,7 +7,7 @@ import * as v from 'valibot'
 import { badRequest, HttpError } from './http-error.ts'
 import type { GatewayLimits } from './options.ts'
 
-/** Bytes of request bodies that are in memory: of the gateway, or of one token. */
+/** Bytes of bodies that are in memory: of the gateway, or of one token. */
 export interface BodyAccount {
   bodyBytes: number
 }
@@ -47,9 +47,28 @@ export class BodyReader {
   }
 
   async text(): Promise<string> {
-    const bytes = await this.#collect()
-    if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8')
-    return bytes.toString()
+    const declared = this.#incoming?.headers['content-length']
+    if (Number(declared) > this.#limits.bodyBytesMax) throw this.#tooLarge()
+    return toText(await this.#collect(this.#open()))
+  }
+
+  /** As `text`, for a caller that has begun to read `chunks()`. */
+  async textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+    return toText(await this.#collect(Readable.from(chunks)))
+  }
+
+  /**
+   * Counts a response until the returned function is called. Undefined if the token or the gateway
+   * is beyond its limit already.
+   */
+  holdResponse(bytes: number): (() => void) | undefined {
+    if (!this.#fits(0)) return undefined
+    const charge = (amount: number): void => {
+      this.#ofGateway.bodyBytes += amount
+      this.#ofToken.bodyBytes += amount
+    }
+    charge(bytes)
+    return () => charge(-bytes)
   }
 
   /** A body of any size, for a consumer that keeps little of it. The time limit applies to each chunk. */
@@ -85,11 +104,8 @@ export class BodyReader {
   }
 
   /** With events, because an async iterator takes several times as long for a small body. */
-  #collect(): Promise<Buffer> {
+  #collect(source: Readable): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const declared = this.#incoming?.headers['content-length']
-      if (Number(declared) > this.#limits.bodyBytesMax) throw this.#tooLarge()
-      const source = this.#open()
       const chunks: Buffer[] = []
       const recent: Buffer[] = []
       const fail = (error: HttpError): void => {
@@ -107,7 +123,7 @@ export class BodyReader {
       }
       const timer = systemClock.setTimer(this.#limits.bodyTimeoutMs, () => fail(this.#tooSlow()))
       source.on('data', onData)
-      source.on('error', () => fail(incomplete()))
+      source.on('error', (error) => fail(error instanceof HttpError ? error : incomplete()))
       source.on('end', () => {
         timer.cancel()
         chunks.push(...recent)
@@ -117,15 +133,16 @@ export class BodyReader {
   }
 
   #refusalOf(bytes: number): HttpError | undefined {
-    const { bodyBytesMax, bodiesBytesMax } = this.#limits
-    if (this.#bytes + bytes > bodyBytesMax) return this.#tooLarge()
-    const totalMax = Math.max(bodiesBytesMax, 2 * bodyBytesMax)
-    const fits =
-      this.#ofGateway.bodyBytes + bytes <= totalMax &&
-      this.#ofToken.bodyBytes + bytes <= totalMax / 2
-    if (fits) return undefined
-    const message = 'the bodies of unanswered requests take too much memory (limit bodiesBytesMax)'
-    return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Send fewer large requests at once.')
+    if (this.#bytes + bytes > this.#limits.bodyBytesMax) return this.#tooLarge()
+    return this.#bytes + bytes <= SMALL_BODY_BYTES || this.#fits(bytes)
+      ? undefined
+      : tooManyBodies()
+  }
+
+  #fits(bytes: number): boolean {
+    const totalMax = Math.max(this.#limits.bodiesBytesMax, 2 * this.#limits.bodyBytesMax)
+    const [ofGateway, ofToken] = [this.#ofGateway.bodyBytes, this.#ofToken.bodyBytes]
+    return ofGateway + bytes <= totalMax && ofToken + bytes <= totalMax / 2
   }
 
   #charge(bytes: number): void {
@@ -146,6 +163,19 @@ export class BodyReader {
 }
 
 const CHUNKS_JOINED = 1024
+/** Such bodies are always accepted: the number of connections bounds their memory. */
+export const SMALL_BODY_BYTES: number = 16 * 1024
+
+export function tooManyBodies(): HttpError {
+  const message =
+    'unanswered requests and unread responses take too much memory (limit bodiesBytesMax)'
+  return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Send fewer large requests at once.')
+}
+
+function toText(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8')
+  return bytes.toString()
+}
 
 function incomplete(): HttpError {
   return badRequest('the connection has ended within the body')

@@ -2,9 +2,11 @@
 
 import type { HttpBindings } from '@hono/node-server'
 import type { Client } from '@quorumlite/client'
+import { checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './body-reader.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
+import type { TokenClient } from './token-clients.ts'
 
 /** The variables are set by `authenticate`. The bindings are missing in `gateway.fetch()`. */
 export interface GatewayEnv {
@@ -18,6 +20,8 @@ export interface GatewayEnv {
     /** The user of Basic authentication; otherwise empty. */
     user: string
     body: BodyReader
+    /** The entry of the token in the cache of clients. */
+    caller: TokenClient
   }
 }
 
@@ -32,4 +36,11 @@ export interface GatewayContext {
   readonly authenticate: MiddlewareHandler<GatewayEnv>
   /** Aborted when the gateway begins to close. Responses that have no end must stop then. */
   readonly closing: AbortSignal
+}
+
+/** From the path, or else from the user of Basic authentication: some clients discard a path. @throws QuorumliteError INVALID_NAME */
+export function databaseOf(c: RequestContext, { database }: GatewayContext): string {
+  const name = c.req.param('database') ?? (c.var.user || database)
+  checkDatabaseName(name)
+  return name
 }

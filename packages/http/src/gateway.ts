@@ -7,9 +7,11 @@ import { createApiRoutes } from './api/routes.ts'
 import { createAuthentication } from './authenticate.ts'
 import { createConsoleRoutes } from './console/routes.ts'
 import type { GatewayContext, GatewayEnv } from './context.ts'
+import { createHranaRoutes } from './hrana/routes.ts'
 import { describeError, HttpError } from './http-error.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
 import { respondError } from './respond.ts'
+import { createRqliteRoutes } from './rqlite/routes.ts'
 import { TokenClients } from './token-clients.ts'
 
 /** Answers HTTP requests with the rights of their tokens. It has no data and no rights of its own. */
@@ -66,11 +68,17 @@ function createApp(context: GatewayContext): Hono<GatewayEnv> {
   const app = new Hono<GatewayEnv>()
   if (origins.length > 0)
     app.use(cors({ origin: origins.includes('*') ? '*' : [...origins], maxAge: 600 }))
+  for (const routes of [createHranaRoutes(context), createRqliteRoutes(context)])
+    app.route('/', routes).route('/d/:database', routes)
   app.route('/api', createApiRoutes(context))
   if (hasConsole) app.route('/console', createConsoleRoutes(context))
   app.notFound((c) => {
     const message = `there is no endpoint for ${c.req.method} at this path`
-    return respondError(c, new HttpError(404, 'NOT_FOUND', message, 'See docs/http.md.'))
+    // `@libsql/client` drops the last part of a URL that does not end with a slash.
+    const hint = /^\/d\/v\d\//.test(c.req.path)
+      ? 'The URL of a database has to end with a slash: /d/NAME/.'
+      : 'See docs/http.md.'
+    return respondError(c, new HttpError(404, 'NOT_FOUND', `${message}. ${hint}`, hint))
   })
   app.onError((err, c) => {
     if (describeError(err).status === 500)

@@ -50,7 +50,9 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
 }
 
 /** Whether a write has or may have been committed although its call has failed. */
-export function mayBeCommitted({ code, details }: QuorumliteError): boolean {
+export function mayBeCommitted(error: unknown): boolean {
+  if (!(error instanceof QuorumliteError)) return false
+  const { code, details } = error
   const { outcome } = details as { outcome?: string }
   if (outcome !== undefined) return outcome !== 'not-executed'
   return code === 'OUTCOME_UNKNOWN' || code === 'RESULT_NOT_KEPT'

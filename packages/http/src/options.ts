@@ -5,22 +5,24 @@ import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@qu
 export interface GatewayLimits {
   /** One request body, except the file of a load. Default: 16 MiB. */
   readonly bodyBytesMax: number
-  /** The bodies of all unanswered requests. One token gets half of it. Default: 128 MiB. */
+  /** The bodies of all unanswered requests and unread responses. One token gets half of it. Default: 128 MiB. */
   readonly bodiesBytesMax: number
   /** The time in which a body has to arrive; for a loaded file, each chunk. Default: 30 s. */
   readonly bodyTimeoutMs: number
-  /** The rows of one response, except that of a cursor. Default: 32 MiB. */
+  /** The rows of one response, except that of a cursor. Default: 10 MiB. */
   readonly responseBytesMax: number
-  /** The time limit of a statement or an atomic batch. Default: 30 s. */
+  /** The time limit of a statement or an atomic batch. A transaction asks for as much. Default: 30 s. */
   readonly timeoutMs: number
   /** Tokens with open connections to the cluster. The one that was idle longest is closed. Default: 256. */
   readonly tokensMax: number
   /** Failed logins of one IP address within 10 s. Tokens in use are not affected. Default: 20. */
   readonly failedLoginsMax: number
-  /** Hrana streams of one token that have a transaction, stored SQL or a setting. Default: 256. */
+  /** Hrana streams of one token that have a transaction or stored SQL. Default: 256. */
   readonly streamsPerTokenMax: number
   /** The time after which such a stream expires without a request. Default: 60 s. */
   readonly streamIdleMs: number
+  /** The time after which a transaction that holds the writer is rolled back without a request. Default: 10 s. */
+  readonly transactionIdleMs: number
   /** Open connections to the server of `serveGateway`. Default: 4,096. */
   readonly connectionsMax: number
 }
@@ -29,12 +31,13 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   bodyBytesMax: 16 << 20,
   bodiesBytesMax: 128 << 20,
   bodyTimeoutMs: 30_000,
-  responseBytesMax: 32 << 20,
+  responseBytesMax: 10 << 20,
   timeoutMs: 30_000,
   tokensMax: 256,
   failedLoginsMax: 20,
   streamsPerTokenMax: 256,
   streamIdleMs: 60_000,
+  transactionIdleMs: 10_000,
   connectionsMax: 4096,
 }
 

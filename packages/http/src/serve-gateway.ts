@@ -84,8 +84,8 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
   const stop = async (drainMs: number): Promise<void> => {
     certificate?.close()
     await drain(server, drainMs)
-    await gateway.close()
     server.closeAllConnections()
+    await gateway.close()
   }
   try {
     await once(server.listen({ host, port: Number(port) }), 'listening')

@@ -19,7 +19,7 @@ export interface TokenClient extends BodyAccount {
   readonly token: string
   readonly client: Client
   readonly transport: Dialer | undefined
-  /** Requests that use the client. */
+  /** Requests and streams that use the client. */
   users: number
   usedAtMs: number
 }
@@ -36,7 +36,9 @@ export class TokenClients {
   readonly #draining = new Set<Promise<void>>()
   /** By address: logins that have failed in this window. */
   readonly #failures = new Map<string, number>()
-  readonly #closed = new AbortController()
+  /** Each ends a login in progress. */
+  readonly #aborts = new Set<() => void>()
+  #isClosed = false
   readonly #sweeper = setInterval(() => this.#sweep(), FAILURE_WINDOW_MS).unref()
 
   constructor(options: GatewayOptions, limits: GatewayLimits) {
@@ -80,13 +82,15 @@ export class TokenClients {
 
   async close(): Promise<void> {
     clearInterval(this.#sweeper)
-    this.#closed.abort()
+    this.#isClosed = true
+    for (const abort of this.#aborts) abort()
     await Promise.allSettled(this.#logins.values())
     for (const entry of this.#clients.values()) this.#remove(entry, 0)
     await Promise.all(this.#draining)
   }
 
   async #login(token: string, address: string): Promise<TokenClient> {
+    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the gateway was closed')
     const failures = this.#failures.get(address) ?? 0
     if (failures >= this.#limits.failedLoginsMax)
       throw tooMany('too many logins from this address have failed (limit failedLoginsMax)')
@@ -108,18 +112,21 @@ export class TokenClients {
 
   async #connect(token: string): Promise<TokenClient> {
     const { addresses, createTransport, database = 'main' } = this.#options
-    const { signal } = this.#closed
-    if (signal.aborted) throw new QuorumliteError('CLOSED', 'the gateway was closed')
     const transport = await createTransport?.()
+    const login = new AbortController()
+    const abort = (): void => login.abort()
+    const timer = systemClock.setTimer(LOGIN_TIMEOUT_MS, abort)
+    this.#aborts.add(abort)
+    if (this.#isClosed) abort()
     try {
       const client = await connect({
         addresses: typeof addresses === 'function' ? addresses() : addresses,
         token,
         database,
         integers: 'mixed',
-        timeoutMs: LOGIN_TIMEOUT_MS,
+        timeoutMs: this.#limits.timeoutMs,
         rowsBytesMax: this.#limits.responseBytesMax,
-        signal,
+        signal: login.signal,
         ...(transport && { transport }),
       })
       return { token, client, transport, users: 0, usedAtMs: systemClock.nowMs(), bodyBytes: 0 }
@@ -129,6 +136,9 @@ export class TokenClients {
       if (!(error instanceof QuorumliteError) || error.code === 'AUTHENTICATION_FAILED') throw error
       this.#options.logger?.error({ err: error }, 'the gateway cannot connect to the cluster')
       throw new QuorumliteError('UNAVAILABLE', 'the gateway cannot connect to the cluster')
+    } finally {
+      timer.cancel()
+      this.#aborts.delete(abort)
     }
   }
 

@@ -1,0 +1,82 @@
+// The parts of Hrana's responses, as JSON text. Objects for `JSON.stringify` would take several
+// times the memory of the rows.
+
+import type { ColumnTypes } from '@quorumlite/client'
+import type { SqlValue } from '@quorumlite/wire'
+import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
+import { realToJson } from '../sql/json-number.ts'
+import type { SqlResult } from '../sql/request-scope.ts'
+import type { SqlError } from '../sql/sql-session.ts'
+
+/** https://sqlite.org/rescode.html, as far as statements can cause them. */
+const SQLITE_CODES: Readonly<Record<number, string>> = {
+  1: 'ERROR',
+  4: 'ABORT',
+  6: 'LOCKED',
+  7: 'NOMEM',
+  8: 'READONLY',
+  11: 'CORRUPT',
+  13: 'FULL',
+  18: 'TOOBIG',
+  19: 'CONSTRAINT',
+  20: 'MISMATCH',
+  21: 'MISUSE',
+  25: 'RANGE',
+  275: 'CONSTRAINT_CHECK',
+  787: 'CONSTRAINT_FOREIGNKEY',
+  1299: 'CONSTRAINT_NOTNULL',
+  1555: 'CONSTRAINT_PRIMARYKEY',
+  1811: 'CONSTRAINT_TRIGGER',
+  2067: 'CONSTRAINT_UNIQUE',
+  2579: 'CONSTRAINT_ROWID',
+  3091: 'CONSTRAINT_DATATYPE',
+}
+
+/** Our codes for which libSQL's server has another name. */
+const LIBSQL_CODES: Readonly<Record<string, string>> = {
+  PARAMETER_COUNT: 'ARGS_INVALID',
+  RESULT_TOO_LARGE: 'RESPONSE_TOO_LARGE',
+}
+
+export function encodeError(error: SqlError): string {
+  const message = messageOf(error)
+  const sqliteCode = sqliteCodeOf(error)
+  if (sqliteCode === undefined) {
+    const code = codeOf(error)
+    return JSON.stringify({ message, code: LIBSQL_CODES[code] ?? code })
+  }
+  const primary = SQLITE_CODES[sqliteCode & 0xff] ?? 'ERROR'
+  const extended = SQLITE_CODES[sqliteCode] ?? primary
+  return JSON.stringify({ message, code: `SQLITE_${primary}`, extended_code: `SQLITE_${extended}` })
+}
+
+export function encodeResult(result: SqlResult): string {
+  const { columns, columnTypes, rows, changes } = result
+  // Some clients demand the statistics. The time is not measured.
+  const statistics = `"rows_read":${rows.length},"rows_written":${changes},"query_duration_ms":0`
+  return `{"cols":${encodeColumns(columns, columnTypes)},"rows":[${rows.map(encodeRow).join()}],${encodeChanges(result)},${statistics}}`
+}
+
+/** Two fields, without braces. */
+export function encodeChanges({ changes, lastInsertRowid }: SqlResult): string {
+  const rowid = lastInsertRowid === undefined ? 'null' : `"${lastInsertRowid}"`
+  return `"affected_row_count":${changes},"last_insert_rowid":${rowid}`
+}
+
+export function encodeColumns(columns: readonly string[], types: ColumnTypes = []): string {
+  return JSON.stringify(columns.map((name, i) => ({ name, decltype: types[i] ?? null })))
+}
+
+export function encodeRow(row: readonly SqlValue[]): string {
+  return `[${row.map(encodeValue).join()}]`
+}
+
+function encodeValue(value: SqlValue): string {
+  if (value === null) return '{"type":"null"}'
+  if (typeof value === 'bigint') return `{"type":"integer","value":"${value}"}`
+  if (typeof value === 'string') return `{"type":"text","value":${JSON.stringify(value)}}`
+  if (typeof value === 'number') return `{"type":"float","value":${realToJson(value)}}`
+  const padded = Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  // The client for Go refuses padding.
+  return `{"type":"blob","base64":"${padded.slice(0, Math.ceil((value.length * 4) / 3))}"}`
+}

@@ -1,0 +1,55 @@
+// `/status`, `/nodes` and `/readyz`, as far as clients read them. Clients look for the HTTP address
+// of the leader there. Every gateway finds the leader itself, so they get the one that they have used.
+
+import { clusterOf } from '@quorumlite/cluster'
+import { formatAddress } from '@quorumlite/transport'
+import type { RequestContext } from '../context.ts'
+import { signalOf } from '../sql/request-scope.ts'
+
+/** The release of rqlite whose API this is. Some clients compare it. */
+const API_VERSION = 'v8.0.0'
+const TIMEOUT_MS = 5000
+
+export async function answerStatus(c: RequestContext): Promise<Response> {
+  const id = String(await leaderOf(c))
+  const nodes = c.var.client.members.map(({ nodeId, addresses }) => ({
+    id: String(nodeId),
+    addr: formatAddress(addresses[0] ?? ''),
+  }))
+  const leader = { node_id: id, addr: nodes.find((node) => node.id === id)?.addr ?? '' }
+  const metadata = { [id]: { api_addr: new URL(c.req.url).host } }
+  return c.json({
+    build: { version: API_VERSION, product: 'quorumlite' },
+    store: { ready: true, leader, nodes, metadata },
+  })
+}
+
+export async function answerNodes(c: RequestContext): Promise<Response> {
+  const leaderId = await leaderOf(c)
+  const status = await clusterOf(c.var.client).status({ signal: signalOf(c) })
+  const { ver, nonvoters } = c.req.query()
+  const nodes = status.nodes
+    .filter(({ role }) => role === 'voter' || nonvoters !== undefined)
+    .map(({ member, role, error }) => ({
+      id: String(member.nodeId),
+      // For one node only: a client would repeat a write at each address.
+      ...(member.nodeId === leaderId && { api_addr: new URL(c.req.url).origin }),
+      addr: formatAddress(member.addresses[0] ?? ''),
+      voter: role === 'voter',
+      reachable: !error,
+      leader: member.nodeId === leaderId,
+      ...(error && { error: error.message }),
+    }))
+  return c.json(ver === '2' ? { nodes } : Object.fromEntries(nodes.map((node) => [node.id, node])))
+}
+
+/** Without a token, the gateway cannot ask the cluster. */
+export async function answerReady(c: RequestContext): Promise<Response> {
+  if (!c.get('client')) return c.text('[+]node ok\n')
+  await leaderOf(c)
+  return c.text('[+]node ok\n[+]leader ok\n[+]store ok\n')
+}
+
+function leaderOf(c: RequestContext): Promise<number> {
+  return c.var.client.waitForLeader({ timeoutMs: TIMEOUT_MS, signal: signalOf(c) })
+}

@@ -1,0 +1,202 @@
+// `/db/execute`, `/db/query` and `/db/request`. Each request is one session.
+
+import type { ReadOptions } from '@quorumlite/client'
+import { systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { endsClient } from '../authenticate.ts'
+import { databaseOf, type GatewayContext, type RequestContext } from '../context.ts'
+import { badRequest, describeError, mayBeCommitted } from '../http-error.ts'
+import { respondJson } from '../respond.ts'
+import { codeOf } from '../sql/error-text.ts'
+import { type ParsedSql, parseSql } from '../sql/parse-sql.ts'
+import { RequestScope } from '../sql/request-scope.ts'
+import { type SqlError, SqlSession, type Statement } from '../sql/sql-session.ts'
+import {
+  type Outcome,
+  refuseUnusedOff,
+  type Step,
+  StepRunner,
+  toSqlError,
+} from '../sql/step-runner.ts'
+import { encodeResult, errorText } from './encode.ts'
+import { parseStatements } from './parse-statements.ts'
+
+export type Endpoint = 'execute' | 'query' | 'request'
+
+export interface RunOutcome {
+  readonly outcomes: Outcome[]
+  /** Of the request as a whole. */
+  readonly error: SqlError | undefined
+}
+
+const BEGIN = parseSql('BEGIN')
+const COMMIT = parseSql('COMMIT')
+/** Nothing is weaker than `linearizable` here, except `none`. */
+const LEVELS = ['none', 'weak', 'strong', 'linearizable', 'auto']
+const UNITS_MS: Readonly<Record<string, number>> = {
+  ns: 1e-6,
+  us: 1e-3,
+  ms: 1,
+  s: 1e3,
+  m: 6e4,
+  h: 36e5,
+}
+
+export async function answerStatements(
+  c: RequestContext,
+  context: GatewayContext,
+  endpoint: Endpoint,
+): Promise<Response> {
+  const startMs = systemClock.nowMs()
+  const flags = c.req.query()
+  const scope = new RequestScope(c, context.limits.responseBytesMax, toReadOptions(flags))
+  const statements = (await readStatements(c)).filter(({ parsed }) => parsed.kind !== 'empty')
+  const steps = statements.map(({ parsed, params }): Step => {
+    const refusal = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
+    // As in rqlite, the rows of RETURNING are sent, and those of a query are not.
+    return { parsed, params, wantsRows: endpoint !== 'execute' || parsed.kind !== 'read', refusal }
+  })
+  const session = new SqlSession(c.var.client, databaseOf(c, context))
+  const { outcomes, error } = await ('transaction' in flags
+    ? runTransaction(steps, session, scope, endpoint === 'query')
+    : runSteps(steps, session, scope))
+  throwIfNothingRan(outcomes[0]?.error ?? error, scope)
+  const format = { associative: 'associative' in flags, blobArray: 'blob_array' in flags }
+  const results = outcomes.flatMap((outcome, i) => {
+    if (!outcome) return []
+    if (outcome.error) return JSON.stringify({ error: errorText(outcome.error) })
+    return steps[i]!.wantsRows ? encodeResult(outcome.result, format) : '{}'
+  })
+  const fields = [
+    `"results":[${results.join()}]`,
+    error ? `"error":${JSON.stringify(errorText(error))},"code":"${codeOf(error)}"` : '',
+    'timings' in flags ? `"time":${(systemClock.nowMs() - startMs) / 1000}` : '',
+    'queue' in flags ? `"sequence_number":${c.var.client.position?.index ?? 0}` : '',
+  ]
+  const json = `{${fields.filter(Boolean).join()}}`
+  const text = 'pretty' in flags ? indent(json) : json
+  // A result with an error means to clients that its statement had no effect.
+  if (mayBeCommitted(error)) return c.body(text, 409, { 'content-type': 'application/json' })
+  return respondJson(c, text, scope.hasWritten)
+}
+
+/** Runs steps to the end of their session. A transaction that they leave open is rolled back. */
+export async function runSteps(
+  steps: readonly Step[],
+  session: SqlSession,
+  scope: RequestScope,
+): Promise<RunOutcome> {
+  refuseUnusedOff(steps)
+  const runner = new StepRunner(steps, session, scope)
+  const { outcomes } = runner
+  try {
+    await runner.run()
+    if (session.isAutocommit || outcomes.some((outcome) => outcome?.error))
+      return { outcomes, error: undefined }
+    const message = 'the request has begun a transaction without a COMMIT, so it was rolled back'
+    return failLast(
+      outcomes,
+      new QuorumliteError('TRANSACTION_ROLLED_BACK', message, { hint: 'Use ?transaction.' }),
+    )
+  } catch (error) {
+    return { outcomes, error: toSqlError(error) }
+  } finally {
+    session.close()
+  }
+}
+
+/** Errors of the token, the database and the cluster get their HTTP status, if a retry would be harmless. */
+export function throwIfNothingRan(error: SqlError | undefined, scope: RequestScope): void {
+  if (!error || scope.hasWritten) return
+  if (endsClient(error) || describeError(error).status > 400) throw error
+}
+
+async function runTransaction(
+  statements: readonly Step[],
+  session: SqlSession,
+  scope: RequestScope,
+  isQuery: boolean,
+): Promise<RunOutcome> {
+  const control = (parsed: ParsedSql): Step => ({ parsed, wantsRows: false })
+  const begin = control(isQuery ? { sql: BEGIN.sql, kind: 'begin', mode: 'readOnly' } : BEGIN)
+  const rest = [...statements.map(refusingControl), control(COMMIT)]
+  const steps = [
+    begin,
+    ...rest.map((step, i) => ({ ...step, condition: { type: 'ok', step: i } as const })),
+  ]
+  const { outcomes: all, error } = await runSteps(steps, session, scope)
+  const outcomes = all.slice(1, statements.length + 1)
+  if (error) return { outcomes: [], error }
+  if (all[0]?.error) return failLast([undefined], all[0].error)
+  const ofCommit = all[statements.length + 1]?.error
+  return ofCommit ? failLast(outcomes, ofCommit) : { outcomes, error: undefined }
+}
+
+/** Statements after a COMMIT or ROLLBACK would run outside the transaction. */
+function refusingControl(step: Step): Step {
+  if (step.parsed.kind !== 'commit' && step.parsed.kind !== 'rollback') return step
+  const message = 'a request with ?transaction cannot end its transaction itself'
+  return { ...step, refusal: new QuorumliteError('STATEMENT_REFUSED', message, { hint: '' }) }
+}
+
+/** Some clients read only the errors of results, and others only that of the request. */
+function failLast(outcomes: readonly Outcome[], error: SqlError): RunOutcome {
+  return { outcomes: [...outcomes.slice(0, -1), { error }], error }
+}
+
+async function readStatements(c: RequestContext): Promise<Statement[]> {
+  if (c.req.method !== 'POST') {
+    const sql = c.req.query('q')
+    if (!sql) throw badRequest('the parameter q is missing', 'Send /db/query?q=SELECT+1.')
+    return [{ parsed: parseSql(sql) }]
+  }
+  const text = await c.var.body.text()
+  const isPlain = c.req.header('content-type')?.startsWith('text/plain') && !/^\s*\[/.test(text)
+  return isPlain ? [{ parsed: parseSql(text) }] : parseStatements(text)
+}
+
+function refusalOfQuery({ kind }: ParsedSql): QuorumliteError | undefined {
+  if (kind === 'read' || kind === 'setting') return undefined
+  const message =
+    kind === 'script'
+      ? 'a query has to be one statement'
+      : 'attempt to change database via query operation'
+  return new QuorumliteError('SQL_ERROR', message, { details: { sqliteCode: 8 } })
+}
+
+function toReadOptions({ level, freshness }: Record<string, string>): ReadOptions {
+  const name = level?.toLowerCase()
+  if (name && !LEVELS.includes(name))
+    throw badRequest(`level has to be one of ${LEVELS.join(', ')}`)
+  if (name !== 'none') return {}
+  const maxStalenessMs = freshness ? toMs(freshness) : 0
+  return { consistency: 'stale', readFrom: 'any', ...(maxStalenessMs > 0 && { maxStalenessMs }) }
+}
+
+/** A duration of Go, such as `1m30s`. */
+function toMs(duration: string): number {
+  let ms = 0
+  const rest = duration
+    .slice(0, 64)
+    .replaceAll(/(\d+(?:\.\d+)?)(ns|us|ms|s|m|h)/g, (_, count, unit: string) => {
+      ms += Number(count) * UNITS_MS[unit]!
+      return ''
+    })
+  if (rest !== '' && duration !== '0') throw badRequest('freshness has to be a duration such as 1s')
+  return Math.min(Math.ceil(ms), 2 ** 31 - 1)
+}
+
+/** Works on the text, because parsing would round large integers. */
+function indent(json: string): string {
+  let depth = 0
+  let isInString = false
+  const newLine = (): string => `\n${'    '.repeat(depth)}`
+  const indented = json.replaceAll(/\\.|"|\[\]|\{\}|[[\]{},:]/g, (token) => {
+    if (token === '"') isInString = !isInString
+    if (isInString || token === '"' || token.length === 2) return token
+    if (token === ':') return ': '
+    depth += '[{'.includes(token) ? 1 : ']}'.includes(token) ? -1 : 0
+    return ']}'.includes(token) ? newLine() + token : token + newLine()
+  })
+  return `${indented}\n`
+}

@@ -1,0 +1,80 @@
+// The results of rqlite, as JSON text: integers have all their digits, and empty fields are left out.
+
+import type { SqlValue } from '@quorumlite/wire'
+import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
+import { realToJson } from '../sql/json-number.ts'
+import type { SqlResult } from '../sql/request-scope.ts'
+import type { SqlError } from '../sql/sql-session.ts'
+
+export interface ResultFormat {
+  /** Rows as objects. */
+  readonly associative: boolean
+  /** Blobs as arrays of bytes instead of base64. */
+  readonly blobArray: boolean
+}
+
+/** For columns of these types, rqlite returns times in the format of RFC 3339, and its clients expect that. */
+const TIME_TYPES: ReadonlySet<string> = new Set(['date', 'datetime', 'timestamp'])
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/
+/** As in go-sqlite3, a larger number is in milliseconds. */
+const SECONDS_MAX = 1e12
+/** The names that all rows of a result repeat. The limit of its size does not count them. */
+const KEYS_CHARS_MAX = 32 << 20
+
+export function encodeResult(result: SqlResult, format: ResultFormat): string {
+  const { columns, columnTypes, rows, changes, lastInsertRowid } = result
+  if (columns.length === 0) {
+    const fields = [
+      lastInsertRowid ? `"last_insert_id":${lastInsertRowid}` : '',
+      changes ? `"rows_affected":${changes}` : '',
+      format.associative ? '"rows":null' : '',
+    ]
+    return `{${fields.filter(Boolean).join()}}`
+  }
+  const types = columns.map((_, i) => columnTypes?.[i]?.toLowerCase() ?? typeOf(rows[0]?.[i]))
+  const valuesOf = (row: readonly SqlValue[]): string[] =>
+    row.map((value, i) => encodeValue(value, types[i]!, format))
+  if (!format.associative) {
+    const values = rows.map((row) => `[${valuesOf(row).join()}]`).join()
+    return `{"columns":${JSON.stringify(columns)},"types":${JSON.stringify(types)}${values && `,"values":[${values}]`}}`
+  }
+  const keys = columns.map((name) => `${JSON.stringify(name)}:`)
+  if (keys.join('').length * rows.length > KEYS_CHARS_MAX)
+    return '{"error":"the statement has run, but its rows are too large with their column names: leave out ?associative"}'
+  const toObject = (values: readonly string[]): string =>
+    `{${values.map((value, i) => keys[i] + value).join()}}`
+  const objects = rows.map((row) => toObject(valuesOf(row)))
+  return `{"types":${toObject(types.map((type) => JSON.stringify(type)))},"rows":[${objects.join()}]}`
+}
+
+/** rqlite has no field for a code, so the text begins with it, unless it is from SQLite. */
+export function errorText(error: SqlError): string {
+  return sqliteCodeOf(error) === undefined ? `${codeOf(error)}: ${messageOf(error)}` : error.message
+}
+
+function typeOf(value: SqlValue | undefined): string {
+  if (value === null || value === undefined) return ''
+  if (typeof value === 'object') return 'blob'
+  return typeof value === 'bigint' ? 'integer' : typeof value === 'number' ? 'real' : 'text'
+}
+
+function encodeValue(value: SqlValue, type: string, { blobArray }: ResultFormat): string {
+  if (value === null) return 'null'
+  if (typeof value === 'number') return realToJson(value)
+  if (typeof value === 'object')
+    return blobArray ? `[${value.join()}]` : `"${Buffer.from(value).toString('base64')}"`
+  const time = TIME_TYPES.has(type) && toTime(value)
+  if (time) return `"${time}"`
+  if (typeof value === 'string') return JSON.stringify(value)
+  return String(type === 'boolean' ? value > 0n : value)
+}
+
+function toTime(value: string | bigint): string | undefined {
+  if (typeof value === 'string') {
+    const [, day, minute = '00:00', second = ':00', zone = 'Z'] = TIME.exec(value) ?? []
+    return day && `${day}T${minute}${second}${zone}`
+  }
+  const number = Number(value)
+  const date = new Date(Math.abs(number) > SECONDS_MAX ? number : number * 1000)
+  return Number.isNaN(date.getTime()) ? undefined : date.toISOString().replace('.000Z', 'Z')
+}

@@ -1,0 +1,23 @@
+import { Hono } from 'hono'
+import type { GatewayContext, GatewayEnv } from '../context.ts'
+import { answerNodes, answerReady, answerStatus } from './cluster.ts'
+import { answerStatements } from './data.ts'
+import { answerBackup, answerLoad } from './files.ts'
+
+/** The HTTP API of rqlite: https://rqlite.io/docs/api/ */
+export function createRqliteRoutes(context: GatewayContext): Hono<GatewayEnv> {
+  const { authenticate } = context
+  return new Hono<GatewayEnv>()
+    .post('/db/execute', authenticate, (c) => answerStatements(c, context, 'execute'))
+    .post('/db/request', authenticate, (c) => answerStatements(c, context, 'request'))
+    .on(['GET', 'POST'], '/db/query', authenticate, (c) => answerStatements(c, context, 'query'))
+    .get('/db/backup', authenticate, (c) => answerBackup(c, context))
+    .post('/db/load', authenticate, (c) => answerLoad(c, context))
+    .get('/status', authenticate, answerStatus)
+    .get('/nodes', authenticate, answerNodes)
+    .get(
+      '/readyz',
+      (c, next) => (c.req.header('authorization') ? authenticate(c, next) : next()),
+      answerReady,
+    )
+}

@@ -1,0 +1,152 @@
+// libSQL's `ALTER TABLE t ALTER COLUMN c TO definition`, which drizzle-kit sends. libSQL changes the
+// text of the schema. SQLite cannot, so the table is rebuilt: https://sqlite.org/lang_altertable.html#otheralter
+
+import type { Transaction } from '@quorumlite/client'
+import { firstTokens, QuorumliteError, type SqlToken } from '@quorumlite/wire'
+import { unquote } from './parse-sql.ts'
+
+/** The rows wait here. A rename of the table would also change the texts that refer to it. */
+const SCRATCH = 'temp.quorumlite_altered_rows'
+const TABLE_CONSTRAINT = /^(constraint|primary|unique|check|foreign)$/i
+
+/**
+ * Replaces the definition of a column. Keeps rows, rowids, indexes, triggers, the counter of
+ * AUTOINCREMENT, and the rows of child tables. If a row does not fit, nothing is changed.
+ */
+export async function alterColumn(
+  tx: Transaction,
+  sql: string,
+  hasForeignKeys: boolean,
+): Promise<void> {
+  const tokens = firstTokens(sql, Infinity).slice(2)
+  const schema = tokens[1]!.text === '.' ? unquote(tokens.splice(0, 2)[0]!.text) : 'main'
+  if (schema.toLowerCase() !== 'main') throw refused(`cannot alter a column in schema ${schema}`)
+  const [table, column] = [unquote(tokens[0]!.text), unquote(tokens[3]!.text)]
+  const definition = tokens.slice(5)
+  if (splitList(definition).length !== 1) throw refused('TO has to be followed by one column')
+  await tx.execute('PRAGMA foreign_keys = OFF')
+  try {
+    await tx.transaction((tx) => rebuild(tx, table, column, definition, textOf(sql, definition)))
+  } finally {
+    if (hasForeignKeys) await tx.execute('PRAGMA foreign_keys = ON')
+  }
+}
+
+async function rebuild(
+  tx: Transaction,
+  table: string,
+  oldName: string,
+  definition: readonly SqlToken[],
+  definitionText: string,
+): Promise<void> {
+  const target = `main.${quote(table)}`
+  const name = unquote(definition[0]!.text)
+  if (!isSameName(name, oldName))
+    await tx.execute(`ALTER TABLE ${target} RENAME COLUMN ${quote(oldName)} TO ${quote(name)}`)
+  const [info] = await tx.query<{ name: string; type: string; wr: number }>(
+    "SELECT name, type, wr FROM pragma_table_list(?) WHERE schema = 'main'",
+    [table],
+  )
+  if (!info) throw refused(`no such table: ${table}`)
+  if (info.type !== 'table')
+    throw refused(
+      `cannot alter a column of ${table}, which is ${info.type === 'view' ? 'a view' : 'virtual'}`,
+    )
+  const [create, ...dependents] = await tx.query<{ sql: string }>(
+    `SELECT sql FROM main.sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql IS NOT NULL
+     ORDER BY type <> 'table', rowid`,
+    [info.name],
+  )
+  const changed = replaceColumn(create!.sql, name, definition, definitionText)
+  const columnsOf = (): Promise<{ name: string; hidden: number }[]> =>
+    tx.query("SELECT name, hidden FROM pragma_table_xinfo(?, 'main')", [table])
+  const names = (await columnsOf()).map((column) => column.name)
+  const rowid = ['rowid', '_rowid_', 'oid'].find(
+    (alias) => !names.some((n) => isSameName(n, alias)),
+  )
+  // First, so that an INTEGER PRIMARY KEY has the last word.
+  const copied = [...(rowid && !info.wr ? [rowid] : []), ...names]
+  const counter = await readCounter(tx, info.name)
+
+  await tx.execute(`CREATE TABLE ${SCRATCH} (${copied.map((_, i) => `c${i}`).join()})`)
+  await tx.execute(`INSERT INTO ${SCRATCH} SELECT ${copied.map(quote).join()} FROM ${target}`)
+  await tx.execute(`DROP TABLE ${target}`)
+  await tx.execute(changed)
+  const generated = (await columnsOf()).filter(({ hidden }) => hidden).map((column) => column.name)
+  const stored = [...copied.entries()].filter(([, n]) => !generated.some((g) => isSameName(g, n)))
+  // OR ABORT overrides an ON CONFLICT clause of the table, which would drop rows.
+  await tx.execute(
+    `INSERT OR ABORT INTO ${target} (${stored.map(([, n]) => quote(n)).join()})
+     SELECT ${stored.map(([i]) => `c${i}`).join()} FROM ${SCRATCH}`,
+  )
+  await tx.execute(`DROP TABLE ${SCRATCH}`)
+  for (const { sql } of dependents) await tx.execute(sql)
+  if (counter === undefined) return
+  await tx.execute('DELETE FROM main.sqlite_sequence WHERE name = ?', [info.name])
+  await tx.execute('INSERT INTO main.sqlite_sequence VALUES (?, ?)', [info.name, counter])
+}
+
+async function readCounter(tx: Transaction, table: string): Promise<number | bigint | undefined> {
+  const [exists] = await tx.query("SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'")
+  if (!exists) return undefined
+  const sql = 'SELECT seq FROM main.sqlite_sequence WHERE name = ?'
+  return (await tx.query<{ seq: number | bigint }>(sql, [table]))[0]?.seq
+}
+
+function replaceColumn(
+  create: string,
+  name: string,
+  definition: readonly SqlToken[],
+  definitionText: string,
+): string {
+  const tokens = firstTokens(create, Infinity)
+  const items = splitList(tokens.slice(tokens.findIndex(({ text }) => text === '(') + 1))
+  const old = items.find(
+    ([first]) =>
+      first && !TABLE_CONSTRAINT.test(first.text) && isSameName(unquote(first.text), name),
+  )
+  if (!old) throw refused(`no such column: ${name}`)
+  // drizzle-kit repeats only the type, NOT NULL and DEFAULT, and does not mean to remove these.
+  for (const [word, constraint] of [
+    ['primary', 'PRIMARY KEY'],
+    ['unique', 'UNIQUE'],
+  ]) {
+    const has = (list: readonly SqlToken[]): boolean =>
+      list.some(({ text }) => text.toLowerCase() === word)
+    if (has(old) && !has(definition)) throw refused(`${constraint} constraint cannot be altered`)
+  }
+  const start = old[0]!.start
+  return create.slice(0, start) + definitionText + create.slice(start + textOf(create, old).length)
+}
+
+/** Splits at commas outside parentheses. A `)` without a `(` ends the list, with an empty item. */
+function splitList(tokens: readonly SqlToken[]): SqlToken[][] {
+  const items: SqlToken[][] = [[]]
+  let depth = 0
+  for (const token of tokens) {
+    depth += token.text === '(' ? 1 : token.text === ')' ? -1 : 0
+    if (depth < 0) return [...items, []]
+    if (depth === 0 && token.text === ',') items.push([])
+    else items.at(-1)!.push(token)
+  }
+  return items
+}
+
+function textOf(sql: string, tokens: readonly SqlToken[]): string {
+  const last = tokens.at(-1)!
+  return sql.slice(tokens[0]!.start, last.start + last.text.length)
+}
+
+/** SQLite ignores the case of ASCII letters only. */
+function isSameName(a: string, b: string): boolean {
+  const fold = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
+  return fold(a) === fold(b)
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}
+
+function refused(message: string): QuorumliteError {
+  return new QuorumliteError('SQL_ERROR', message, { details: { sqliteCode: 1 } })
+}

@@ -1,0 +1,212 @@
+// Both protocols send lists of statements, each of which may depend on the outcome of earlier ones.
+// These are Hrana's batches; a script and a request of rqlite are special cases.
+
+import { BATCH_STATEMENTS_MAX, QuorumliteError } from '@quorumlite/wire'
+import { endsClient } from '../authenticate.ts'
+import { HttpError, mayBeCommitted } from '../http-error.ts'
+import { parseScript, type ParsedSql } from './parse-sql.ts'
+import { NO_RESULT, type RequestScope, type SqlResult } from './request-scope.ts'
+import type { SqlError, SqlSession, Statement } from './sql-session.ts'
+
+export type Condition =
+  | { readonly type: 'ok' | 'error'; readonly step: number }
+  | { readonly type: 'not'; readonly cond: Condition }
+  | { readonly type: 'and' | 'or'; readonly conds: readonly Condition[] }
+  | { readonly type: 'is_autocommit' }
+
+export interface Step extends Statement {
+  /** Without one, the step always runs. */
+  readonly condition?: Condition | null | undefined
+  readonly wantsRows: boolean
+  /** The step fails with this instead of running. */
+  refusal?: SqlError | undefined
+}
+
+/** Undefined for a step that was skipped. */
+export type Outcome =
+  | { readonly result: SqlResult; readonly error?: undefined }
+  | { readonly result?: undefined; readonly error: SqlError }
+  | undefined
+
+/** The statements of a script. The first error ends it. */
+export function toScriptSteps(sql: string): Step[] {
+  return parseScript(sql).map((parsed, i) => ({
+    parsed,
+    condition: i > 0 ? { type: 'ok', step: i - 1 } : undefined,
+    wantsRows: false,
+  }))
+}
+
+/**
+ * For the last steps of a session: refuses a `PRAGMA foreign_keys = OFF` that would end unused. Its
+ * sender believes that it lasts, and would drop a table next, with the rows of all its children.
+ */
+export function refuseUnusedOff(steps: readonly Step[]): void {
+  for (const step of steps.toReversed()) {
+    const { kind, sql } = step.parsed
+    for (const parsed of kind === 'script' ? parseScript(sql).reverse() : [step.parsed]) {
+      if (USES_SETTINGS.has(parsed.kind)) return
+      if (parsed.kind !== 'setting' || parsed.name !== 'foreign_keys') continue
+      if (parsed.on) return
+      step.refusal = unusedOff()
+    }
+  }
+}
+
+const USES_SETTINGS = new Set<ParsedSql['kind']>(['write', 'alterColumn', 'begin'])
+/** What `Database.batch` can run. */
+const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'setting'])
+
+/** Runs one list of steps in a session. */
+export class StepRunner {
+  /** By step, as far as they have run. */
+  readonly outcomes: Outcome[] = []
+  readonly #steps: readonly Step[]
+  readonly #session: SqlSession
+  readonly #scope: RequestScope
+
+  constructor(steps: readonly Step[], session: SqlSession, scope: RequestScope) {
+    this.#steps = steps
+    this.#session = session
+    this.#scope = scope
+  }
+
+  /**
+   * Runs the steps before `end`, and the rest of a transaction that begins among them.
+   *
+   * @throws QuorumliteError if a write may be committed although it has failed: later steps would
+   * take that for a rollback. Also if the client has gone, or its token has ended
+   */
+  async run(end: number = this.#steps.length): Promise<void> {
+    for (let i = this.outcomes.length; i < end; i = this.outcomes.length) {
+      if (this.#scope.signal.aborted) throw new QuorumliteError('ABORTED', 'the client has gone')
+      const step = this.#steps[i]!
+      if (!this.holds(step.condition)) this.outcomes.push(undefined)
+      else if (step.refusal) this.outcomes.push({ error: step.refusal })
+      else if (step.parsed.kind === 'begin' && this.#session.isAutocommit) await this.#begin(i)
+      else if (isProbe(step)) this.#succeed({ ...NO_RESULT, columns: ['1'] })
+      else await this.#record(this.#session.run(step, this.#scope))
+    }
+  }
+
+  holds(condition: Step['condition']): boolean {
+    if (!condition) return true
+    switch (condition.type) {
+      case 'ok':
+        return this.outcomes[condition.step]?.result !== undefined
+      case 'error':
+        return this.outcomes[condition.step]?.error !== undefined
+      case 'not':
+        return !this.holds(condition.cond)
+      case 'and':
+        return condition.conds.every((each) => this.holds(each))
+      case 'or':
+        return condition.conds.some((each) => this.holds(each))
+      case 'is_autocommit':
+        return this.#session.isAutocommit
+    }
+  }
+
+  /** A transaction whose statements are all here can run in a better way than one by one. */
+  async #begin(index: number): Promise<void> {
+    const begin = this.#steps[index]!
+    const block = this.#blockAfter(index)
+    const isReadOnly = begin.parsed.kind === 'begin' && begin.parsed.mode === 'readOnly'
+    if (!block || isReadOnly) return this.#record(this.#session.run(begin, this.#scope))
+    const beginAs = (mode: 'readOnly' | 'long'): Promise<void> =>
+      this.#record(this.#session.begin(mode, this.#scope).then(() => NO_RESULT))
+    if (block.every(({ parsed }) => parsed.kind === 'read')) return beginAs('readOnly')
+    if (block.some(({ parsed }) => parsed.kind === 'alterColumn')) return beginAs('long')
+    const fits =
+      block.length <= BATCH_STATEMENTS_MAX - 2 &&
+      block.every(({ parsed, refusal }) => BLOCK_KINDS.has(parsed.kind) && !refusal)
+    return fits ? this.#runBlock(block) : this.#record(this.#session.run(begin, this.#scope))
+  }
+
+  /** The steps up to COMMIT, if each of them and the COMMIT run exactly when the one before has succeeded. */
+  #blockAfter(index: number): Step[] | undefined {
+    for (let i = index + 1; i < this.#steps.length; i++) {
+      const { parsed, condition } = this.#steps[i]!
+      const isChained = followsSuccess(condition, i - 1)
+      if (!isChained || parsed.kind === 'rollback' || parsed.kind === 'begin') break
+      if (parsed.kind === 'commit') return this.#steps.slice(index + 1, i)
+    }
+    return undefined
+  }
+
+  async #runBlock(block: readonly Step[]): Promise<void> {
+    let results: SqlResult[]
+    try {
+      results = await this.#session.runBlock(block, 'commit', this.#scope)
+    } catch (error) {
+      return this.#onBlockFailure(block, toSqlError(error))
+    }
+    for (const result of [NO_RESULT, ...results, NO_RESULT]) this.#succeed(result)
+  }
+
+  /** Reports the error at the step at which SQLite would. An error of the cluster is that of BEGIN. */
+  async #onBlockFailure(block: readonly Step[], error: SqlError): Promise<void> {
+    const { statementIndex, sqliteCode } = error instanceof QuorumliteError ? error.details : {}
+    const index = statementIndex ?? (sqliteCode === undefined ? undefined : block.length)
+    if (index === undefined || mayBeCommitted(error)) {
+      this.#session.fail(error, 'request')
+      return this.#fail(error)
+    }
+    // A batch that fails returns no results, so the steps before the error run again for theirs.
+    const before = block.slice(0, index)
+    const results = before.some(({ wantsRows }) => wantsRows)
+      ? await this.#session.runBlock(before, 'rollback', this.#scope).catch(() => [])
+      : []
+    this.#succeed(NO_RESULT)
+    for (const i of before.keys()) this.#succeed(results[i] ?? NO_RESULT)
+    this.#session.fail(error)
+    this.#fail(error)
+  }
+
+  #record(running: Promise<SqlResult>): Promise<void> {
+    return running.then(
+      (result) => this.#succeed(result),
+      (error: unknown) => this.#fail(toSqlError(error)),
+    )
+  }
+
+  #succeed(result: SqlResult): void {
+    const { wantsRows } = this.#steps[this.outcomes.length]!
+    const kept = wantsRows || result.rows.length === 0 ? result : { ...result, rows: [] }
+    this.#scope.keep(kept)
+    this.outcomes.push({ result: kept })
+  }
+
+  #fail(error: SqlError): void {
+    if (mayBeCommitted(error) || endsClient(error)) throw error
+    this.outcomes.push({ error })
+  }
+}
+
+/** Turso's client appends it to each statement, only to learn whether its condition holds. */
+export function isProbe({ parsed, wantsRows, condition }: Step): boolean {
+  return !wantsRows && condition?.type === 'is_autocommit' && parsed.sql === 'SELECT 1'
+}
+
+/** @throws anything else, which is a bug */
+export function toSqlError(error: unknown): SqlError {
+  if (error instanceof QuorumliteError || error instanceof HttpError) return error
+  throw error
+}
+
+function followsSuccess(condition: Step['condition'], previous: number): boolean {
+  if (condition?.type === 'ok') return condition.step === previous
+  if (condition?.type !== 'and') return false
+  const others = condition.conds.filter(
+    (each) => each.type !== 'not' || each.cond.type !== 'is_autocommit',
+  )
+  return others.length === 1 && followsSuccess(others[0], previous)
+}
+
+function unusedOff(): QuorumliteError {
+  const message =
+    'PRAGMA foreign_keys = OFF would have no effect: it ends with this request, and no write follows it'
+  const hint =
+    "Send it in the request of the statements that need it, as client.migrate() does. For drizzle-kit, use the dialect 'turso' instead of 'sqlite'."
+  return new QuorumliteError('STATEMENT_REFUSED', message, { hint })
+}
