@@ -297,7 +297,7 @@ describe('a concurrent transaction', () => {
     }))
 })
 
-describe('what a concurrent transaction has read from a leader that is cut off', () => {
+describe('what a transaction has read from a leader that is cut off', () => {
   const INSUFFICIENT = new Error('the balance is too low')
   type End = (tx: Transaction, pauseFor: (ms: number) => Promise<void>) => Promise<unknown>
   const ends: [string, End][] = [
@@ -347,6 +347,26 @@ describe('what a concurrent transaction has read from a leader that is cut off',
       expect(seen).toEqual([0])
       cluster.network.heal()
       await write
+      await client.close()
+    }),
+  )
+
+  test.each(ends)('is not passed on by %s of a default transaction', (_, end) =>
+    run(async ({ name }, { cluster }) => {
+      const leader = cluster.leader()!
+      const client = await cluster.connecting()
+      const db = client.database(name)
+      await db.transaction((tx) => tx.execute(DEPOSIT))
+      for (const [i, { peerId }] of cluster.machines.entries())
+        if (i !== leader) cluster.network.partition(cluster.machines[leader]!.peerId, peerId)
+      let seen: SqlValue[] = []
+      const outcome = db.transaction(async (tx) => {
+        seen = await valuesOf(tx, BALANCE)
+        await end(tx, (ms) => pause(cluster, ms))
+      })
+      await expect(outcome).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+      expect(seen).toHaveLength(1)
+      cluster.network.heal()
       await client.close()
     }),
   )

@@ -157,7 +157,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     // afterwards, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
-    // An error here replaces the cause of the rollback. That is right only if the cause may be rows that were never committed.
+    // An error here replaces the cause of the rollback. That is right only if the cause may be rows that were outdated or never committed.
     if (error instanceof QuorumliteError && error.code === 'TRANSACTION_LOST') throw error
   }
 

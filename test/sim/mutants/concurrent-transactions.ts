@@ -38,7 +38,7 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'a concurrent transaction is rolled back without a confirmation': [
         'node/src/server/transaction-handler.ts',
         'if (!confirms) done()',
-        'if (!confirms || epoch) done()',
+        'if (!confirms || basis) done()',
       ],
       'the error of a function is passed on before what it saw is committed': [
         DRIVER,

@@ -82,7 +82,7 @@ export interface Transaction {
   /**
    * Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns.
    *
-   * @throws QuorumliteError TRANSACTION_LOST if it is concurrent, and what it has read may not have been committed
+   * @throws QuorumliteError TRANSACTION_LOST if the leader was lost, so that what the transaction has read may be outdated or not committed. It is rolled back also then.
    */
   rollback(): Promise<void>
 }

@@ -59,7 +59,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   /** Of its rollback. Resolves with an error if the node has not confirmed what it has seen. */
   #confirmation: Promise<QuorumliteError | undefined> | undefined
   #isRolledBack = false
-  /** It is concurrent, and may have seen commits that are not replicated yet. */
+  /** Its leader may have been deposed. If it is concurrent, it may also have seen commits that are not replicated yet. */
   #isUnconfirmed = false
 
   constructor(context: TransactionContext) {
@@ -110,7 +110,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return error
   }
 
-  /** For a transaction that has ended. @throws QuorumliteError TRANSACTION_LOST if what it has seen may not be committed */
+  /** For a transaction that has ended. @throws QuorumliteError TRANSACTION_LOST if what it has seen may be outdated or not committed */
   protected async confirm(): Promise<void> {
     const loss = this.#isUnconfirmed ? await this.#confirm() : undefined
     if (loss) throw loss
@@ -137,7 +137,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   /** A transaction whose BEGIN fails has ended. */
   async #begin(until: Deadline, first?: Uint8Array): Promise<BeginOutcome> {
-    const { begin, readOnly, concurrent, needsMajority, majority } = this.#context
+    const { begin, readOnly, needsMajority, majority } = this.#context
     if (needsMajority) until.endWith(majority.calls)
     let outcome: BeginOutcome
     try {
@@ -152,7 +152,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       throw this.ended
     }
     this.beginning = outcome
-    this.#isUnconfirmed = concurrent && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
+    this.#isUnconfirmed = !readOnly && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
     const keptAlive = !readOnly && connection.keepAlive()
     if (keptAlive) this.queue.onEnd(() => keptAlive[Symbol.dispose]())
     return outcome

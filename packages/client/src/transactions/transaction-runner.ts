@@ -351,8 +351,8 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     if (this.#isCommitted) throw this.ended
     this.#guard?.release()
     try {
-      // Any other end was a rollback.
-      await (this.ended ? this.confirm() : super.rollback())
+      if (!this.ended) await super.rollback()
+      else if (this.#mayActOnReads(this.ended)) await this.confirm()
     } finally {
       this.#scope[Symbol.dispose]()
     }
@@ -381,6 +381,12 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
       guard.onEnded()
     })
     return beginning
+  }
+
+  /** Whether the caller may take what it has read for true, although the transaction has ended. Otherwise it knows of the failure, which a second error would hide. */
+  #mayActOnReads({ code }: QuorumliteError): boolean {
+    if (code === 'TRANSACTION_ROLLED_BACK') return true
+    return this.#context.concurrent && code !== 'INVALID_ARGUMENT'
   }
 
   async #commit(): Promise<void> {

@@ -17,7 +17,7 @@ import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
 import { unconfirmed } from '../replica/writes/write-service.ts'
-import type { Epoch } from '../replica/writes/writer-epochs.ts'
+import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { StreamIds } from './quotas/quota.ts'
@@ -34,8 +34,9 @@ export interface OpenTransaction {
   readonly database: number
   readonly name: string
   readonly readOnly: boolean
-  /** Set if it is concurrent: the epoch in which it has begun. */
-  readonly epoch: Epoch | undefined
+  readonly concurrent: boolean
+  /** Undefined if it is read-only. */
+  readonly basis: ReadBasis | undefined
   /** It gives the writer up for other requests. */
   yields: boolean
   /** The id of its BEGIN on the stream. */
@@ -74,7 +75,7 @@ export class TransactionHandler {
   readonly #stream: StreamIds
   readonly #open = new Map<number, OpenTransaction>()
   /** Why the SQL worker ended a transaction, for the next request about it. */
-  readonly #ended = new Map<number, { error: QuorumliteError; epoch: Epoch | undefined }>()
+  readonly #ended = new Map<number, { error: QuorumliteError; basis: ReadBasis | undefined }>()
   #closed = false
   #keptAliveAtMs = -Infinity
 
@@ -130,7 +131,7 @@ export class TransactionHandler {
     for (const { stepId } of open.steps) this.#replica.sql.interrupt(stepId)
     if (open.refuseBegin) return open.refuseBegin(error)
     this.abandon(transaction)
-    this.#onEnded(transaction, error, open.epoch)
+    this.#onEnded(transaction, error, open.basis)
   }
 
   /** Whether a statement of this transaction has to get the writer first. */
@@ -205,15 +206,17 @@ export class TransactionHandler {
     const concurrent = Boolean(mayYield) && !readOnly && !isLong
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database, concurrent)
-    const epoch = concurrent ? writes.epochOf(database) : undefined
-    const transaction = this.#registry.open((error) => this.#onEnded(transaction, error, epoch))
+    const now = readOnly ? undefined : writes.epochOf(database)
+    const basis = now && { ...now, epoch: concurrent ? now.epoch : undefined }
+    const transaction = this.#registry.open((error) => this.#onEnded(transaction, error, basis))
     const { startedMs } = responder
     const steps = new Set<Responder>()
     const open: OpenTransaction = {
       database,
       name,
       readOnly,
-      epoch,
+      concurrent,
+      basis,
       yields: concurrent,
       beginRequest: responder.id,
       startedMs,
@@ -264,8 +267,7 @@ export class TransactionHandler {
   #admitWriter(database: number, concurrent: boolean): void {
     let count = 0
     for (const open of this.#open.values())
-      if (open.database === database && !open.readOnly && Boolean(open.epoch) === concurrent)
-        count++
+      if (open.database === database && !open.readOnly && open.concurrent === concurrent) count++
     if (count < (concurrent ? CONCURRENT_TRANSACTIONS_MAX : TRANSACTIONS_PER_STREAM_MAX))
       return this.#quotas.transactions.acquire(this.#stream)
     const limit = concurrent ? 'concurrentTransactionsMax' : 'transactionsPerStreamMax'
@@ -372,15 +374,15 @@ export class TransactionHandler {
   #rollback({ transaction, confirms }: RollbackRequest, responder: Responder): void {
     const { sql, writes, reads } = this.#replica
     const open = this.#open.get(transaction)
-    const epoch = (open ?? this.#ended.get(transaction))?.epoch
+    const basis = (open ?? this.#ended.get(transaction))?.basis
     const done = (index?: number): void => {
       const position = index === undefined ? undefined : reads.positionAt(index)
       responder.send({ kind: 'done', value: { position } })
     }
     const respond = (): void => {
       if (!confirms) done()
-      else if (!epoch) responder.fail(unconfirmed())
-      else writes.confirm(epoch).then(done, (error: unknown) => responder.fail(error))
+      else if (!basis) responder.fail(unconfirmed())
+      else writes.confirm(basis).then(done, (error: unknown) => responder.fail(error))
     }
     this.#ended.delete(transaction)
     if (!open) return respond()
@@ -388,9 +390,9 @@ export class TransactionHandler {
     sql.ask({ kind: 'rollback', transaction }, respond)
   }
 
-  #onEnded(transaction: number, error: QuorumliteError, epoch: Epoch | undefined): void {
+  #onEnded(transaction: number, error: QuorumliteError, basis: ReadBasis | undefined): void {
     this.#forget(transaction)
-    this.#ended.set(transaction, { error, epoch })
+    this.#ended.set(transaction, { error, basis })
     if (this.#ended.size <= ENDED_MAX) return
     const [oldest] = this.#ended.keys()
     if (oldest !== undefined) this.#ended.delete(oldest)

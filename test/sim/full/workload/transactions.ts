@@ -67,24 +67,21 @@ export class Transactions {
     })
   }
 
-  /** Reads in a concurrent transaction, and rolls back. What it returns has to be as recent as any other read. */
+  /** Reads in a write transaction, and rolls back. What it returns has to be as recent as any other read. */
   async peekLists(database: Database): Promise<ListStep[]> {
     const random = this.#random
     let steps: ListStep[] = []
     const keys = [random.below(KEYS), random.below(KEYS)]
     const throws = random.chance(0.5)
-    let runs = 0
     try {
       await database.transaction(
         async (tx) => {
-          // The third run holds the writer, and only its COMMIT would confirm the leadership.
-          if (++runs > 2) throw new QuorumliteError('ABORTED', 'it has conflicted twice')
           steps = []
           for (const key of keys) steps.push({ kind: 'read', key, values: await readList(tx, key) })
           if (throws) throw new GaveUp()
           await tx.rollback()
         },
-        { concurrent: true },
+        { concurrent: random.chance(0.7) },
       )
     } catch (error) {
       if (!(error instanceof GaveUp)) throw error

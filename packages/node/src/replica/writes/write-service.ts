@@ -36,7 +36,7 @@ import {
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import type { WriteOperation } from './write-operation.ts'
-import type { Epoch, WriterEpochs } from './writer-epochs.ts'
+import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
 
 export interface WriteServiceOptions {
   readonly raft: RawNode
@@ -251,22 +251,22 @@ export class WriteService {
   }
 
   /**
-   * Resolves with a log index when all commits that have run in this epoch so far are committed. An
+   * Resolves with a log index when all commits that have run on this basis so far are committed. An
    * entry that changes nothing follows them, which also shows that this node still leads.
    *
    * @throws QuorumliteError TRANSACTION_LOST
    */
-  confirm(epoch: Epoch): Promise<number> {
+  confirm(basis: ReadBasis): Promise<number> {
     const { commits, epochs } = this.#options
     return new Promise((resolve, reject) => {
       const onLost = (): void => reject(unconfirmed())
-      if (!epochs.isCurrent(epoch)) return onLost()
+      if (!epochs.holds(basis)) return onLost()
       const value = { sessions: [], lowWatermarks: [] }
       commits.proposeInternal(
         { kind: 'keepSessions', value },
         {
-          orderingKey: epoch.database,
-          onApplied: ({ index }) => (epochs.isCurrent(epoch) ? resolve(index) : onLost()),
+          orderingKey: basis.database,
+          onApplied: ({ index }) => (epochs.holds(basis) ? resolve(index) : onLost()),
           onLost,
         },
       )
@@ -466,7 +466,7 @@ function transactionLost(): QuorumliteError {
 
 export function unconfirmed(): QuorumliteError {
   const message =
-    'the transaction was rolled back, and what it has read may not have been committed'
+    'the transaction was rolled back, and what it has read may be outdated or not committed'
   return new QuorumliteError('TRANSACTION_LOST', message)
 }
 

@@ -3,6 +3,9 @@ import type { Execution } from '@quorumlite/sql'
 
 export type Epoch = Omit<Execution, 'speculation'>
 
+/** What a transaction has read: commits of a term, with `epoch` also speculative ones. */
+export type ReadBasis = Omit<Epoch, 'epoch'> & { readonly epoch: number | undefined }
+
 /** A database as this leader's writer has it: ahead of the log by the speculative commits. */
 interface Writer {
   /** Counts how often its speculative commits were aborted. */
@@ -33,6 +36,10 @@ export class WriterEpochs {
 
   isCurrent({ term, database, epoch }: Epoch): boolean {
     return term === this.#term && epoch === this.#writers.get(database)?.epoch
+  }
+
+  holds({ term, database, epoch }: ReadBasis): boolean {
+    return epoch === undefined ? term === this.#term : this.isCurrent({ term, database, epoch })
   }
 
   /** Returns whether the database exists. */
