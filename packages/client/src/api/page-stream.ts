@@ -51,6 +51,8 @@ export interface Catalog {
   readonly nodeId: number
   /** With drafts and provisional ones, by ascending id. It does not depend on `since`. */
   readonly databases: readonly StoredDatabase[]
+  /** The id that the next database or draft gets. With the option `database` it is 1. */
+  readonly nextDatabaseId: number
   /** The size limit of databases without their own, in pages; 0: not set. */
   readonly databasePagesMax: number
   /** The policy for roles; undefined if it was never set. */

@@ -1,0 +1,60 @@
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Duration, RestorePoint } from './options.ts'
+import type { Moment } from './results.ts'
+
+const UNITS: readonly (readonly [RegExp, number])[] = [
+  [/^(ms|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, 1_000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+  [/^(w|weeks?)$/, 604_800_000],
+]
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/i
+
+/** NaN if it is none. */
+export function durationMsOf(duration: unknown): number {
+  if (typeof duration === 'number') return duration
+  if (duration === 'forever') return Infinity
+  const match = typeof duration === 'string' && /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(duration.trim())
+  if (!match) return NaN
+  return Number(match[1]) * (UNITS.find(([unit]) => unit.test(match[2]!))?.[1] ?? NaN)
+}
+
+/** In milliseconds; `'forever'` is Infinity. @throws QuorumliteError INVALID_ARGUMENT */
+export function parseDuration(duration: Duration): number {
+  const ms = durationMsOf(duration)
+  if (ms >= 0) return ms
+  throw new QuorumliteError('INVALID_ARGUMENT', `'${duration}' is not a duration`, {
+    hint: 'Write it like 500ms, 1s, 5m, 12h or 30d.',
+  })
+}
+
+/** Undefined stands for the latest state. @throws QuorumliteError INVALID_ARGUMENT */
+export function parseRestorePoint(
+  text: string,
+  nowMs: number = Date.now(),
+): Exclude<RestorePoint, string> | undefined {
+  const point = text.trim()
+  if (point === 'latest') return undefined
+  if (/^#\d{1,15}$/.test(point)) return { index: Number(point.slice(1)) }
+  const date = point.endsWith(' ago')
+    ? new Date(nowMs - durationMsOf(point.slice(0, -4)))
+    : toDate(point)
+  if (date && !Number.isNaN(date.getTime())) return date
+  throw new QuorumliteError('INVALID_ARGUMENT', `'${text}' is neither a time nor a log position`, {
+    hint: "Write it like '10 minutes ago', '2026-11-02 14:05' (local time), '2026-11-02T14:05:00Z', '#4711' (a log index) or 'latest'.",
+  })
+}
+
+/** As `2026-11-02T14:05:00.000Z (#4711)`. Each part is valid as `at`. */
+export function describeMoment({ index, timeMs }: Moment): string {
+  return `${new Date(timeMs).toISOString()} (#${index})`
+}
+
+function toDate(text: string): Date | undefined {
+  const [, day, time, zone = ''] = TIME.exec(text) ?? []
+  // Date would read February 30 as a day in March.
+  if (!day || new Date(day).getUTCDate() !== Number(day.slice(8))) return undefined
+  return new Date(`${day}T${time}${zone.toUpperCase().replace('UTC', 'Z')}`)
+}

@@ -1,0 +1,128 @@
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { uncompressSync } from 'lz4-napi'
+import { damaged } from '../api/archive-error.ts'
+import type { LtxFile } from '../objects/layout.ts'
+import type { LtxPage } from './ltx-encoder.ts'
+import {
+  decodeHeader,
+  FRAME_END_BYTES,
+  FRAME_START,
+  HEADER_BYTES,
+  LtxChecksums,
+  PAGE_HEADER_BYTES,
+  STORED_FLAG,
+  type LtxHeader,
+} from './ltx-format.ts'
+
+const BLOCK_OFFSET = PAGE_HEADER_BYTES + FRAME_START.length + 4
+const FILE_CHECKSUM_BYTES = 8
+
+/**
+ * Yields the pages of a file that `encodeLtx` has written, a batch for each chunk. They can be
+ * trusted only when the loop has ended.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED
+ */
+export async function* decodeLtx(
+  file: LtxFile,
+  databaseId: number,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<LtxPage[]> {
+  const decoder = new LtxDecoder(file, databaseId, await LtxChecksums.create())
+  for await (const chunk of chunks) yield decoder.push(chunk)
+  decoder.finish()
+}
+
+class LtxDecoder {
+  readonly #file: LtxFile
+  readonly #databaseId: number
+  readonly #checksums: LtxChecksums
+  #bytes = Buffer.alloc(0)
+  #header: LtxHeader | undefined
+  #previous = 0
+  #isAfterPages = false
+
+  constructor(file: LtxFile, databaseId: number, checksums: LtxChecksums) {
+    this.#file = file
+    this.#databaseId = databaseId
+    this.#checksums = checksums
+  }
+
+  push(chunk: Uint8Array): LtxPage[] {
+    this.#bytes = Buffer.concat([this.#bytes, chunk])
+    const pages: LtxPage[] = []
+    if (!this.#header && this.#bytes.length < HEADER_BYTES) return pages
+    const header = (this.#header ??= this.#takeHeader())
+    while (!this.#isAfterPages && this.#bytes.length >= BLOCK_OFFSET) {
+      const pgno = this.#bytes.readUInt32BE()
+      this.#isAfterPages = pgno === 0
+      if (this.#isAfterPages) break
+      if (pgno <= this.#previous || pgno > header.pageCount) throw this.#altered()
+      const data = this.#takePage()
+      if (!data) break
+      this.#previous = pgno
+      pages.push({ pgno, data })
+    }
+    // The index is needed only for the checksum.
+    if (this.#isAfterPages)
+      this.#checksums.add(this.#take(this.#bytes.length - FILE_CHECKSUM_BYTES))
+    return pages
+  }
+
+  finish(): void {
+    if (!this.#isAfterPages) throw damaged(this.#file.key, 'is truncated')
+    if (!this.#checksums.ofFile().equals(this.#bytes))
+      throw damaged(this.#file.key, 'is truncated or altered: it does not match its checksum')
+  }
+
+  #takeHeader(): LtxHeader {
+    const bytes = this.#take(HEADER_BYTES)
+    this.#checksums.add(bytes)
+    const header = decodeHeader(bytes)
+    const { key, minTxid, maxTxid } = this.#file
+    const isOwn = header.minTxid === minTxid && header.maxTxid === maxTxid
+    if (!isOwn || header.databaseId !== this.#databaseId)
+      throw damaged(key, 'has the header of another file')
+    return header
+  }
+
+  /** Undefined if the frame is not complete yet. */
+  #takePage(): Buffer | undefined {
+    const bytes = this.#bytes
+    const word = bytes.readUInt32LE(BLOCK_OFFSET - 4)
+    const end = BLOCK_OFFSET + (word % STORED_FLAG)
+    const isFrame = FRAME_START.compare(bytes, PAGE_HEADER_BYTES, BLOCK_OFFSET - 4) === 0
+    if (!isFrame || end > BLOCK_OFFSET + PAGE_BYTES) throw this.#altered()
+    if (bytes.length < end + FRAME_END_BYTES) return undefined
+    const page =
+      word >= STORED_FLAG
+        ? bytes.subarray(BLOCK_OFFSET, end)
+        : uncompress(bytes.subarray(BLOCK_OFFSET - 4, end))
+    if (page?.length !== PAGE_BYTES || bytes.readUInt32LE(end) !== 0) throw this.#altered()
+    if (bytes.readUInt32LE(end + 4) !== this.#checksums.ofFrame(page)) throw this.#altered()
+    this.#checksums.add(bytes.subarray(0, PAGE_HEADER_BYTES))
+    this.#checksums.add(page)
+    this.#take(end + FRAME_END_BYTES)
+    return page
+  }
+
+  #take(count: number): Buffer {
+    const taken = this.#bytes.subarray(0, count)
+    this.#bytes = this.#bytes.subarray(count)
+    return taken
+  }
+
+  #altered(): Error {
+    return damaged(this.#file.key, `is altered after page ${this.#previous}`)
+  }
+}
+
+/** The library expects the plain length before a block. It replaces the length of the block. */
+function uncompress(lengthAndBlock: Buffer): Buffer | undefined {
+  lengthAndBlock.writeUInt32LE(PAGE_BYTES)
+  try {
+    return uncompressSync(lengthAndBlock)
+  } catch {
+    return undefined
+  }
+}

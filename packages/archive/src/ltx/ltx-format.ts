@@ -1,0 +1,94 @@
+// What encoder and decoder share of LTX version 3: https://github.com/superfly/ltx. Pages are LZ4
+// frames, which all releases of Litestream 0.5 read.
+
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { createCRC64, createXXHash32, type IHasher } from 'hash-wasm'
+
+export interface LtxHeader {
+  readonly minTxid: number
+  readonly maxTxid: number
+  /** The size of the database after this file. */
+  readonly pageCount: number
+  readonly timeMs: number
+  /** In the field for the id of a node, which Litestream does not use. */
+  readonly databaseId: number
+}
+
+export const HEADER_BYTES = 100
+export const PAGE_HEADER_BYTES = 6
+/** SQLite never uses the page at 1 GiB, and an LTX file must not have it. */
+export const LOCK_PAGE: number = 2 ** 30 / PAGE_BYTES + 1
+/** Magic number, independent blocks of up to 64 KiB, a checksum of the content. Then comes the length of the block. */
+export const FRAME_START: Buffer = Buffer.from('04224d186440a7', 'hex')
+/** The end mark and the checksum. */
+export const FRAME_END_BYTES = 8
+/** In the length of a block: it is not compressed. */
+export const STORED_FLAG: number = 2 ** 31
+/** The file has no checksums of the database: those of LTX would need all its pages. */
+const NO_CHECKSUM_FLAG = 2
+
+export function encodeHeader(header: LtxHeader): Buffer {
+  const bytes = Buffer.alloc(HEADER_BYTES)
+  bytes.write('LTX1')
+  bytes.writeUInt32BE(NO_CHECKSUM_FLAG, 4)
+  bytes.writeUInt32BE(PAGE_BYTES, 8)
+  bytes.writeUInt32BE(header.pageCount, 12)
+  bytes.writeBigUInt64BE(BigInt(header.minTxid), 16)
+  bytes.writeBigUInt64BE(BigInt(header.maxTxid), 24)
+  bytes.writeBigUInt64BE(BigInt(header.timeMs), 32)
+  bytes.writeBigUInt64BE(BigInt(header.databaseId), 72)
+  return bytes
+}
+
+export function decodeHeader(bytes: Buffer): LtxHeader {
+  const u64 = (offset: number): number => Number(bytes.readBigUInt64BE(offset))
+  const pageCount = bytes.readUInt32BE(12)
+  return { pageCount, minTxid: u64(16), maxTxid: u64(24), timeMs: u64(32), databaseId: u64(72) }
+}
+
+let hashers: Promise<[IHasher, IHasher]> | undefined
+/** The checksum whose state the shared CRC instance has. */
+let current: LtxChecksums | undefined
+
+/** The checksums of one file. All files share two instances of WebAssembly, since each takes 128 KiB and a compilation. */
+export class LtxChecksums {
+  readonly #crc: IHasher
+  readonly #xxh32: IHasher
+  #saved: Uint8Array | undefined
+
+  static async create(): Promise<LtxChecksums> {
+    hashers ??= Promise.all([createCRC64('d800000000000000'), createXXHash32()])
+    return new LtxChecksums(...(await hashers))
+  }
+
+  private constructor(crc: IHasher, xxh32: IHasher) {
+    this.#crc = crc
+    this.#xxh32 = xxh32
+  }
+
+  /** Adds bytes to the checksum of the file. */
+  add(bytes: Uint8Array): void {
+    this.#resume().update(bytes)
+  }
+
+  /** CRC-64/ISO with the top bit set, big-endian. Nothing can be added afterwards. */
+  ofFile(): Buffer {
+    const sum = Buffer.from(this.#resume().digest('binary'))
+    current = undefined
+    sum[0]! |= 0x80
+    return sum
+  }
+
+  /** The checksum at the end of an LZ4 frame. */
+  ofFrame(page: Uint8Array): number {
+    return Number.parseInt(this.#xxh32.init().update(page).digest('hex'), 16)
+  }
+
+  #resume(): IHasher {
+    if (current === this) return this.#crc
+    if (current) current.#saved = this.#crc.save()
+    // oxlint-disable-next-line typescript/no-this-alias
+    current = this
+    return this.#saved ? this.#crc.load(this.#saved) : this.#crc.init()
+  }
+}

@@ -1,0 +1,147 @@
+// The names of the objects of one timeline. Numbers have 16 hex digits, so that names sort as they do.
+
+import type { Moment } from '../api/results.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+
+export interface CatalogName extends Moment {
+  /** One more than that of the catalog which its writer started from. */
+  readonly generation: number
+}
+
+export interface LtxName {
+  /** Has all pages. */
+  readonly isSnapshot: boolean
+  /** The file leads from the state before `minTxid` to that of `maxTxid`. A TXID is a sequence + 1. */
+  readonly minTxid: number
+  readonly maxTxid: number
+}
+
+export interface LtxFile extends LtxName {
+  readonly key: string
+}
+
+export interface CatalogListing {
+  /** Ascending. */
+  readonly catalogs: CatalogName[]
+  /** At each of these times, the log had no entry after that index. Ascending. */
+  readonly idleMarks: Moment[]
+}
+
+interface Identified {
+  readonly id: number
+  readonly name: string
+}
+
+/** A cluster has one Raft group for now. */
+export const GROUP = 1
+export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}$/
+/** Litestream's folders for increments and snapshots. */
+const LEVELS = { directory: ['ltx/0/', 'ltx/9/'], s3: ['0000/', '0009/'] } as const
+const HEX = '([0-9a-f]{16})'
+const SEGMENT = new RegExp(`^${HEX}\\.seg$`)
+const CATALOG = new RegExp(`^${HEX}-${HEX}-${HEX}\\.json\\.gz$`)
+const IDLE_MARK = new RegExp(`^${HEX}-${HEX}\\.idle$`)
+const LTX = new RegExp(`^${HEX}-${HEX}\\.ltx$`)
+
+export class Layout {
+  readonly store: ObjectStore
+  /** `CLUSTER-TIMELINE` */
+  readonly id: string
+  readonly clusterId: string
+  readonly timelineId: string
+  readonly #log: string
+  readonly #catalog: string
+
+  constructor(store: ObjectStore, id: string) {
+    this.store = store
+    this.id = id
+    this.clusterId = id.slice(0, 32)
+    this.timelineId = id.slice(33)
+    this.#log = `${id}/log/${GROUP}/`
+    this.#catalog = `${id}/catalog/${GROUP}/`
+  }
+
+  segment(after: number): string {
+    return `${this.#log}${hex(after)}.seg`
+  }
+
+  catalog({ index, timeMs, generation }: CatalogName): string {
+    return `${this.#catalog}${hex(index)}-${hex(timeMs)}-${hex(generation)}.json.gz`
+  }
+
+  idleMark({ index, timeMs }: Moment): string {
+    return `${this.#catalog}${hex(index)}-${hex(timeMs)}.idle`
+  }
+
+  database({ id, name }: Identified): string {
+    return `${this.id}/db/${name}~${id}`
+  }
+
+  ltx(database: Identified, { isSnapshot, minTxid, maxTxid }: LtxName): string {
+    const level = LEVELS[this.store.kind][isSnapshot ? 1 : 0]
+    return `${this.database(database)}/${level}${hex(minTxid)}-${hex(maxTxid)}.ltx`
+  }
+
+  /** The indexes after which segments begin, from `from` on. */
+  async *listSegments(from: number): AsyncGenerator<number> {
+    for await (const name of this.store.list(this.#log, hex(from))) {
+      const [after] = numbersOf(SEGMENT, name)
+      if (after !== undefined) yield after
+    }
+  }
+
+  async listCatalogs(fromIndex = 0): Promise<CatalogListing> {
+    const listing: CatalogListing = { catalogs: [], idleMarks: [] }
+    for await (const name of this.store.list(this.#catalog, hex(fromIndex))) {
+      const [index, timeMs = 0, generation] = [
+        ...numbersOf(CATALOG, name),
+        ...numbersOf(IDLE_MARK, name),
+      ]
+      if (index === undefined) continue
+      if (generation === undefined) listing.idleMarks.push({ index, timeMs })
+      else listing.catalogs.push({ index, timeMs, generation })
+    }
+    return listing
+  }
+
+  async *listDatabases(): AsyncGenerator<Identified> {
+    for await (const folder of this.store.list(`${this.id}/db/`)) {
+      const [, name, id] = /^(.+)~(\d+)\/$/.exec(folder) ?? []
+      if (name) yield { name, id: Number(id) }
+    }
+  }
+
+  /** Also finds the files of an archive that was copied from the other kind of store. */
+  async listLtx(database: Identified): Promise<LtxFile[]> {
+    const root = `${this.database(database)}/`
+    const files: LtxFile[] = []
+    for await (const top of this.store.list(root)) {
+      for (const level of [...LEVELS.directory, ...LEVELS.s3]) {
+        if (!level.startsWith(top)) continue
+        for await (const name of this.store.list(root + level)) {
+          const [minTxid, maxTxid] = numbersOf(LTX, name)
+          if (!minTxid || !maxTxid) continue
+          files.push({
+            key: root + level + name,
+            isSnapshot: level.endsWith('9/'),
+            minTxid,
+            maxTxid,
+          })
+        }
+      }
+    }
+    return files
+  }
+}
+
+export function timelineIdOf(clusterId: Uint8Array, timelineId: Uint8Array): string {
+  return `${Buffer.from(clusterId).toString('hex')}-${Buffer.from(timelineId).toString('hex')}`
+}
+
+function hex(number: number): string {
+  return number.toString(16).padStart(16, '0')
+}
+
+function numbersOf(pattern: RegExp, name: string): number[] {
+  return (pattern.exec(name)?.slice(1) ?? []).map((digits) => Number.parseInt(digits, 16))
+}

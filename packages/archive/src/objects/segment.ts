@@ -1,0 +1,210 @@
+// A segment: the commits of all databases in a range of the log. A header, a table of contents, and a
+// section for each database, so that a restore of one database reads little of the others.
+
+import { crc32, gunzipSync, gzipSync } from 'node:zlib'
+import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
+import { damaged } from '../api/archive-error.ts'
+import type { Moment } from '../api/results.ts'
+import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { ARCHIVE_FORMAT, decodeJson } from './catalog.ts'
+
+/** What has happened to a database, other than a commit. */
+export type LogEvent = Moment &
+  (
+    | { readonly kind: 'created' | 'dropped'; readonly database: StoredDatabase }
+    /** It has the pages of `sourceId`, which for `adopted` is a draft. */
+    | {
+        readonly kind: 'copied' | 'adopted'
+        readonly database: StoredDatabase
+        readonly sourceId: number
+      }
+    | { readonly kind: 'settings'; readonly database: StoredDatabase | undefined }
+  )
+
+export interface SegmentRange {
+  /** The end of the segment before. */
+  readonly after: Moment
+  readonly through: Moment
+  /** The commits of this range are lost. */
+  readonly isGap: boolean
+}
+
+export interface Contents extends SegmentRange {
+  readonly events: readonly LogEvent[]
+  /** For the last change of each millisecond: index and time, as differences to the pair before, or to `after`. */
+  readonly times: readonly number[]
+  /** For each section: the id of its database, its length, its CRC-32. */
+  readonly sections: readonly number[]
+}
+
+export interface Segment extends Contents {
+  readonly key: string
+  /** Where the first section begins. */
+  readonly bodyOffset: number
+}
+
+export interface Section {
+  readonly segment: Segment
+  readonly databaseId: number
+  readonly offset: number
+  readonly length: number
+  readonly crc: number
+}
+
+export interface SectionRecord {
+  readonly index: number
+  /** 0: `data` is the first page of a new database. Otherwise it is an encoded commit. */
+  readonly sequence: number
+  readonly data: Buffer
+}
+
+const MAGIC = 'QLSG'
+const HEADER_BYTES = 12
+const RECORD_HEADER_BYTES = 16
+/** One request gets the table of contents of a few thousand databases. */
+const FIRST_READ_BYTES = 32 << 10
+/** Compressed without a pause. A section consists of several gzip members if it is longer. */
+const MEMBER_BYTES = 256 << 10
+
+/** `pause` is called between pieces of the work. */
+export async function encodeSegment(
+  key: string,
+  range: SegmentRange,
+  changes: readonly CommitEvent[],
+  pause: () => Promise<void>,
+): Promise<{ readonly bytes: Buffer; readonly contents: Contents }> {
+  const body: Buffer[] = []
+  const sections: number[] = []
+  let work = 0
+  for (const [id, records] of recordsByDatabase(changes)) {
+    const plain = Buffer.concat(records)
+    let [length, crc] = [0, 0]
+    for (let at = 0; at < plain.length; at += MEMBER_BYTES) {
+      const piece = plain.subarray(at, at + MEMBER_BYTES)
+      const member = compress(piece)
+      body.push(member)
+      length += member.length
+      crc = crc32(member, crc)
+      work += piece.length + 1024
+      if (work < MEMBER_BYTES) continue
+      work = 0
+      await pause()
+    }
+    sections.push(id, length, crc)
+  }
+  const events = changes.flatMap(toLogEvent)
+  const contents: Contents = { ...range, events, times: timesOf(range.after, changes), sections }
+  const table = gzipSync(JSON.stringify({ format: ARCHIVE_FORMAT, key, ...contents }))
+  const header = Buffer.alloc(HEADER_BYTES, MAGIC)
+  header.writeUInt32LE(table.length, 4)
+  header.writeUInt32LE(crc32(table), 8)
+  return { bytes: Buffer.concat([header, table, ...body]), contents }
+}
+
+/** Reads only the table of contents, unless the caller has the whole object. @throws ArchiveError ARCHIVE_DAMAGED */
+export async function readSegment(
+  store: ObjectStore,
+  key: string,
+  whole?: Buffer,
+): Promise<Segment> {
+  let head = whole ?? (await readBytes(store, key, { offset: 0, length: FIRST_READ_BYTES }))
+  if (head.length < HEADER_BYTES) throw damaged(key, 'is truncated')
+  if (head.toString('latin1', 0, 4) !== MAGIC) throw damaged(key, 'is not a segment')
+  const bodyOffset = HEADER_BYTES + head.readUInt32LE(4)
+  if (bodyOffset > head.length)
+    head = await readBytes(store, key, { offset: 0, length: bodyOffset })
+  if (bodyOffset > head.length) throw damaged(key, 'is truncated')
+  const table = head.subarray(HEADER_BYTES, bodyOffset)
+  if (crc32(table) !== head.readUInt32LE(8)) throw damaged(key, 'does not match its checksum')
+  return { ...decodeJson<Contents>(key, table), key, bodyOffset }
+}
+
+export function* sectionsOf(segment: Segment): Generator<Section> {
+  let offset = segment.bodyOffset
+  for (let at = 0; at < segment.sections.length; at += 3) {
+    const [databaseId, length, crc] = segment.sections.slice(at, at + 3) as [number, number, number]
+    yield { segment, databaseId, offset, length, crc }
+    offset += length
+  }
+}
+
+/** @throws ArchiveError ARCHIVE_DAMAGED */
+export function checkSection({ segment, length, crc }: Section, bytes: Uint8Array): void {
+  if (bytes.length < length) throw damaged(segment.key, 'is truncated')
+  if (crc32(bytes) !== crc) throw damaged(segment.key, 'does not match its checksum')
+}
+
+/** The bytes have been checked. */
+export function* decodeSection(bytes: Uint8Array): Generator<SectionRecord> {
+  const plain = gunzipSync(bytes, { chunkSize: Math.min(1024 + 4 * bytes.length, 1 << 20) })
+  for (let at = 0; at < plain.length;) {
+    const end = at + RECORD_HEADER_BYTES + plain.readUInt32LE(at + 12)
+    const data = plain.subarray(at + RECORD_HEADER_BYTES, end)
+    yield { index: plain.readUIntLE(at, 6), sequence: plain.readUIntLE(at + 6, 6), data }
+    at = end
+  }
+}
+
+/** The states after the last change of each millisecond, and at the end. */
+export function* momentsOf({ after, through, times }: Contents): Generator<Moment> {
+  let { index, timeMs } = after
+  for (let at = 0; at < times.length; at += 2) {
+    index += times[at]!
+    timeMs += times[at + 1]!
+    yield { index, timeMs }
+  }
+  if (index < through.index) yield through
+}
+
+function recordsByDatabase(changes: readonly CommitEvent[]): Map<number, Uint8Array[]> {
+  const all = new Map<number, Uint8Array[]>()
+  const add = (id: number, index: number, sequence: number, data: Uint8Array): void => {
+    const header = Buffer.allocUnsafe(RECORD_HEADER_BYTES)
+    header.writeUIntLE(index, 0, 6)
+    header.writeUIntLE(sequence, 6, 6)
+    header.writeUInt32LE(data.length, 12)
+    if (!all.has(id)) all.set(id, [])
+    all.get(id)!.push(header, data)
+  }
+  for (const change of changes) {
+    const { index } = change.position
+    if (change.kind === 'commit') add(change.databaseId, index, change.sequence, change.data)
+    else if (change.kind === 'created') add(change.database.id, index, 0, change.page1)
+  }
+  return all
+}
+
+function toLogEvent(change: CommitEvent): LogEvent[] {
+  const moment = { index: change.position.index, timeMs: change.timeMs }
+  switch (change.kind) {
+    case 'created':
+    case 'dropped':
+      return [{ kind: change.kind, ...moment, database: change.database }]
+    case 'settings':
+      return [{ kind: 'settings', ...moment, database: change.database }]
+    case 'copied':
+      return [{ kind: 'copied', ...moment, database: change.database, sourceId: change.sourceId }]
+    case 'adopted':
+      return [{ kind: 'adopted', ...moment, database: change.database, sourceId: change.draftId }]
+    default:
+      return []
+  }
+}
+
+function timesOf(after: Moment, changes: readonly CommitEvent[]): number[] {
+  const times: number[] = []
+  let previous = after
+  for (const [i, { position, timeMs }] of changes.entries()) {
+    if (changes[i + 1]?.timeMs === timeMs) continue
+    times.push(position.index - previous.index, timeMs - previous.timeMs)
+    previous = { index: position.index, timeMs }
+  }
+  return times
+}
+
+/** For a short section, setting up zlib's default tables would take longer than compressing it. */
+function compress(bytes: Uint8Array): Buffer {
+  const isShort = bytes.length <= 4096
+  const sizes = isShort ? { windowBits: 12, memLevel: 5 } : {}
+  return gzipSync(bytes, { level: 1, chunkSize: bytes.length + 256, ...sizes })
+}

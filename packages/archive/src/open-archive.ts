@@ -1,0 +1,84 @@
+import { systemClock, type Clock } from '@quorumlite/runtime'
+import { checkOptions, type OptionRule } from '@quorumlite/wire'
+import type { Archive } from './api/archive.ts'
+import type { StoreOptions } from './api/options.ts'
+import { parseDuration } from './api/parse-time.ts'
+import { RULES } from './check-options.ts'
+import { readCluster } from './read/read-cluster.ts'
+import { restoreFile } from './read/restore-file.ts'
+import { restoreInto } from './read/restore-into.ts'
+import {
+  chooseTimeline,
+  describeTimeline,
+  openTimelines,
+  requireTimelines,
+} from './read/timelines.ts'
+import { verifyArchive } from './read/verify.ts'
+import { pruneTimeline } from './retention.ts'
+import type { ObjectStore } from './stores/object-store.ts'
+import { openStore } from './stores/open-store.ts'
+import { Scope } from './waiting.ts'
+
+/**
+ * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE
+ * @example
+ * const archive = await openArchive('s3://backups/shop')
+ * await archive.restoreFile('main', 'before.db', { at: new Date('2026-11-02T14:05:00Z') })
+ */
+export async function openArchive(url: string, options: StoreOptions = {}): Promise<Archive> {
+  checkOptions(options, RULES.open)
+  const clock = options.clock ?? systemClock
+
+  /** Requests that were sent ahead end with the call. */
+  async function call<Given extends { readonly signal?: AbortSignal | undefined }, Result>(
+    given: Given,
+    rule: OptionRule,
+    work: (
+      store: ObjectStore,
+      all: Given & { clock: Clock; signal: AbortSignal },
+    ) => Promise<Result>,
+  ): Promise<Result> {
+    checkOptions(given, rule)
+    using scope = new Scope(given.signal)
+    const { signal } = scope
+    return await work(openStore(url, options, signal), { ...given, clock, signal })
+  }
+
+  await call({}, RULES.list, async (store) => {
+    for await (const _ of store.list('')) break
+  })
+  return {
+    url,
+    list: (given = {}) =>
+      call(given, RULES.list, async (store) =>
+        Promise.all((await openTimelines(store, given.timeline)).map(describeTimeline)),
+      ),
+    restoreFile: (name, path, given = {}) =>
+      call(given, RULES.restoreFile, (store, all) => restoreFile(store, name, path, all)),
+    restoreInto: (client, name, given = {}) =>
+      call(given, RULES.restoreInto, (store, all) => restoreInto(store, client, name, all)),
+    async readCluster(given = {}) {
+      checkOptions(given, RULES.readCluster)
+      const { signal, abort } = new Scope(given.signal)
+      try {
+        const store = openStore(url, options, signal)
+        const { reader, target } = await chooseTimeline(store, given, clock.wallMs())
+        return await readCluster(reader, target, { ...given, clock, signal }, abort)
+      } catch (error) {
+        abort()
+        throw error
+      }
+    },
+    verify: (given = {}) => call(given, RULES.verify, verifyArchive),
+    prune: (given) =>
+      call(given, RULES.prune, async (store, { keep, timeline, dryRun = false }) => {
+        const beforeMs = clock.wallMs() - parseDuration(keep)
+        let objects = 0
+        for (const { layout } of await requireTimelines(store, timeline))
+          objects += (await pruneTimeline(layout, beforeMs, dryRun)).objects
+        return { objects }
+      }),
+  }
+}

@@ -1,0 +1,179 @@
+import { closeSync, fsync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
+import type { Page } from '@quorumlite/client'
+import { PAGE_BYTES, unknownFormat } from '@quorumlite/wire'
+import type { LtxPage } from '../ltx/ltx-encoder.ts'
+import { hashPage } from '../ltx/page-hash.ts'
+
+/** Offsets in an encoded commit: "Commits" in docs/formats.md. */
+export const COMMIT_HEADER = { pageCount: 4, checksumAfter: 24, bytes: 32 } as const
+const COMMIT_FORMAT = 1
+const RECORD_HEADER_BYTES = 8
+const [RAW, GONE] = [1, 3]
+/** Most commits change the same few pages. */
+const CACHED_PAGES_MAX = 2_048
+const BATCH_PAGES = 256
+const ZEROS = Buffer.alloc(PAGE_BYTES)
+
+/**
+ * A database that is being restored. Its pages are in a file; memory has a bit for each, and a cache.
+ * Single pages are read and written synchronously, which takes a tenth of the time of a promise.
+ */
+export class PageFile implements Disposable {
+  readonly #fd: number
+  readonly #dirty = new Map<number, Buffer>()
+  readonly #run = Buffer.allocUnsafe(BATCH_PAGES * PAGE_BYTES)
+  /** A bit for each page that is not a hole. */
+  #present = new Uint8Array(1024)
+  #pageCount = 0
+
+  /** Creates the file, or empties it. Only its owner may read it. */
+  constructor(path: string) {
+    this.#fd = openSync(path, 'w+', 0o600)
+  }
+
+  get pageCount(): number {
+    return this.#pageCount
+  }
+
+  /** New pages are holes. */
+  resize(pageCount: number): void {
+    if (pageCount < this.#pageCount) {
+      for (let pgno = pageCount + 1; pgno <= this.#pageCount; pgno++) {
+        this.#mark(pgno, false)
+        this.#dirty.delete(pgno)
+      }
+      ftruncateSync(this.#fd, pageCount * PAGE_BYTES)
+    }
+    this.#pageCount = pageCount
+  }
+
+  /** For LTX files, which come before all commits. */
+  write(pages: readonly LtxPage[]): void {
+    let count = 0
+    for (const [i, { pgno, data }] of pages.entries()) {
+      this.#mark(pgno, true)
+      this.#run.set(data, count++ * PAGE_BYTES)
+      if (count < BATCH_PAGES && pages[i + 1]?.pgno === pgno + 1) continue
+      this.#writeAt(pgno - count + 1, this.#run.subarray(0, count * PAGE_BYTES))
+      count = 0
+    }
+  }
+
+  /** After the LTX files, which have holes as zeros, and lack the lock page. */
+  setHoles(holes: readonly (readonly [number, number])[]): void {
+    for (let pgno = 1; pgno <= this.#pageCount; pgno++) this.#mark(pgno, true)
+    for (const [start, count] of holes)
+      for (let pgno = start; pgno < start + count; pgno++) this.#mark(pgno, false)
+  }
+
+  applyCommit(commit: Buffer): void {
+    if (commit[0] !== COMMIT_FORMAT) throw unknownFormat('a commit', commit[0]!, COMMIT_FORMAT)
+    this.resize(commit.readUInt32LE(COMMIT_HEADER.pageCount))
+    for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
+      const [pgno, kind] = [commit.readUInt32LE(at), commit.readUInt16LE(at + 4)]
+      const end = at + RECORD_HEADER_BYTES + commit.readUInt16LE(at + 6)
+      at += RECORD_HEADER_BYTES
+      const page = this.#dirty.get(pgno) ?? this.#load(pgno, kind !== RAW && kind !== GONE)
+      this.#mark(pgno, kind !== GONE)
+      if (kind === GONE) page.fill(0)
+      else if (kind === RAW) commit.copy(page, 0, at, end)
+      else while (at < end) at += 4 + copyRange(commit, at, page)
+      at = end
+    }
+  }
+
+  /** Writes the cache, and gives the file its size. */
+  flush(): void {
+    for (const [pgno, page] of this.#dirty) this.#writeAt(pgno, page)
+    this.#dirty.clear()
+    ftruncateSync(this.#fd, this.#pageCount * PAGE_BYTES)
+  }
+
+  /** After `flush`: the XOR of the hashes of the pages in the file. Undefined if a hole is not zeros. */
+  async checksum(onPages: (count: number) => void): Promise<bigint | undefined> {
+    let sum = 0n
+    for (let first = 1; first <= this.#pageCount; first += BATCH_PAGES) {
+      for (const { pgno, data } of await this.#readBatch(first, this.#run)) {
+        if (this.#has(pgno)) sum ^= await hashPage(pgno, data)
+        else if (!ZEROS.equals(data)) return undefined
+      }
+      onPages(Math.min(BATCH_PAGES, this.#pageCount - first + 1))
+    }
+    return sum
+  }
+
+  /** After `flush`: all but the holes. */
+  async *pages(): AsyncGenerator<Page[]> {
+    for (let first = 1; first <= this.#pageCount; first += BATCH_PAGES) {
+      const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
+      const pages: Page[] = []
+      for (const page of await this.#readBatch(first, Buffer.allocUnsafe(count * PAGE_BYTES))) {
+        if (!this.#has(page.pgno)) continue
+        const hash = Buffer.alloc(8)
+        hash.writeBigUInt64LE(await hashPage(page.pgno, page.data))
+        pages.push({ ...page, hash })
+      }
+      if (pages.length > 0) yield pages
+    }
+  }
+
+  /**
+   * Makes the file durable, in rollback-journal mode as an export, so that it can be opened on a
+   * read-only medium: https://sqlite.org/fileformat2.html#file_format_version_numbers
+   */
+  async finish(): Promise<void> {
+    writeSync(this.#fd, Uint8Array.of(1, 1), 0, 2, 18)
+    await promisify(fsync)(this.#fd)
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#fd)
+  }
+
+  async #readBatch(first: number, buffer: Buffer): Promise<LtxPage[]> {
+    const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
+    const [length, position] = [count * PAGE_BYTES, (first - 1) * PAGE_BYTES]
+    const { bytesRead } = await promisify(read)(this.#fd, buffer, 0, length, position)
+    buffer.fill(0, bytesRead)
+    return Array.from({ length: count }, (_, i) => ({
+      pgno: first + i,
+      data: buffer.subarray(i * PAGE_BYTES, (i + 1) * PAGE_BYTES),
+    }))
+  }
+
+  #load(pgno: number, needsContent: boolean): Buffer {
+    if (this.#dirty.size >= CACHED_PAGES_MAX) this.flush()
+    const page = Buffer.alloc(PAGE_BYTES)
+    if (needsContent && this.#has(pgno))
+      readSync(this.#fd, page, 0, PAGE_BYTES, (pgno - 1) * PAGE_BYTES)
+    this.#dirty.set(pgno, page)
+    return page
+  }
+
+  #writeAt(pgno: number, bytes: Buffer): void {
+    for (let at = 0; at < bytes.length;)
+      at += writeSync(this.#fd, bytes, at, bytes.length - at, (pgno - 1) * PAGE_BYTES + at)
+  }
+
+  #has(pgno: number): boolean {
+    return ((this.#present[pgno >>> 3] ?? 0) & (1 << (pgno & 7))) !== 0
+  }
+
+  #mark(pgno: number, isPresent: boolean): void {
+    const [at, bit] = [pgno >>> 3, 1 << (pgno & 7)]
+    if (at >= this.#present.length) {
+      const grown = new Uint8Array(2 * at)
+      grown.set(this.#present)
+      this.#present = grown
+    }
+    this.#present[at] = isPresent ? this.#present[at]! | bit : this.#present[at]! & ~bit
+  }
+}
+
+/** A range of a delta is its offset, its length and its bytes. Returns the length. */
+function copyRange(commit: Buffer, at: number, page: Buffer): number {
+  const length = commit.readUInt16LE(at + 2)
+  commit.copy(page, commit.readUInt16LE(at), at + 4, at + 4 + length)
+  return length
+}

@@ -1,0 +1,273 @@
+import type { StoredDatabase } from '@quorumlite/client'
+import { checksumAt } from '@quorumlite/wire'
+import { ArchiveError, isDamage } from '../api/archive-error.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { Moment } from '../api/results.ts'
+import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
+import type { CatalogName, LtxFile } from '../objects/layout.ts'
+import { decodeSection, momentsOf, sectionsOf } from '../objects/segment.ts'
+import type { LogEvent, Section, Segment } from '../objects/segment.ts'
+import { COMMIT_HEADER } from './page-file.ts'
+import type { TimelineReader } from './timeline-reader.ts'
+
+/** An index, a time, or with neither the latest state. */
+export type Target = Partial<Moment>
+
+/** How one database is restored. */
+export interface RestorePlan {
+  /** What the result must be. */
+  readonly database: StoredDatabase
+  /** The database whose LTX files come first: this one, or one that it was copied from. Undefined if the log has its creation. */
+  readonly root: CatalogEntry | undefined
+  readonly files: readonly LtxFile[]
+  readonly steps: readonly Step[]
+}
+
+/** The records of a section that have an index in this range. */
+export interface Step {
+  readonly section: Section
+  readonly after: number
+  readonly through: number
+}
+
+/** The cluster at one position: a catalog, and the log from there on. */
+export class PastState {
+  readonly catalog: ArchiveCatalog
+  readonly moment: Moment
+  /** After the catalog, up to the moment. */
+  readonly events: readonly LogEvent[]
+  /** By id, without drafts. Their pages may have changed since: see `describe`. */
+  readonly databases: Map<number, StoredDatabase>
+  readonly #reader: TimelineReader
+  readonly #entries: Map<number, CatalogEntry>
+  /** Consecutive. They are extended backwards when a database needs it. */
+  #segments: Segment[]
+  #firstSegment: number
+  #index: LogIndex
+
+  /** @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_DAMAGED */
+  static async at(reader: TimelineReader, name: CatalogName, target: Target): Promise<PastState> {
+    const { state, obstacle } = await PastState.towards(reader, name, target)
+    if (obstacle) throw obstacle
+    return state
+  }
+
+  /** The target, or the last state before the obstacle on the way from this catalog to it. */
+  static async towards(
+    reader: TimelineReader,
+    name: CatalogName,
+    target: Target,
+  ): Promise<{ readonly state: PastState; readonly obstacle: ArchiveError | undefined }> {
+    const catalog = await reader.catalog(name)
+    const segments: Segment[] = []
+    let moment: Moment = { index: catalog.index, timeMs: catalog.timeMs }
+    let obstacle: ArchiveError | undefined
+    try {
+      let gap: Segment | undefined
+      let isPassed = false
+      for await (const segment of target.index === moment.index
+        ? []
+        : reader.chain(catalog.segment)) {
+        const isAhead = segment.through.index > catalog.index
+        if (isAhead && segment.isGap) gap = segment
+        if (gap) break
+        segments.push(segment)
+        if (!isAhead) continue
+        moment = advance(moment, segment, target)
+        isPassed = moment.index < segment.through.index || moment.index === target.index
+        if (isPassed) break
+      }
+      const isLatest = target.index === undefined && target.timeMs === undefined
+      const isSeen = (target.timeMs ?? Infinity) <= reader.lastSeen(moment).timeMs
+      if (!(isPassed || isLatest || isSeen || target.index === moment.index))
+        obstacle = gap ? lacksCommits(gap) : endsAt(reader.lastSeen(moment))
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      obstacle = error
+    }
+    return { state: new PastState(reader, catalog, moment, segments), obstacle }
+  }
+
+  private constructor(
+    reader: TimelineReader,
+    catalog: ArchiveCatalog,
+    moment: Moment,
+    segments: Segment[],
+  ) {
+    this.#reader = reader
+    this.catalog = catalog
+    this.moment = moment
+    this.#segments = segments
+    this.#firstSegment = catalog.segment
+    this.#index = new LogIndex(segments)
+    this.#entries = new Map(catalog.databases.map((entry) => [entry.id, entry]))
+    this.events = segments
+      .flatMap(({ events }) => events)
+      .filter(({ index }) => index > catalog.index && index <= moment.index)
+    this.databases = new Map(
+      catalog.databases.map(({ base: _base, created: _created, ...it }) => [it.id, it]),
+    )
+    for (const { kind, database } of this.events) {
+      if (!database || database.draftOf !== undefined) continue
+      if (kind === 'dropped') this.databases.delete(database.id)
+      else this.databases.set(database.id, database)
+    }
+  }
+
+  /** Drafts have ids, too. */
+  get lastDatabaseId(): number {
+    const ids = this.events.map(({ database }) => database?.id ?? 0)
+    return ids.reduce((a, b) => Math.max(a, b), this.catalog.lastDatabaseId)
+  }
+
+  /** One of `databases`, with its last commit. */
+  async describe(id: number): Promise<StoredDatabase> {
+    const known = this.databases.get(id)!
+    for (const step of this.#index.steps(id, this.catalog.index, this.moment.index).toReversed()) {
+      const records = [...decodeSection(await this.#reader.section(step.section))]
+      const last = records.findLast(({ index }) => index <= step.through)
+      if (!last) continue
+      if (last.sequence <= known.sequence) break
+      const pageCount = last.data.readUInt32LE(COMMIT_HEADER.pageCount)
+      const checksum = checksumAt(last.data, COMMIT_HEADER.checksumAfter)
+      return { ...known, sequence: last.sequence, pageCount, checksum, provisional: false }
+    }
+    return known
+  }
+
+  /** Reads the tables of contents that these databases need, and returns all that are loaded. */
+  async load(ids: Iterable<number>): Promise<readonly Segment[]> {
+    let first = Infinity
+    for (const id of ids) first = Math.min(first, this.#firstSegmentOf(id))
+    await this.#loadFrom(first)
+    return this.#segments
+  }
+
+  /** Follows the pages of a database back through drafts and copies. @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_DAMAGED */
+  async plan(databaseId: number): Promise<RestorePlan> {
+    const parts: Step[][] = []
+    let [id, through] = [databaseId, this.moment.index]
+    let root: CatalogEntry | undefined
+    for (;;) {
+      await this.load([id])
+      const entry = this.#entries.get(id)
+      const origin = this.#index.origin(id, entry?.base.index ?? 0, through)
+      const after = origin?.index ?? entry?.base.index ?? 0
+      const gap = this.#index.gapIn(after, through)
+      if (gap) throw lacksCommits(gap)
+      if (!origin && !entry) throw lacksStart(this.moment)
+      // The first page of a new database has the index of its creation.
+      parts.unshift(this.#index.steps(id, origin?.kind === 'created' ? after - 1 : after, through))
+      if (!origin) root = entry
+      if (!origin || !('sourceId' in origin)) break
+      id = origin.sourceId
+      through = origin.index
+    }
+    const steps = parts.flat()
+    for (const { section } of steps) await this.#reader.checked(section.segment.key, async () => {})
+    const files = root ? await this.#reader.files(root) : []
+    return { database: await this.describe(databaseId), root, files, steps }
+  }
+
+  /** Only a database that is behind the catalog, or adopts a draft, needs the log before it. */
+  #firstSegmentOf(id: number): number {
+    const base = this.#entries.get(id)?.base
+    if (!base) return Infinity
+    const adopts = this.#index.origin(id, base.index, this.moment.index) !== undefined
+    return base.index < this.catalog.index || adopts ? base.segment : Infinity
+  }
+
+  async #loadFrom(first: number): Promise<void> {
+    const isComplete =
+      (this.#segments.at(-1)?.through.index ?? this.#firstSegment) >= this.moment.index
+    if (first === Infinity || (first >= this.#firstSegment && isComplete)) return
+    const from = Math.min(first, this.#firstSegment)
+    const segments: Segment[] = []
+    for await (const segment of from < this.moment.index ? this.#reader.chain(from) : []) {
+      segments.push(segment)
+      if (segment.through.index >= this.moment.index) break
+    }
+    this.#segments = segments
+    this.#firstSegment = from
+    this.#index = new LogIndex(segments)
+  }
+}
+
+/** Finds what segments have of one database. */
+class LogIndex {
+  readonly #segments: readonly Segment[]
+  readonly #origins = new Map<number, LogEvent[]>()
+  #sections: Map<number, Section[]> | undefined
+  #lookups = 0
+
+  constructor(segments: readonly Segment[]) {
+    this.#segments = segments
+    for (const event of segments.flatMap(({ events }) => events))
+      if (event.kind !== 'settings' && event.kind !== 'dropped')
+        append(this.#origins, event.database.id, event)
+  }
+
+  /** The last event in this range that gave the database all its pages. */
+  origin(id: number, after: number, through: number): LogEvent | undefined {
+    return this.#origins.get(id)?.findLast(({ index }) => index > after && index <= through)
+  }
+
+  gapIn(after: number, through: number): Segment | undefined {
+    return this.#segments.findLast((each) => each.isGap && overlaps(each, after, through))
+  }
+
+  steps(id: number, after: number, through: number): Step[] {
+    return this.#sectionsOf(id)
+      .filter(({ segment }) => overlaps(segment, after, through))
+      .map((section) => ({ section, after, through }))
+  }
+
+  /** A restore of one database keeps nothing of the others in memory. */
+  #sectionsOf(id: number): Section[] {
+    if (this.#sections) return this.#sections.get(id) ?? []
+    const isForAll = ++this.#lookups > 8
+    const found = new Map<number, Section[]>()
+    for (const segment of this.#segments)
+      for (const section of sectionsOf(segment))
+        if (isForAll || section.databaseId === id) append(found, section.databaseId, section)
+    if (isForAll) this.#sections = found
+    return found.get(id) ?? []
+  }
+}
+
+function advance(start: Moment, segment: Segment, target: Target): Moment {
+  const { index = Infinity, timeMs = Infinity } = target
+  let moment = start
+  for (const next of momentsOf(segment)) {
+    if (next.index <= start.index) continue
+    // Several changes of one millisecond have one entry in the table.
+    if (next.index >= index) return { index, timeMs: next.timeMs }
+    if (next.timeMs > timeMs) break
+    moment = next
+  }
+  return moment
+}
+
+function overlaps(segment: Segment, after: number, through: number): boolean {
+  return after < through && segment.through.index > after && segment.after.index < through
+}
+
+function append<Value>(lists: Map<number, Value[]>, id: number, value: Value): void {
+  if (!lists.get(id)?.push(value)) lists.set(id, [value])
+}
+
+function lacksCommits({ after, through }: Segment): ArchiveError {
+  const [from, to] = [describeMoment(after), describeMoment(through)]
+  return new ArchiveError('NOT_IN_ARCHIVE', `the archive lacks the commits from ${from} to ${to}`)
+}
+
+function lacksStart(moment: Moment): ArchiveError {
+  const message = `the archive lacks the start of a large commit before ${describeMoment(moment)}`
+  return new ArchiveError('NOT_IN_ARCHIVE', message)
+}
+
+function endsAt(end: Moment): ArchiveError {
+  return new ArchiveError('NOT_IN_ARCHIVE', `the archive ends at ${describeMoment(end)}`, {
+    hint: 'Restore the latest state: name no time. An archiver confirms a time without writes only once in each round.',
+  })
+}

@@ -1,0 +1,111 @@
+import { randomUUID } from 'node:crypto'
+import { rename, rm, stat } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { syncDirectory, type Clock } from '@quorumlite/runtime'
+import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import { ArchiveError } from '../api/archive-error.ts'
+import type { RestoreFileOptions } from '../api/options.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { ArchivedDatabase, RestoredDatabase } from '../api/results.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { PageFile } from './page-file.ts'
+import type { PastState, Target } from './past-state.ts'
+import { Restorer, withNearest, type Selection } from './restorer.ts'
+import { runPlan } from './run-plan.ts'
+import { toWriteError } from './scratch-directory.ts'
+import type { TimelineReader } from './timeline-reader.ts'
+import { chooseTimeline, describeTimeline } from './timelines.ts'
+
+export async function restoreFile(
+  store: ObjectStore,
+  name: string,
+  path: string,
+  options: RestoreFileOptions & { readonly clock: Clock },
+): Promise<RestoredDatabase> {
+  checkDatabaseName(name)
+  const partial = join(dirname(path), `.${basename(path)}.partial-${randomUUID().slice(0, 8)}`)
+  try {
+    await checkFree(path, options)
+    const { reader, target } = await chooseTimeline(store, options, options.clock.wallMs())
+    let restored: RestoredDatabase
+    {
+      using file = new PageFile(partial)
+      restored = await restoreByName(reader, target, name, file, options)
+      await file.finish()
+    }
+    await checkFree(path, options)
+    await rename(partial, path)
+    await syncDirectory(dirname(path))
+    return restored
+  } catch (cause) {
+    await rm(partial, { force: true }).catch(() => undefined)
+    throw toWriteError(path, cause)
+  }
+}
+
+async function restoreByName(
+  reader: TimelineReader,
+  target: Target,
+  name: string,
+  file: PageFile,
+  options: RestoreFileOptions & { readonly clock: Clock },
+): Promise<RestoredDatabase> {
+  const isWanted = (it: { id: number; name: string }): boolean =>
+    it.name === name && it.id === (options.databaseId ?? it.id)
+  const select: Selection = async (state) => {
+    const found = [...state.databases.values()].find(isWanted)
+    const isVisible = found && !(found.provisional && (await state.describe(found.id)).provisional)
+    return isVisible ? [found.id] : undefined
+  }
+  const restore = (at: Target): Promise<RestoredDatabase | PastState> => {
+    const restorer = new Restorer(reader, at)
+    return restorer.run(select, async (state) => {
+      const [id] = (await select(state)) ?? []
+      if (id === undefined) return state
+      const plan = await state.plan(id)
+      await runPlan(reader, plan, file, options)
+      const { sequence, pageCount, checksum, pagesMax } = plan.database
+      const facts = { id, name, sequence, pageCount, checksum, pagesMax }
+      return { ...restorer.describe(state.moment), ...facts, damaged: [...reader.damage.keys()] }
+    })
+  }
+  const result = await restore(target)
+  if ('name' in result) return result
+  const namesakes = (await describeTimeline(reader)).databases.filter(isWanted)
+  const isLatest = target.index === undefined && target.timeMs === undefined
+  const last = namesakes.at(-1)?.ranges.at(-1)!.to
+  const dropped = isLatest && last && (await restore({ index: last.index }))
+  if (dropped && 'name' in dropped) return dropped
+  throw notFound(name, result, namesakes)
+}
+
+function notFound(
+  name: string,
+  { moment, databases }: PastState,
+  namesakes: readonly ArchivedDatabase[],
+): ArchiveError {
+  const names = [...databases.values()].filter((it) => !it.provisional).map((it) => it.name)
+  const others = names.slice(0, 10).join(', ') + (names.length > 10 ? ', ...' : '')
+  const message = `there was no database '${name}' at ${describeMoment(moment)}`
+  const hint = `The databases then: ${others || 'none'}. 'quorumlite archive list' shows all, also dropped ones.`
+  const error = new ArchiveError('DATABASE_NOT_FOUND', message, { hint })
+  const ranges = namesakes.flatMap((database) => database.ranges)
+  const before = ranges.findLast(({ to }) => to.index < moment.index)?.to
+  const after = ranges.find(({ from }) => from.index > moment.index)?.from
+  return before || after ? withNearest(error, { before, after }) : error
+}
+
+/** SQLite would apply the journal of an earlier file to the restored one. */
+async function checkFree(path: string, { replace }: RestoreFileOptions): Promise<void> {
+  const statOf = (file: string): Promise<{ size: number } | undefined> =>
+    stat(file).catch(() => undefined)
+  if (!replace && (await statOf(path))) {
+    const hint = "Name a new file, or overwrite this one with 'replace'."
+    throw new QuorumliteError('INVALID_ARGUMENT', `${path} exists`, { hint })
+  }
+  for (const journal of [`${path}-wal`, `${path}-journal`]) {
+    if (!(await statOf(journal))?.size) continue
+    const hint = 'Close the programs that use that database, or name another file.'
+    throw new QuorumliteError('INVALID_ARGUMENT', `${journal} exists`, { hint })
+  }
+}

@@ -1,0 +1,57 @@
+import { randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import type { Client, ImportOptions } from '@quorumlite/client'
+import type { Clock } from '@quorumlite/runtime'
+import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import type { RestoreIntoOptions } from '../api/options.ts'
+import type { RestoredDatabase } from '../api/results.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { restoreFile } from './restore-file.ts'
+import { createScratchDirectory } from './scratch-directory.ts'
+
+export async function restoreInto(
+  store: ObjectStore,
+  client: Client,
+  database: string,
+  options: RestoreIntoOptions & { readonly clock: Clock },
+): Promise<RestoredDatabase> {
+  const { as: name = database, replace, signal, onProgress } = options
+  checkDatabaseName(name)
+  const call = { ...(signal && { signal }) }
+  const exists = (await client.databases(call)).some((each) => each.name === name)
+  if (exists && !replace) {
+    throw new QuorumliteError('DATABASE_EXISTS', `database '${name}' exists`, {
+      hint: "Choose another name with the option 'as', or overwrite it with 'replace'.",
+    })
+  }
+  await using scratch = await createScratchDirectory(options.scratchDirectory)
+  const path = join(scratch.path, 'database')
+  const restored = await restoreFile(store, database, path, options)
+  const size = restored.pageCount * PAGE_BYTES
+  const source = { size, stream: () => createReadStream(path, { highWaterMark: 256 << 10 }) }
+  const load: ImportOptions = {
+    ...call,
+    onProgress: ({ phase, bytes }) => onProgress?.({ phase, bytes, bytesTotal: size }),
+  }
+  if (exists) {
+    await client.importDatabase(name, source, load)
+    return restored
+  }
+  // Unlike an import, a copy fails if another client has taken the name meanwhile.
+  const staged = `restoring-${randomUUID()}`
+  await client.createDatabase(staged)
+  try {
+    // A limit may have been set below the size of its database.
+    const bytesMax = Math.max(restored.pagesMax * PAGE_BYTES, size)
+    if (restored.pagesMax > 0) await client.setSizeLimit(bytesMax, { database: staged })
+    await client.importDatabase(staged, source, load)
+    await client.copyDatabase(staged, name, call)
+  } catch (cause) {
+    // A second error would hide the cause.
+    await client.dropDatabase(staged).catch(() => undefined)
+    throw cause
+  }
+  await client.dropDatabase(staged)
+  return restored
+}

@@ -1,0 +1,153 @@
+import { ArchiveError, isDamage, type NearestStates } from '../api/archive-error.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { ArchivedState, Moment } from '../api/results.ts'
+import type { CatalogName } from '../objects/layout.ts'
+import { PastState, type Target } from './past-state.ts'
+import type { TimelineReader } from './timeline-reader.ts'
+
+/** The ids of the databases that a restore needs of a state. Undefined if they do not exist in it. */
+export type Selection = (state: PastState) => Promise<readonly number[] | undefined>
+
+/** Each may have written a whole database. */
+const ATTEMPTS_MAX = 8
+
+/** Finds the way to a state around damaged objects, or else the nearest states. */
+export class Restorer {
+  readonly reader: TimelineReader
+  readonly #target: Target
+  /** The position in `reader.catalogs` of the last one up to the target; -1 if there is none. */
+  readonly #last: number
+
+  constructor(reader: TimelineReader, target: Target) {
+    const { index = Infinity, timeMs = Infinity } = target
+    this.reader = reader
+    this.#target = target
+    this.#last = reader.catalogs.findLastIndex((it) => it.index <= index && it.timeMs <= timeMs)
+  }
+
+  /**
+   * Calls `use` with the target state. If a catalog or an LTX file turns out to be damaged, it is
+   * called again with the same state from an earlier catalog, from which the segments lead there.
+   *
+   * @throws ArchiveError with the nearest states in which the selected databases can be restored
+   */
+  async run<Result>(
+    select: Selection,
+    use: (state: PastState) => Promise<Result>,
+    { start, selectNearest = select }: { start?: PastState; selectNearest?: Selection } = {},
+  ): Promise<Result> {
+    let first: ArchiveError | undefined
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      try {
+        const state = first ? await this.#detour(select) : (start ?? (await this.#direct()))
+        if (!state) break
+        return await use(state)
+      } catch (error) {
+        if (!(error instanceof ArchiveError)) throw error
+        first ??= error
+        if (!isAvoidable(error)) break
+      }
+    }
+    throw withNearest(first!, await this.nearest(selectNearest))
+  }
+
+  async nearest(select: Selection): Promise<NearestStates> {
+    const { catalogs } = this.reader
+    const before = await findFirst(this.#last + 1, async (step) => {
+      const name = catalogs[this.#last - step]!
+      const furthest = await this.#try(name, this.#target, select)
+      return furthest?.moment ? furthest : ((await this.#try(name, name, select)) ?? furthest)
+    })
+    const after = await findFirst(catalogs.length - this.#last - 1, (step) => {
+      const name = catalogs[this.#last + 1 + step]!
+      return this.#try(name, name, select)
+    })
+    return { before: before?.moment, after: after?.moment }
+  }
+
+  /** What the caller of a restore is told. */
+  describe({ index, timeMs }: Moment): ArchivedState {
+    const { id: timeline, clusterId, timelineId } = this.reader.layout
+    return { timeline, clusterId, timelineId, index, timeMs }
+  }
+
+  #direct(): Promise<PastState> {
+    const name = this.reader.catalogs[this.#last]
+    if (name) return PastState.at(this.reader, name, this.#target)
+    const start = describeMoment(this.reader.catalogs[0]!)
+    throw new ArchiveError('NOT_IN_ARCHIVE', `the archive begins at ${start}`)
+  }
+
+  /** From the last catalog that needs no damaged catalog or LTX file. */
+  async #detour(select: Selection): Promise<PastState | undefined> {
+    const found = await findFirst(this.#last + 1, async (step) => {
+      try {
+        const name = this.reader.catalogs[this.#last - step]!
+        const state = await PastState.at(this.reader, name, this.#target)
+        // The latest state from here may be the start of a gap.
+        if (state.moment.index < this.reader.catalogs[this.#last]!.index) return {}
+        for (const id of (await select(state)) ?? []) await state.plan(id)
+        return { state }
+      } catch (error) {
+        if (!(error instanceof ArchiveError)) throw error
+        // Earlier catalogs need the same segments.
+        return isAvoidable(error) ? undefined : {}
+      }
+    })
+    return found?.state
+  }
+
+  /** Undefined: look further. Without a moment: the databases do not exist here, and so not further on. */
+  async #try(
+    name: CatalogName,
+    target: Target,
+    select: Selection,
+  ): Promise<{ readonly moment?: Moment } | undefined> {
+    try {
+      const only = target === name ? { index: name.index } : target
+      const { state } = await PastState.towards(this.reader, name, only)
+      const ids = await select(state)
+      for (const id of ids ?? []) await state.plan(id)
+      return ids ? { moment: state.moment } : {}
+    } catch (error) {
+      if (!(error instanceof ArchiveError)) throw error
+      return undefined
+    }
+  }
+}
+
+export function withNearest(error: ArchiveError, nearest: NearestStates): ArchiveError {
+  const states = [nearest.before, nearest.after].flatMap((it) => (it ? describeMoment(it) : []))
+  const advice = [
+    'No state near it can be restored',
+    `The nearest state that can be restored is ${states[0]}`,
+    `The nearest states that can be restored are ${states.join(' and ')}`,
+  ][states.length]
+  const { code, message, objects, hint, cause } = error
+  const facts = { objects, nearest, hint, ...(cause !== undefined && { cause }) }
+  return new ArchiveError(code, `${message}. ${advice}`, facts)
+}
+
+function isAvoidable(error: ArchiveError): boolean {
+  return isDamage(error) && !error.objects[0]!.endsWith('.seg')
+}
+
+/** The first result for a step below `count`, assuming that later steps have one, too. A month has 43,200 catalogs. */
+async function findFirst<Result>(
+  count: number,
+  attempt: (step: number) => Promise<Result | undefined>,
+): Promise<Result | undefined> {
+  let [failed, step] = [-1, 0]
+  let result: Result | undefined
+  while (step < count && !(result = await attempt(step))) {
+    failed = step
+    step = step === count - 1 ? count : Math.min(2 * step + 1, count - 1)
+  }
+  while (result && step - failed > 1) {
+    const middle = (failed + step) >> 1
+    const nearer = await attempt(middle)
+    if (nearer) [result, step] = [nearer, middle]
+    else failed = middle
+  }
+  return result
+}

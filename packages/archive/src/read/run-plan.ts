@@ -1,0 +1,124 @@
+import type { Clock } from '@quorumlite/runtime'
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { damaged } from '../api/archive-error.ts'
+import type { ProgressOptions } from '../api/options.ts'
+import { decodeLtx } from '../ltx/ltx-decoder.ts'
+import { LOCK_PAGE } from '../ltx/ltx-format.ts'
+import { toChecksum } from '../ltx/page-hash.ts'
+import type { CatalogEntry } from '../objects/catalog.ts'
+import type { LtxFile } from '../objects/layout.ts'
+import { decodeSection } from '../objects/segment.ts'
+import { checkSignal, mapAhead, nextTurn } from '../waiting.ts'
+import type { PageFile } from './page-file.ts'
+import type { RestorePlan, Step } from './past-state.ts'
+import type { TimelineReader } from './timeline-reader.ts'
+
+export interface RunOptions extends ProgressOptions {
+  readonly clock: Clock
+}
+
+/** Longer sections are not read ahead, so that few are in memory. */
+const AHEAD_BYTES_MAX = 1 << 20
+
+/** Writes the LTX files and the commits of a plan into `file`, and verifies the result. @throws ArchiveError ARCHIVE_DAMAGED */
+export async function runPlan(
+  reader: TimelineReader,
+  { database, root, files, steps }: RestorePlan,
+  file: PageFile,
+  { onProgress, signal, clock }: RunOptions,
+): Promise<void> {
+  // Of a section, only the compressed length is known.
+  const baseBytes = root ? root.base.pageCount * PAGE_BYTES : 0
+  const workTotal = steps.reduce((sum, { section }) => sum + section.length, baseBytes)
+  const bytesTotal = database.pageCount * PAGE_BYTES
+  let work = 0
+  const report = (phase: 'restoring' | 'verifying', bytes: number): void => {
+    checkSignal(signal)
+    onProgress?.({ phase, bytes, bytesTotal })
+  }
+  const advanceTo = (done: number): void => {
+    work = done
+    report('restoring', Math.round((work / workTotal) * bytesTotal))
+  }
+  file.resize(0)
+  if (root)
+    await writeBase(reader, root, files, file, (bytes) =>
+      advanceTo(Math.min(work + bytes, baseBytes)),
+    )
+  for await (const [{ section, after, through }, bytes] of readSteps(reader, steps)) {
+    for (const { index, sequence, data } of decodeSection(
+      bytes ?? (await reader.section(section)),
+    )) {
+      if (index <= after || index > through) continue
+      if (sequence > 0) file.applyCommit(data)
+      else {
+        file.resize(1)
+        file.write([{ pgno: 1, data }])
+      }
+    }
+    advanceTo(Math.max(work, baseBytes) + section.length)
+    await nextTurn(clock)
+  }
+  file.flush()
+  let verified = 0
+  const sum = await file.checksum((count) => report('verifying', (verified += count * PAGE_BYTES)))
+  if (
+    sum !== undefined &&
+    toChecksum(sum) === database.checksum &&
+    file.pageCount === database.pageCount
+  )
+    return
+  // Each object matches its own checksum, so it is not known which one is wrong.
+  const suspect = files.at(-1)?.key ?? steps.at(-1)!.section.segment.key
+  const problem = `or an object near it has wrong pages: '${database.name}' does not match its checksum`
+  throw reader.note(damaged(suspect, problem))
+}
+
+async function writeBase(
+  reader: TimelineReader,
+  { id, base }: CatalogEntry,
+  files: readonly LtxFile[],
+  file: PageFile,
+  onBytes: (count: number) => void,
+): Promise<void> {
+  const { store } = reader.layout
+  const open = async (ltx: LtxFile): Promise<[LtxFile, AsyncIterable<Uint8Array>]> => [
+    ltx,
+    await reader.checked(ltx.key, () => begin(store.read(ltx.key))),
+  ]
+  file.resize(base.pageCount)
+  for await (const [ltx, chunks] of mapAhead(files, store.concurrency, open)) {
+    await reader.checked(ltx.key, async () => {
+      for await (const pages of decodeLtx(ltx, id, chunks)) {
+        // A page that was cut off and added again is in a later file, or a hole there.
+        file.write(pages.filter(({ pgno }) => pgno <= base.pageCount))
+        onBytes(pages.length * PAGE_BYTES)
+      }
+    })
+  }
+  if (base.lockPage) file.write([{ pgno: LOCK_PAGE, data: Buffer.from(base.lockPage, 'base64') }])
+  file.setHoles(base.holes)
+}
+
+function readSteps(
+  reader: TimelineReader,
+  steps: readonly Step[],
+): AsyncIterable<[Step, Buffer | undefined]> {
+  return mapAhead(steps, 2 * reader.layout.store.concurrency, async (step) => [
+    step,
+    step.section.length <= AHEAD_BYTES_MAX ? await reader.section(step.section) : undefined,
+  ])
+}
+
+/** Waits for the first chunk, so that the latencies of several files overlap. */
+async function begin(chunks: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const iterator = chunks[Symbol.asyncIterator]()
+  const first = await iterator.next()
+  return (async function* () {
+    try {
+      for (let next = first; !next.done; next = await iterator.next()) yield next.value
+    } finally {
+      await iterator.return?.()
+    }
+  })()
+}

@@ -1,0 +1,133 @@
+import { damaged, isDamage, type ArchiveError } from '../api/archive-error.ts'
+import type { Moment } from '../api/results.ts'
+import { readCatalog, type ArchiveCatalog, type CatalogEntry } from '../objects/catalog.ts'
+import type { CatalogListing, CatalogName, Layout, LtxFile } from '../objects/layout.ts'
+import { checkSection, readSegment, type Section, type Segment } from '../objects/segment.ts'
+import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { mapAhead } from '../waiting.ts'
+
+/** Reads the objects of one timeline for one call, and remembers which are damaged. */
+export class TimelineReader {
+  readonly layout: Layout
+  /** Ascending. */
+  readonly catalogs: readonly CatalogName[]
+  readonly damage: Map<string, ArchiveError> = new Map()
+  readonly #idleMarks: readonly Moment[]
+  readonly #segments = new Map<number, Promise<Segment>>()
+  readonly #copies = new Map<Segment, ObjectStore>()
+
+  static async open(layout: Layout): Promise<TimelineReader> {
+    return new TimelineReader(layout, await layout.listCatalogs())
+  }
+
+  private constructor(layout: Layout, { catalogs, idleMarks }: CatalogListing) {
+    this.layout = layout
+    this.catalogs = catalogs
+    this.#idleMarks = idleMarks
+  }
+
+  /** The log must reach this index: catalogs and marks are written after its segments, and were listed before them. */
+  get knownIndex(): number {
+    return Math.max(this.catalogs.at(-1)!.index, this.#idleMarks.at(-1)?.index ?? 0)
+  }
+
+  /** The last time at which the cluster is known to have had this state. */
+  lastSeen({ index, timeMs }: Moment): Moment {
+    const mark = this.#idleMarks.findLast((each) => each.index <= index)
+    return { index, timeMs: Math.max(timeMs, mark?.timeMs ?? 0) }
+  }
+
+  catalog(name: CatalogName): Promise<ArchiveCatalog> {
+    return this.checked(this.layout.catalog(name), () => readCatalog(this.layout, name))
+  }
+
+  /** The segments from the one named `from` to the end of the log. @throws ArchiveError ARCHIVE_DAMAGED */
+  async *chain(from: number): AsyncGenerator<Segment> {
+    const { layout } = this
+    let next = from
+    const open = async (after: number): Promise<{ after: number; read: Promise<Segment> }> => {
+      const read = this.#segment(after)
+      await read.catch(() => undefined)
+      return { after, read }
+    }
+    const names = layout.listSegments(from)
+    let isCut = false
+    for await (const { after, read } of mapAhead(names, 2 * layout.store.concurrency, open)) {
+      isCut = after > next
+      if (isCut) break
+      if (after < next) continue
+      const segment = await this.checked(layout.segment(after), () => read)
+      next = segment.through.index
+      yield segment
+    }
+    if (isCut || next < this.knownIndex)
+      throw this.note(damaged(layout.segment(next), 'is missing'))
+  }
+
+  #segment(after: number): Promise<Segment> {
+    const known = this.#segments.get(after)
+    const read = known ?? readSegment(this.layout.store, this.layout.segment(after))
+    this.#segments.set(after, read)
+    return read
+  }
+
+  /** The checked bytes. */
+  section(section: Section): Promise<Buffer> {
+    const { segment } = section
+    return this.checked(segment.key, async () => {
+      const store = this.#copies.get(segment) ?? this.layout.store
+      const bytes = await readBytes(store, segment.key, section)
+      checkSection(section, bytes)
+      return bytes
+    })
+  }
+
+  /** Later calls of `section` read this copy: with many databases, a request for each would take too long. */
+  async copySegment(segment: Segment, to: ObjectStore): Promise<void> {
+    const { key } = segment
+    await this.checked(key, () => to.create(key, this.layout.store.read(key)))
+    this.#copies.set(segment, to)
+  }
+
+  /** The snapshot and the increments that lead to the base of a database. @throws ArchiveError ARCHIVE_DAMAGED */
+  async files(entry: CatalogEntry, listed?: readonly LtxFile[]): Promise<LtxFile[]> {
+    const { snapshotTxid, sequence } = entry.base
+    listed ??= await this.layout.listLtx(entry)
+    const candidates = listed.filter(
+      ({ maxTxid }) => maxTxid >= snapshotTxid && maxTxid <= sequence + 1,
+    )
+    const files: LtxFile[] = []
+    for (let txid = 0; txid <= sequence; txid = files.at(-1)!.maxTxid) {
+      // Files of two writers may overlap. An increment has every page that was written in its range.
+      const usable = candidates
+        .filter(({ minTxid, maxTxid }) => minTxid <= txid + 1 && maxTxid > txid)
+        .toSorted((a, b) => b.maxTxid - a.maxTxid)
+      const file = usable.find(({ key }) => !this.damage.has(key))
+      if (!file && usable[0]) throw this.damage.get(usable[0].key)!
+      if (!file) {
+        const later = candidates.filter(({ minTxid }) => minTxid > txid + 1)
+        const end = Math.min(sequence + 1, ...later.map(({ minTxid }) => minTxid - 1))
+        const name = { isSnapshot: !txid, minTxid: txid + 1, maxTxid: txid ? end : snapshotTxid }
+        throw this.note(damaged(this.layout.ltx(entry, name), 'is missing'))
+      }
+      files.push(file)
+    }
+    return files
+  }
+
+  /** Runs `read` unless the object is known to be damaged, and notes if it is. */
+  async checked<Result>(key: string, read: () => Promise<Result>): Promise<Result> {
+    const known = this.damage.get(key)
+    if (known) throw known
+    try {
+      return await read()
+    } catch (error) {
+      throw isDamage(error) ? this.note(error) : error
+    }
+  }
+
+  note(error: ArchiveError): ArchiveError {
+    for (const key of error.objects) if (!this.damage.has(key)) this.damage.set(key, error)
+    return error
+  }
+}

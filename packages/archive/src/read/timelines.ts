@@ -1,0 +1,130 @@
+// Which timelines an archive has, and which of them a restore means.
+
+import { isDate } from 'node:util/types'
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { ArchiveError, isDamage } from '../api/archive-error.ts'
+import type { RestoreOptions } from '../api/options.ts'
+import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
+import type { ArchivedDatabase, ArchivedTimeline, Moment } from '../api/results.ts'
+import { Layout, TIMELINE_ID } from '../objects/layout.ts'
+import { clip, lifetimesOf } from '../objects/lifetimes.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { PastState, type Target } from './past-state.ts'
+import { TimelineReader } from './timeline-reader.ts'
+
+/** Those with a catalog, the oldest first. */
+export async function openTimelines(store: ObjectStore, wanted = ''): Promise<TimelineReader[]> {
+  const readers: TimelineReader[] = []
+  for await (const folder of store.list('')) {
+    const id = folder.slice(0, -1)
+    if (!TIMELINE_ID.test(id) || !(id.startsWith(wanted) || id.startsWith(wanted, 33))) continue
+    const reader = await TimelineReader.open(new Layout(store, id))
+    if (reader.catalogs.length > 0) readers.push(reader)
+  }
+  // The first timeline has the id of its cluster.
+  const exact = readers.filter(({ layout }) => wanted && layout.id.startsWith(wanted, 33))
+  return (exact.length > 0 ? exact : readers).toSorted((a, b) => startMs(a) - startMs(b))
+}
+
+/** As `openTimelines`. @throws ArchiveError NOT_IN_ARCHIVE if there is none */
+export async function requireTimelines(
+  store: ObjectStore,
+  wanted?: string,
+): Promise<TimelineReader[]> {
+  const readers = await openTimelines(store, wanted)
+  if (readers.length > 0) return readers
+  const what = wanted ? `no timeline ${wanted}` : 'no archive, or none whose first round has ended'
+  throw new ArchiveError('NOT_IN_ARCHIVE', `${store.urlOf('')} has ${what}`, {
+    hint: "Name the URL that the archiver was given. 'quorumlite archive list' shows the timelines.",
+  })
+}
+
+/** @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_AMBIGUOUS */
+export async function chooseTimeline(
+  store: ObjectStore,
+  { at, timeline }: RestoreOptions,
+  nowMs: number,
+): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
+  const point = typeof at === 'string' ? parseRestorePoint(at, nowMs) : at
+  const target: Target = isDate(point)
+    ? { timeMs: point.getTime() }
+    : point
+      ? { index: point.index }
+      : {}
+  const own = isDate(point) ? undefined : point?.timelineId
+  const ownId = own && (typeof own === 'string' ? own : Buffer.from(own).toString('hex'))
+  // A position that a restore has returned names its timeline, too.
+  const readers = await requireTimelines(store, ownId || timeline)
+  if (
+    timeline &&
+    ![0, 33].some((offset) => readers[0]!.layout.id.startsWith(timeline, offset)) &&
+    ownId
+  )
+    throw new ArchiveError('NOT_IN_ARCHIVE', `the position is not of the timeline ${timeline}`)
+  if (readers.length === 1) return { reader: readers[0]!, target }
+  const key = target.index === undefined ? 'timeMs' : 'index'
+  // The latest state is ambiguous if another timeline was written after the last one began.
+  const wanted = target[key] ?? startMs(readers.at(-1)!)
+  const begun = readers.filter((reader) => reader.catalogs[0]![key] <= wanted)
+  const covering: TimelineReader[] = []
+  for (const reader of begun) if ((await endOf(reader))[key] >= wanted) covering.push(reader)
+  if (covering.length <= 1) return { reader: covering[0] ?? begun.at(-1) ?? readers[0]!, target }
+  const choices = covering.map(
+    (it) => `${it.layout.timelineId} from ${describeMoment(it.catalogs[0]!)}`,
+  )
+  const message = `${covering.length} timelines have this state: ${choices.join(', ')}`
+  throw new ArchiveError('ARCHIVE_AMBIGUOUS', message)
+}
+
+/** As far as the log can be read. A listing should work with damaged objects, too. */
+async function lastStateOf(reader: TimelineReader): Promise<PastState> {
+  let failure: unknown
+  for (const name of reader.catalogs.toReversed()) {
+    try {
+      return (await PastState.towards(reader, name, {})).state
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      failure ??= error
+    }
+  }
+  throw failure
+}
+
+export async function describeTimeline(reader: TimelineReader): Promise<ArchivedTimeline> {
+  const { layout, catalogs } = reader
+  const state = await lastStateOf(reader)
+  const { catalog, events, moment } = state
+  const last = { from: catalog.ranges.at(-1)!.from, to: reader.lastSeen(moment) }
+  const { index, timeMs } = catalogs[0]!
+  const ranges = clip(catalog.ranges.with(-1, last), { index, timeMs })
+  const withFiles = new Set(catalog.databases.map(({ id }) => id))
+  const databases: ArchivedDatabase[] = []
+  for (const { id, name, pageCount, created, last } of lifetimesOf(catalog, events).values()) {
+    if (state.databases.get(id)?.provisional && (await state.describe(id)).provisional) continue
+    const own = clip(ranges, created, last)
+    const path = withFiles.has(id) && !last ? layout.database({ id, name }) : undefined
+    const litestreamUrl = path && layout.store.urlOf(path)
+    const bytes = pageCount * PAGE_BYTES
+    if (own.length > 0)
+      databases.push({ id, name, dropped: !!last, ranges: own, bytes, litestreamUrl })
+  }
+  databases.sort((a, b) => (a.name === b.name ? a.id - b.id : a.name < b.name ? -1 : 1))
+  return {
+    id: layout.id,
+    clusterId: layout.clusterId,
+    timelineId: layout.timelineId,
+    ranges,
+    databases,
+  }
+}
+
+function startMs(reader: TimelineReader): number {
+  return reader.catalogs[0]!.timeMs
+}
+
+async function endOf(reader: TimelineReader): Promise<Moment> {
+  const state = await lastStateOf(reader).catch((error: unknown) => {
+    if (!isDamage(error)) throw error
+  })
+  return reader.lastSeen(state?.moment ?? reader.catalogs.at(-1)!)
+}

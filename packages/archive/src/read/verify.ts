@@ -1,0 +1,191 @@
+import type { Clock } from '@quorumlite/runtime'
+import { ArchiveError, damaged, isDamage } from '../api/archive-error.ts'
+import type { VerifyOptions } from '../api/options.ts'
+import type { VerifyResult } from '../api/results.ts'
+import { decodeLtx } from '../ltx/ltx-decoder.ts'
+import type { CatalogEntry } from '../objects/catalog.ts'
+import type { LtxFile } from '../objects/layout.ts'
+import { checkSection, readSegment, sectionsOf, type Segment } from '../objects/segment.ts'
+import { firstSegmentOf } from '../retention.ts'
+import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { mapAhead } from '../waiting.ts'
+import { readCluster, selectAll } from './read-cluster.ts'
+import { Restorer, withNearest } from './restorer.ts'
+import { TimelineReader } from './timeline-reader.ts'
+import { requireTimelines } from './timelines.ts'
+
+type Options = VerifyOptions & { readonly clock: Clock; readonly signal: AbortSignal }
+type Totals = { -readonly [Name in keyof VerifyResult]: number }
+
+const PROBLEMS_SHOWN_MAX = 10
+
+export async function verifyArchive(store: ObjectStore, options: Options): Promise<VerifyResult> {
+  const readers = await requireTimelines(store, options.timeline)
+  const totals = { timelines: readers.length, objects: 0, bytes: 0, databases: 0 }
+  const failed: TimelineReader[] = []
+  for (let reader of readers) {
+    await new Verification(reader, totals, options).run()
+    // Retention has deleted objects meanwhile. It does so every few hours.
+    const again = reader.damage.size > 0 && (await TimelineReader.open(reader.layout))
+    if (again && again.catalogs[0] && again.catalogs[0].generation > reader.catalogs[0]!.generation)
+      await new Verification((reader = again), totals, options).run()
+    if (reader.damage.size > 0) failed.push(reader)
+  }
+  if (failed.length === 0) return totals
+  const damage = failed.flatMap((reader) => [...reader.damage])
+  const shown = damage.slice(0, PROBLEMS_SHOWN_MAX).map(([, { message }]) => message)
+  if (damage.length > shown.length) shown.push(`${damage.length - shown.length} more are damaged`)
+  const error = new ArchiveError('ARCHIVE_DAMAGED', shown.join('; '), {
+    objects: damage.map(([key]) => key),
+  })
+  const restorer = new Restorer(failed.at(-1)!, {})
+  const latest = await restorer
+    .run(selectAll, async (state) => {
+      for (const id of state.databases.keys()) await state.plan(id)
+      return { before: state.moment }
+    })
+    .catch((cause: unknown) =>
+      cause instanceof ArchiveError ? cause.nearest : Promise.reject(cause),
+    )
+  throw withNearest(error, latest)
+}
+
+/** Notes all damaged objects of one timeline in its reader. */
+class Verification {
+  readonly #reader: TimelineReader
+  readonly #totals: Totals
+  readonly #options: Options
+  /** For each database and each of its snapshots, the last state that a catalog builds on it. */
+  readonly #chains = new Map<number, Map<number, CatalogEntry>>()
+  #firstSegment = Infinity
+  #fileBytes = 0
+
+  constructor(reader: TimelineReader, totals: Totals, options: Options) {
+    this.#reader = reader
+    this.#totals = totals
+    this.#options = options
+  }
+
+  async run(): Promise<void> {
+    await this.#readCatalogs()
+    await this.#readFiles()
+    await this.#readSegments()
+    await this.#noting(this.#restoreLatest())
+  }
+
+  async #readCatalogs(): Promise<void> {
+    const reader = this.#reader
+    const { layout, catalogs } = reader
+    const keys = new Set(catalogs.map((name) => layout.catalog(name)))
+    const read = mapAhead(catalogs, layout.store.concurrency, (it) =>
+      this.#noting(reader.catalog(it)),
+    )
+    for await (const catalog of read) {
+      this.#count(0)
+      if (!catalog) continue
+      this.#firstSegment = Math.min(this.#firstSegment, firstSegmentOf(catalog))
+      for (const entry of catalog.databases) {
+        const chains = this.#chains.get(entry.id) ?? new Map<number, CatalogEntry>()
+        const known = chains.get(entry.base.snapshotTxid)
+        if (!known || known.base.sequence < entry.base.sequence)
+          this.#chains.set(entry.id, chains.set(entry.base.snapshotTxid, entry))
+      }
+      // Retention deletes only the oldest. The name of another one follows from its child.
+      if (catalog.parent && catalog.generation > catalogs[0]!.generation) {
+        const key = layout.catalog(catalog.parent)
+        const isKept = catalog.parent.index >= catalogs[0]!.index
+        if (isKept && !keys.has(key)) reader.note(damaged(key, 'is missing'))
+      }
+    }
+    for (const chains of this.#chains.values())
+      for (const { base } of chains.values())
+        this.#fileBytes += base.snapshotBytes + base.incrementBytes
+    this.#fileBytes += this.#totals.bytes
+  }
+
+  async #readFiles(): Promise<void> {
+    const reader = this.#reader
+    const { layout } = reader
+    for (const [id, chains] of this.#chains) {
+      const entries = [...chains.values()]
+      const listed = await layout.listLtx(entries[0]!)
+      for (const entry of entries) await this.#noting(reader.files(entry, listed))
+      const first = Math.min(...chains.keys())
+      const files = listed.filter(
+        ({ maxTxid, isSnapshot }) => maxTxid >= first + (isSnapshot ? 0 : 1),
+      )
+      const read = (file: LtxFile): Promise<unknown> =>
+        this.#noting(reader.checked(file.key, () => this.#readFile(file, id)))
+      for await (const _ of mapAhead(files, layout.store.concurrency, read)) this.#count(0)
+    }
+  }
+
+  async #readFile(file: LtxFile, databaseId: number): Promise<void> {
+    const chunks = this.#counted(this.#reader.layout.store.read(file.key))
+    for await (const _ of decodeLtx(file, databaseId, chunks)) {
+      // Reading a file to its end verifies it.
+    }
+  }
+
+  async *#counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.#count(chunk.length, 0)
+      yield chunk
+    }
+  }
+
+  async #readSegments(): Promise<void> {
+    const reader = this.#reader
+    const { layout } = reader
+    if (this.#firstSegment === Infinity) return
+    const read = async (after: number): Promise<[number, Segment | undefined]> => {
+      const key = layout.segment(after)
+      return [after, await this.#noting(reader.checked(key, () => this.#readSegment(key)))]
+    }
+    const names = layout.listSegments(this.#firstSegment)
+    let next: number | undefined = this.#firstSegment
+    for await (const [after, segment] of mapAhead(names, layout.store.concurrency, read)) {
+      if (next !== undefined && after < next) continue
+      if (next !== undefined && after > next)
+        reader.note(damaged(layout.segment(next), 'is missing'))
+      next = segment?.through.index
+    }
+    if (next !== undefined && next < reader.knownIndex)
+      reader.note(damaged(layout.segment(next), 'is missing'))
+  }
+
+  async #readSegment(key: string): Promise<Segment> {
+    const bytes = await readBytes(this.#reader.layout.store, key)
+    this.#count(bytes.length)
+    const segment = await readSegment(this.#reader.layout.store, key, bytes)
+    let end = segment.bodyOffset
+    for (const section of sectionsOf(segment)) {
+      end = section.offset + section.length
+      checkSection(section, bytes.subarray(section.offset, end))
+    }
+    if (end < bytes.length) throw damaged(key, 'has bytes after its end')
+    return segment
+  }
+
+  async #restoreLatest(): Promise<void> {
+    await using cluster = await readCluster(this.#reader, {}, this.#options)
+    for (const { id } of cluster.databases) {
+      // It is verified before its first pages.
+      for await (const _ of cluster.readPages(id)) break
+      this.#totals.databases++
+    }
+  }
+
+  #count(bytes: number, objects = 1): void {
+    const totals = this.#totals
+    totals.objects += objects
+    totals.bytes += bytes
+    const bytesTotal = Math.max(totals.bytes, this.#fileBytes)
+    this.#options.onProgress?.({ phase: 'verifying', bytes: totals.bytes, bytesTotal })
+  }
+
+  /** The reader has noted the damage. */
+  #noting<Result>(work: Promise<Result>): Promise<Result | undefined> {
+    return work.catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
+  }
+}

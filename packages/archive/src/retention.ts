@@ -1,0 +1,82 @@
+// Deletes what no state after a given time needs. Catalogs go first, so that an interruption leaves
+// only objects that nothing names. The next run finds those.
+
+import type { Moment } from './api/results.ts'
+import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
+import type { Layout } from './objects/layout.ts'
+import { mapAhead } from './waiting.ts'
+
+const KEYS_PER_CALL = 1_000
+
+export async function pruneTimeline(
+  layout: Layout,
+  beforeMs: number,
+  isDryRun: boolean,
+): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
+  const { catalogs, idleMarks } = await layout.listCatalogs()
+  if (catalogs.length === 0) return { objects: 0, oldest: undefined }
+  const floor = catalogs.findLastIndex(({ timeMs }) => timeMs <= beforeMs)
+  // A catalog needs nothing older than its parent does. Two writers may have written two of one
+  // generation, so all of the oldest generation are consulted.
+  const generation = catalogs
+    .slice(Math.max(floor, 0))
+    .reduce((least, each) => Math.min(least, each.generation), Infinity)
+  const kept = catalogs.filter((each) => each.generation >= generation)
+  const oldest = kept[0]!
+  let objects = 0
+  const remove = async (keys: readonly string[]): Promise<void> => {
+    for (let at = 0; at < keys.length && !isDryRun; at += KEYS_PER_CALL)
+      await layout.store.delete(keys.slice(at, at + KEYS_PER_CALL))
+    objects += keys.length
+  }
+  if (floor < 0) return { objects, oldest }
+  const roots: ArchiveCatalog[] = []
+  for (const name of kept)
+    if (name.generation === generation) roots.push(await readCatalog(layout, name))
+  await remove(catalogs.filter((it) => it.generation < generation).map((it) => layout.catalog(it)))
+  const isObsolete = (mark: Moment, i: number): boolean =>
+    mark.index < oldest.index || mark.index === idleMarks[i + 1]?.index
+  await remove(idleMarks.filter(isObsolete).map((mark) => layout.idleMark(mark)))
+  for await (const keys of obsoleteFiles(layout, roots)) await remove(keys)
+  for await (const keys of obsoleteSegments(layout, roots)) await remove(keys)
+  return { objects, oldest }
+}
+
+function obsoleteFiles(layout: Layout, roots: readonly ArchiveCatalog[]): AsyncIterable<string[]> {
+  const snapshots = roots.map(
+    ({ databases }) => new Map(databases.map(({ id, base }) => [id, base.snapshotTxid])),
+  )
+  return mapAhead(layout.listDatabases(), layout.store.concurrency, async (database) => {
+    const needed = roots.map(({ lastDatabaseId }, i) => {
+      const isNewer = database.id > lastDatabaseId
+      return snapshots[i]!.get(database.id) ?? (isNewer ? 0 : Infinity)
+    })
+    const snapshotTxid = Math.min(...needed)
+    if (snapshotTxid <= 1) return []
+    const files = await layout.listLtx(database)
+    return files
+      .filter(({ maxTxid, isSnapshot }) => maxTxid < snapshotTxid + (isSnapshot ? 0 : 1))
+      .map(({ key }) => key)
+  })
+}
+
+async function* obsoleteSegments(
+  layout: Layout,
+  roots: readonly ArchiveCatalog[],
+): AsyncGenerator<string[]> {
+  const needed = Math.min(...roots.map(firstSegmentOf))
+  let keys: string[] = []
+  for await (const after of layout.listSegments(0)) {
+    if (after >= needed) break
+    keys.push(layout.segment(after))
+    if (keys.length < KEYS_PER_CALL) continue
+    yield keys
+    keys = []
+  }
+  yield keys
+}
+
+/** The name of the first segment that a restore from this catalog may read. */
+export function firstSegmentOf({ segment, databases }: ArchiveCatalog): number {
+  return databases.reduce((first, { base }) => Math.min(first, base.segment), segment)
+}

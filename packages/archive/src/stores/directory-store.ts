@@ -1,0 +1,175 @@
+import { randomUUID } from 'node:crypto'
+import { fsync } from 'node:fs'
+import * as fs from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { syncDirectory } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { damaged } from '../api/archive-error.ts'
+import { checkSignal } from '../waiting.ts'
+import type { ByteRange, CreateOptions, ObjectBody, ObjectStore } from './object-store.ts'
+
+/** Has objects while they are written. */
+const PARTIAL_FOLDER = '.partial'
+/** An older partial file was left by a killed process. */
+const PARTIAL_AGE_MS_MAX = 24 * 3_600_000
+const READ_BYTES = 512 << 10
+const REFUSALS: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'ENOTSUP'])
+
+/** Objects as files. An object is synced under another name and then linked, which fails if it exists, also on NFS. */
+export class DirectoryStore implements ObjectStore {
+  readonly kind = 'directory'
+  /** A mount that hangs must not occupy libuv's thread pool, which the log of a node needs. */
+  readonly concurrency = 1
+  readonly #root: string
+  readonly #signal: AbortSignal
+  #hasSwept = false
+
+  constructor(root: string, signal: AbortSignal) {
+    this.#root = root
+    this.#signal = signal
+  }
+
+  urlOf(key: string): string {
+    return pathToFileURL(this.#root).href + (key && `/${key}`)
+  }
+
+  async create(key: string, body: ObjectBody, { timeMs }: CreateOptions = {}): Promise<boolean> {
+    checkSignal(this.#signal)
+    const path = join(this.#root, key)
+    const partial = join(this.#root, PARTIAL_FOLDER, randomUUID())
+    try {
+      const file = await withFolder(partial, () => fs.open(partial, 'wx', 0o600))
+      try {
+        await fs.writeFile(file, body, { signal: this.#signal })
+        if (timeMs !== undefined) await file.utimes(new Date(timeMs), new Date(timeMs))
+        await promisify(fsync)(file.fd)
+      } finally {
+        await file.close()
+      }
+      const isNew = await withFolder(path, () => fs.link(partial, path)).then(
+        () => true,
+        unless('EEXIST', false),
+      )
+      // Also if it exists: its writer may have been killed before this step.
+      await syncDirectory(dirname(path))
+      await this.#sweep()
+      return isNew
+    } catch (cause) {
+      throw this.#toError('write', key, cause)
+    } finally {
+      await fs.unlink(partial).catch(() => undefined)
+    }
+  }
+
+  async *read(key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+    let file: fs.FileHandle | undefined
+    try {
+      file = await fs.open(join(this.#root, key)).catch(unless('ENOENT', undefined))
+      if (!file) throw damaged(key, 'is missing')
+      let offset = range?.offset ?? 0
+      const end = Math.min((await file.stat()).size, offset + (range?.length ?? Infinity))
+      while (offset < end) {
+        checkSignal(this.#signal)
+        const buffer = Buffer.allocUnsafe(Math.min(end - offset, READ_BYTES))
+        const { bytesRead } = await file.read(buffer, 0, buffer.length, offset)
+        if (bytesRead === 0) return
+        offset += bytesRead
+        yield buffer.subarray(0, bytesRead)
+      }
+    } catch (cause) {
+      throw this.#toError('read', key, cause)
+    } finally {
+      await file?.close()
+    }
+  }
+
+  async *list(folder: string, after = ''): AsyncGenerator<string> {
+    checkSignal(this.#signal)
+    const names: string[] = []
+    try {
+      // The log of a month has millions of files, of which few are wanted.
+      for await (const entry of await fs.opendir(join(this.#root, folder), { bufferSize: 4096 })) {
+        const name = entry.isDirectory() ? `${entry.name}/` : entry.name
+        if (name > after && entry.name !== PARTIAL_FOLDER) names.push(name)
+      }
+    } catch (cause) {
+      if (codeOf(cause) !== 'ENOENT') throw this.#toError('list', folder, cause)
+    }
+    yield* names.toSorted()
+  }
+
+  async delete(keys: readonly string[]): Promise<void> {
+    for (const key of keys) {
+      checkSignal(this.#signal)
+      await fs
+        .unlink(join(this.#root, key))
+        .catch(unless('ENOENT', undefined))
+        .catch((cause: unknown) => Promise.reject(this.#toError('delete', key, cause)))
+    }
+    for (const folder of new Set(keys.map((key) => dirname(key)))) {
+      await syncDirectory(join(this.#root, folder))
+        .catch(unless('ENOENT', undefined))
+        .catch((cause: unknown) => Promise.reject(this.#toError('sync', folder, cause)))
+      await this.#removeIfEmpty(folder)
+    }
+  }
+
+  async #removeIfEmpty(folder: string): Promise<void> {
+    try {
+      for (let each = folder; each !== '.'; each = dirname(each))
+        await fs.rmdir(join(this.#root, each))
+    } catch {
+      // It is not empty.
+    }
+  }
+
+  async #sweep(): Promise<void> {
+    if (this.#hasSwept) return
+    this.#hasSwept = true
+    const folder = join(this.#root, PARTIAL_FOLDER)
+    for (const name of await fs.readdir(folder)) {
+      const stats = await fs.stat(join(folder, name)).catch(() => undefined)
+      // The directory may forbid deletions.
+      if (stats && Date.now() - stats.ctimeMs > PARTIAL_AGE_MS_MAX)
+        await fs.unlink(join(folder, name)).catch(() => undefined)
+    }
+  }
+
+  #toError(verb: string, key: string, cause: unknown): unknown {
+    checkSignal(this.#signal)
+    if (!(cause as NodeJS.ErrnoException).syscall) return cause
+    const isRefusal = REFUSALS.has(codeOf(cause))
+    const message = `cannot ${verb} ${this.urlOf(key)}: ${(cause as Error).message}`
+    const hint = isRefusal
+      ? 'Name a directory that this user may read and write, on a file system with hard links.'
+      : 'Check the disk of the directory, and its free space.'
+    const code = isRefusal ? 'ARCHIVE_REFUSED' : 'ARCHIVE_UNAVAILABLE'
+    return new QuorumliteError(code, message, { cause, hint })
+  }
+}
+
+/** Creates the folder of `path` durably, if `create` fails for the lack of it. */
+async function withFolder<Result>(path: string, create: () => Promise<Result>): Promise<Result> {
+  try {
+    return await create()
+  } catch (cause) {
+    if (codeOf(cause) !== 'ENOENT') throw cause
+  }
+  const first = await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  for (let made = dirname(path); first && made.length >= first.length; made = dirname(made))
+    await syncDirectory(dirname(made))
+  return create()
+}
+
+function unless<Result>(code: string, result: Result): (cause: unknown) => Result {
+  return (cause) => {
+    if (codeOf(cause) !== code) throw cause
+    return result
+  }
+}
+
+function codeOf(cause: unknown): string | undefined {
+  return (cause as NodeJS.ErrnoException).code
+}

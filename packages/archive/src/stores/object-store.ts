@@ -1,0 +1,47 @@
+import { collect } from '../waiting.ts'
+
+export type ObjectBody = Uint8Array | AsyncIterable<Uint8Array>
+
+export interface CreateOptions {
+  /** The time of the object for Litestream, in milliseconds since 1970. */
+  readonly timeMs?: number
+  /** For a stream: about how long it can be at most. */
+  readonly bytesMax?: number
+}
+
+export interface ByteRange {
+  readonly offset: number
+  readonly length: number
+}
+
+/**
+ * Immutable objects under keys with slashes. A store is opened with a signal, which ends its calls.
+ * They throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED and ABORTED.
+ */
+export interface ObjectStore {
+  readonly kind: 'directory' | 's3'
+  /** How many calls should run at once. */
+  readonly concurrency: number
+  /** The URL of a key, or with `''` of the store. It has no credentials. */
+  urlOf(key: string): string
+  /**
+   * The object appears completely or not at all, and is durable then. Resolves with false if it
+   * exists, which may be due to an earlier attempt of this call. A stream is read to its end, and its
+   * errors pass through.
+   */
+  create(key: string, body: ObjectBody, options?: CreateOptions): Promise<boolean>
+  /** A range ends early where the object does. @throws ArchiveError ARCHIVE_DAMAGED if it is missing */
+  read(key: string, range?: ByteRange): AsyncIterable<Uint8Array>
+  /** The names in a folder that sort after `after`, ascending. Folders end with a slash; the root is `''`. */
+  list(folder: string, after?: string): AsyncIterable<string>
+  /** Missing objects are ignored. */
+  delete(keys: readonly string[]): Promise<void>
+}
+
+export async function readBytes(
+  store: ObjectStore,
+  key: string,
+  range?: ByteRange,
+): Promise<Buffer> {
+  return Buffer.concat(await collect(store.read(key, range)))
+}

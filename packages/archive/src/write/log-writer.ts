@@ -1,0 +1,261 @@
+import type { CommitEvent } from '@quorumlite/client'
+import type { QuorumliteError } from '@quorumlite/wire'
+import { isDamage } from '../api/archive-error.ts'
+import type { Moment } from '../api/results.ts'
+import { readCatalog } from '../objects/catalog.ts'
+import { GROUP } from '../objects/layout.ts'
+import { encodeSegment, readSegment, type Contents } from '../objects/segment.ts'
+import { collect, mapAhead, nextTurn } from '../waiting.ts'
+import { hasChanged } from './has-changed.ts'
+import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
+
+/** What rounds need to know of a segment. */
+export type SegmentNote = Pick<Contents, 'after' | 'through' | 'isGap' | 'events'>
+
+const SEGMENT_BYTES_MAX = 16 << 20
+/** Then the stream is not read. The nodes keep their log for another minute, and after that there is a gap. */
+const PENDING_BYTES_MAX = 64 << 20
+const EVENT_BYTES = 256
+/** A stream that has caught up reports that once a second. */
+const SILENCE_MS = 2_000
+const STREAM_TIMEOUT_MS = 15_000
+
+/**
+ * Appends the commits of the cluster to the chain of segments. A segment is named by the end of the
+ * one before, and only created if that name is free. So the chain has no forks, whoever else writes
+ * it: a writer that loses reads what is there, and continues at its end.
+ */
+export class LogWriter {
+  readonly #context: TimelineContext
+  #end: Moment = { index: 0, timeMs: 0 }
+  /** `#pending` has all changes from `#end` up to here. */
+  #read: Moment = this.#end
+  #pending: CommitEvent[] = []
+  #pendingBytes = 0
+  #wantedIndex = 0
+  #heardMs: number
+  #notes: SegmentNote[] = []
+  #gapEnd = 0
+  #gaps = 0
+  #isFollowing = false
+  /** The chain is changed by one task at a time. */
+  #turn: Promise<unknown> = Promise.resolve()
+
+  constructor(context: TimelineContext) {
+    this.#context = context
+    this.#heardMs = context.clock.nowMs()
+  }
+
+  /** The end of the chain in the store. */
+  get end(): Moment {
+    return this.#end
+  }
+
+  /** The chain has all commits from this index to its end. */
+  get gapEnd(): number {
+    return this.#gapEnd
+  }
+
+  /** The number of gaps that this writer has had to leave. */
+  get gaps(): number {
+    return this.#gaps
+  }
+
+  /** It is known whether the chain can be continued without a gap. */
+  get isFollowing(): boolean {
+    return this.#isFollowing
+  }
+
+  /** The segments since `forget`, also those of other writers. */
+  get notes(): readonly SegmentNote[] {
+    return this.#notes
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes
+  }
+
+  get lagMs(): number {
+    const { clock } = this.#context
+    const [oldest] = this.#pending
+    const waitedMs = oldest ? clock.wallMs() - oldest.timeMs : 0
+    return Math.max(0, waitedMs, clock.nowMs() - this.#heardMs - SILENCE_MS)
+  }
+
+  /** Whether `flush` should be called before its time. */
+  get isUrgent(): boolean {
+    const isWanted = this.#end.index < this.#wantedIndex && this.#read.index >= this.#wantedIndex
+    return isWanted || this.#pendingBytes >= SEGMENT_BYTES_MAX
+  }
+
+  /** Reads the commits of the cluster until something fails. `onEvent` tells that it works. */
+  async follow(onEvent: () => void): Promise<never> {
+    const { client, layout, signal, changes, source } = this.#context
+    const timelineId = Buffer.from(layout.timelineId, 'hex')
+    if (!this.#isFollowing) await this.#inTurn(() => this.#resume())
+    if (this.#end.index === 0) await this.bridge()
+    for (;;) {
+      try {
+        const after = { group: GROUP, timelineId, index: this.#read.index, term: 0 }
+        const timeoutMs = source.timeoutMs ?? STREAM_TIMEOUT_MS
+        for await (const event of client.commits({ after, timeoutMs, signal })) {
+          this.#add(event)
+          onEvent()
+          if (this.#pendingBytes >= PENDING_BYTES_MAX)
+            await changes.until(() => this.#pendingBytes < PENDING_BYTES_MAX)
+        }
+      } catch (error) {
+        if ((error as QuorumliteError).code !== 'POSITION_TOO_OLD') throw error
+        if (this.#pending.length > 0) await this.reach(this.#read.index)
+        await this.bridge()
+      }
+    }
+  }
+
+  /** Writes what has been read. */
+  flush(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { index } = this.#read
+      while (this.#end.index < index && (this.#pending.length > 0 || this.isUrgent)) {
+        let [count, bytes] = [0, 0]
+        while (count < this.#pending.length && bytes < SEGMENT_BYTES_MAX)
+          bytes += bytesOf(this.#pending[count++]!)
+        const events = this.#pending.slice(0, count)
+        const through = count < this.#pending.length ? momentOf(events.at(-1)!) : this.#read
+        await this.#append(through, events, false)
+      }
+    })
+  }
+
+  /** Resolves when the chain has this index. Other tasks call `follow` and `flush`. */
+  async reach(index: number): Promise<void> {
+    this.#wantedIndex = Math.max(this.#wantedIndex, index)
+    this.#context.changes.notify()
+    await this.#context.changes.until(() => this.#end.index >= index)
+  }
+
+  /** Continues the chain with a gap up to the present, unless another writer has continued it. */
+  bridge(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { index } = this.#read
+      await this.#resume()
+      if (this.#read.index > index) return
+      const present = await probeTimeline(this.#context)
+      if (present.position.index <= this.#end.index) return
+      const isFirst = this.#end.index === 0
+      // A node that restarts forgets its last entries, which usually changed no database.
+      const isGap = isFirst || (await hasChanged(this.#context.layout, this.#end, present))
+      const { position, timeMs } = present
+      const settings = { kind: 'settings', position, timeMs, database: undefined } as const
+      const isNew = await this.#append(momentOf(present), isGap ? [] : [settings], isGap)
+      if (isNew && isGap && !isFirst) this.#gaps++
+    })
+  }
+
+  /** For a backup without a leader, which gets no commits. */
+  skipTo(moment: Moment): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#resume()
+      while (this.#end.index < moment.index) await this.#append(moment, [], true)
+    })
+  }
+
+  /** The name of the last known segment that begins at this index or before. */
+  segmentAt(index: number): number | undefined {
+    if (this.#end.index <= index) return this.#end.index
+    return this.#notes.findLast(({ after }) => after.index <= index)?.after.index
+  }
+
+  /** A catalog has this index. */
+  forget(index: number): void {
+    this.#notes = this.#notes.filter(({ through }) => through.index > index)
+  }
+
+  #add(event: CommitEvent): void {
+    this.#heardMs = this.#context.clock.nowMs()
+    this.#isFollowing = true
+    if (event.position.index > this.#read.index) {
+      // Before cluster version 3, each node has its own times.
+      if (event.timeMs < this.#read.timeMs) event = { ...event, timeMs: this.#read.timeMs }
+      this.#read = momentOf(event)
+      if (event.kind !== 'progress' && event.kind !== 'discarded') {
+        this.#pending.push(event)
+        this.#pendingBytes += bytesOf(event)
+      }
+    }
+    this.#context.changes.notify()
+  }
+
+  async #append(through: Moment, events: readonly CommitEvent[], isGap: boolean): Promise<boolean> {
+    const { layout, clock } = this.#context
+    const after = this.#end
+    const key = layout.segment(after.index)
+    const range = { after, through, isGap }
+    const { bytes, contents } = await encodeSegment(key, range, events, () => nextTurn(clock))
+    const isNew = await createObject(this.#context, key, bytes)
+    if (isNew) this.#advance(contents)
+    else await this.#catchUp([after.index])
+    if (!isNew) await this.#catchUp(await collect(layout.listSegments(this.#end.index)))
+    return isNew
+  }
+
+  /** Finds the end of the chain. It begins at the last catalog, because earlier segments may have been deleted. */
+  async #resume(): Promise<void> {
+    const { layout } = this.#context
+    const name = (await layout.listCatalogs(this.#end.index)).catalogs.at(-1)
+    const catalog = name && (await readCatalog(layout, name).catch(unlessDamaged))
+    if (catalog && catalog.segment > this.#end.index)
+      this.#moveTo({ index: catalog.segment, timeMs: catalog.timeMs })
+    const names = await collect(layout.listSegments(this.#end.index))
+    // Without a catalog, nothing can be restored from the segments.
+    await this.#catchUp(this.#end.index === 0 ? names.slice(-1) : names)
+  }
+
+  /** Reads segments that are in the store. A missing or damaged one is a gap. */
+  async #catchUp(names: readonly number[]): Promise<void> {
+    const { layout } = this.#context
+    const read = (after: number): Promise<Contents | undefined> =>
+      readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
+    for await (const segment of mapAhead(names, layout.store.concurrency, read)) {
+      if (!segment || segment.after.index < this.#end.index) continue
+      if (segment.after.index > this.#end.index) this.#skip(segment.after)
+      this.#advance(segment)
+    }
+    // The last one cannot be read, so its end is unknown. The chain begins again.
+    if (names.length > 0 && names.at(-1)! >= this.#end.index)
+      this.#skip(momentOf(await probeTimeline(this.#context)))
+  }
+
+  #skip(through: Moment): void {
+    this.#advance({ after: this.#end, through, isGap: true, events: [] })
+  }
+
+  #advance({ after, through, isGap, events }: SegmentNote): void {
+    this.#notes.push({ after, through, isGap, events })
+    if (isGap) this.#gapEnd = through.index
+    this.#moveTo(through)
+  }
+
+  #moveTo(end: Moment): void {
+    this.#end = end
+    if (end.index > this.#read.index) this.#read = end
+    this.#pending = this.#pending.filter(({ position }) => position.index > end.index)
+    this.#pendingBytes = this.#pending.reduce((sum, event) => sum + bytesOf(event), 0)
+    this.#context.changes.notify()
+  }
+
+  #inTurn(task: () => Promise<void>): Promise<void> {
+    const result = this.#turn.then(task)
+    this.#turn = result.catch(() => undefined)
+    return result
+  }
+}
+
+export function unlessDamaged(error: unknown): undefined {
+  if (!isDamage(error)) throw error
+}
+
+function bytesOf(event: CommitEvent): number {
+  if (event.kind === 'created') return EVENT_BYTES + event.page1.length
+  return EVENT_BYTES + (event.kind === 'commit' ? event.data.length : 0)
+}

@@ -1,0 +1,81 @@
+import type { Catalog } from '@quorumlite/client'
+import type { Moment, RestorableRange } from '../api/results.ts'
+import type { ArchiveCatalog, Base, CatalogEntry } from '../objects/catalog.ts'
+import { clip, lifetimesOf } from '../objects/lifetimes.ts'
+import type { SegmentNote } from './log-writer.ts'
+import { momentOf } from './timeline-context.ts'
+
+export interface RoundOutcome {
+  readonly parent: ArchiveCatalog | undefined
+  readonly generation: number
+  readonly head: Catalog
+  /** The last segment that begins at the head or before. */
+  readonly segment: number
+  /** Has all databases of the head. */
+  readonly bases: ReadonlyMap<number, Base>
+  /** The segments since the parent. */
+  readonly notes: readonly SegmentNote[]
+  /** Of the first catalog that retention has left. */
+  readonly oldest: Moment
+}
+
+/** Only for listings: what is beyond them can still be restored by its time. */
+const RANGES_MAX = 1_000
+const DROPPED_MAX = 10_000
+
+export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
+  const { parent, generation, head, segment, bases, notes, oldest } = outcome
+  const now = momentOf(head)
+  const events = notes.flatMap((note) => note.events).filter(({ index }) => index <= now.index)
+  const lifetimes = lifetimesOf(parent, events)
+  const gap = notes.find(({ isGap, through }) => isGap && through.index > (parent?.index ?? 0))
+  const drafted = new Set(head.databases.map(({ draftOf }) => draftOf))
+  const databases: CatalogEntry[] = []
+  for (const database of head.databases) {
+    if (database.draftOf !== undefined) continue
+    let base = bases.get(database.id)!
+    if (base.sequence === database.sequence)
+      base = {
+        ...base,
+        index: now.index,
+        segment: drafted.has(database.id) ? base.segment : segment,
+      }
+    databases.push({ ...database, created: lifetimes.get(database.id)?.created ?? now, base })
+    lifetimes.delete(database.id)
+  }
+  // The others were dropped in a gap, if no event has told when.
+  const dropped = [...lifetimes.values()]
+    .map((lifetime) => ({ ...lifetime, last: lifetime.last ?? gap?.after ?? now }))
+    .filter(({ last }) => last.index >= oldest.index)
+    .toSorted((a, b) => a.last.index - b.last.index)
+  return {
+    ...now,
+    generation,
+    parent: parent && { index: parent.index, timeMs: parent.timeMs, generation: parent.generation },
+    segment,
+    databases,
+    lastDatabaseId: head.nextDatabaseId - 1,
+    databasePagesMax: head.databasePagesMax,
+    policy: head.policy,
+    principals: head.principals,
+    tokens: head.tokens.map((token) => ({
+      ...token,
+      storedKey: Buffer.from(token.storedKey).toString('hex'),
+      serverKey: Buffer.from(token.serverKey).toString('hex'),
+    })),
+    ranges: clip(extend(parent?.ranges ?? [], gap, now), oldest).slice(-RANGES_MAX),
+    dropped: dropped.slice(-DROPPED_MAX),
+  }
+}
+
+function extend(
+  ranges: readonly RestorableRange[],
+  gap: SegmentNote | undefined,
+  now: Moment,
+): RestorableRange[] {
+  const last = ranges.at(-1)
+  if (!last) return [{ from: now, to: now }]
+  if (!gap) return ranges.with(-1, { from: last.from, to: now })
+  const to = gap.after.index > last.to.index ? gap.after : last.to
+  return [...ranges.with(-1, { from: last.from, to }), { from: now, to: now }]
+}

@@ -1,0 +1,264 @@
+import type { Catalog, PageBatch, StoredDatabase } from '@quorumlite/client'
+import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import type { ArchiveProgress, Moment } from '../api/results.ts'
+import { encodeCatalog, readCatalog, type ArchiveCatalog, type Base } from '../objects/catalog.ts'
+import type { CatalogName } from '../objects/layout.ts'
+import { collect, mapAhead } from '../waiting.ts'
+import { unlessDamaged, type LogWriter } from './log-writer.ts'
+import { LtxUpload } from './ltx-upload.ts'
+import { nextCatalog } from './next-catalog.ts'
+import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
+
+export interface RoundOptions {
+  /** For databases whose commits are in the segments. All others get a file in any case. */
+  readonly filesMax: number
+  readonly onProgress?: ((progress: ArchiveProgress) => void) | undefined
+}
+
+const INCREMENTS_MAX = 500
+
+/** A round writes LTX files for changed databases, and then a catalog. One runs at a time. */
+export class Rounds {
+  readonly #context: TimelineContext
+  readonly #log: LogWriter
+  #catalog: ArchiveCatalog | undefined
+  /** The last name in the store. `#catalog` is undefined if that object is damaged. */
+  #latest: CatalogName | undefined
+  #oldest: Moment | undefined
+  /** For each database, the files that the next one builds on. */
+  #bases = new Map<number, Base>()
+  /** Databases with a file that no catalog names yet. A round that fails does not upload them again. */
+  readonly #unnamed = new Set<number>()
+
+  constructor(context: TimelineContext, log: LogWriter) {
+    this.#context = context
+    this.#log = log
+  }
+
+  /** The last one in the store, as far as this writer knows. */
+  get catalog(): ArchiveCatalog | undefined {
+    return this.#catalog
+  }
+
+  /** Of the first catalog in the store. */
+  get oldest(): Moment | undefined {
+    return this.#oldest
+  }
+
+  /** The end of the log cannot be restored before the next round. */
+  get isBridging(): boolean {
+    return !this.#catalog || this.#log.gapEnd > this.#catalog.index
+  }
+
+  /** Also after a change that only a catalog has, or after a draft whose start may be in a gap. */
+  get isUrgent(): boolean {
+    if (this.isBridging) return true
+    const { index: known } = this.#catalog!
+    return this.#log.notes.some(({ events }) =>
+      events.some(({ kind, index, database }) => {
+        if (index <= known) return false
+        if (kind === 'adopted') return this.#isCutOff(this.#bases.get(database.id))
+        return kind === 'settings' && !database
+      }),
+    )
+  }
+
+  /** Call it after retention has deleted catalogs. */
+  setOldest({ index, timeMs }: Moment): void {
+    this.#oldest = { index, timeMs }
+  }
+
+  /** Resolves with undefined if a gap or another writer came between: the next call then has less to do. */
+  async run(options: RoundOptions): Promise<ArchiveCatalog | undefined> {
+    const { clock, layout, source } = this.#context
+    await this.#refresh()
+    const parent = this.#catalog
+    const askedMs = clock.wallMs()
+    let head = await probeTimeline(this.#context)
+    if (parent && head.position.index < parent.index) throw this.#ahead(head, parent)
+    const isNew = head.position.index !== parent?.index
+    const deferred = this.#defer(head, options.filesMax)
+    const hasWork = head.databases.some((each) => this.#needsFile(each) && !deferred.has(each.id))
+    if (hasWork) head = await this.#writeFiles(head, deferred, options)
+    const isStale = source.consistency === 'stale'
+    await (isStale ? this.#log.skipTo(momentOf(head)) : this.#log.reach(head.position.index))
+    if ((isNew || this.#unnamed.size > 0) && !(await this.#writeCatalog(head))) return undefined
+    // Without this mark, a reader could not tell an idle cluster from an archiver that has stopped.
+    if (askedMs > head.timeMs && !isStale) {
+      const key = layout.idleMark({ index: head.position.index, timeMs: askedMs })
+      await createObject(this.#context, key, new Uint8Array(0))
+    }
+    return this.#catalog
+  }
+
+  /** Continues from the last catalog in the store. Returns whether that is another one than before. */
+  async #refresh(): Promise<boolean> {
+    const { layout } = this.#context
+    const known = this.#latest
+    let { catalogs } = await layout.listCatalogs(known?.index)
+    // Objects were deleted by hand, so nothing is taken for granted.
+    const isLost = !!known && catalogs.length === 0
+    if (isLost) ({ catalogs } = await layout.listCatalogs())
+    const latest = catalogs.at(-1)
+    if (latest && known && layout.catalog(latest) === layout.catalog(known)) return false
+    const catalog = latest && (await readCatalog(layout, latest).catch(unlessDamaged))
+    if (isLost) this.#unnamed.clear()
+    if (isLost || !known) this.#oldest = undefined
+    if (catalogs[0] && !this.#oldest) this.setOldest(catalogs[0])
+    this.#adopt(latest, catalog)
+    return latest !== known
+  }
+
+  #adopt(name: CatalogName | undefined, catalog: ArchiveCatalog | undefined): void {
+    const bases = new Map(catalog?.databases.map(({ id, base }) => [id, base]))
+    for (const id of this.#unnamed) {
+      const [own, named] = [this.#bases.get(id)!, bases.get(id)]
+      // Retention may have deleted the files of an older snapshot, or of a database that is gone.
+      const isAhead = named
+        ? own.sequence > named.sequence && own.snapshotTxid >= named.snapshotTxid
+        : id > (catalog?.lastDatabaseId ?? 0)
+      if (isAhead) bases.set(id, { ...own, segment: named?.segment ?? catalog?.segment ?? 0 })
+      else this.#unnamed.delete(id)
+    }
+    this.#latest = name
+    this.#catalog = catalog
+    this.#bases = bases
+    if (catalog) this.#log.forget(catalog.index)
+    this.#context.changes.notify()
+  }
+
+  #needsFile({ id, sequence, draftOf }: StoredDatabase): boolean {
+    return draftOf === undefined && this.#bases.get(id)?.sequence !== sequence
+  }
+
+  /** The segments do not lead from these files to the present. */
+  #isCutOff(base: Base | undefined): boolean {
+    return !base || base.segment < this.#log.gapEnd
+  }
+
+  /** The changed databases that have to wait for a later round: those that had their turn last. */
+  #defer({ databases }: Catalog, filesMax: number): Set<number> {
+    const waiting = databases
+      .filter((each) => this.#needsFile(each) && !this.#isCutOff(this.#bases.get(each.id)))
+      .toSorted((a, b) => this.#bases.get(a.id)!.index - this.#bases.get(b.id)!.index)
+    return new Set(waiting.slice(filesMax).map(({ id }) => id))
+  }
+
+  async #writeFiles(
+    probe: Catalog,
+    deferred: Set<number>,
+    options: RoundOptions,
+  ): Promise<Catalog> {
+    const { client, source, layout } = this.#context
+    const since = new Map<number, number>()
+    for (const database of probe.databases) {
+      const base = this.#bases.get(database.id)
+      // Next to nothing is sent of these, and ignored.
+      if (deferred.has(database.id) || database.draftOf !== undefined)
+        since.set(database.id, probe.position.index)
+      else if (base && !(this.#needsFile(database) && isSnapshotDue(base)))
+        since.set(database.id, base.index)
+    }
+    // The same node can use the same checkpoint again.
+    const again = {
+      consistency: 'session',
+      position: probe.position,
+      readFrom: probe.nodeId,
+    } as const
+    await using stream = client.pages({ ...source, ...again, since, unlisted: 'all' })
+    const head = await stream.catalog()
+    const isWanted = (each: StoredDatabase): boolean =>
+      this.#needsFile(each) && !deferred.has(each.id)
+    const batches = withProgress(stream, head.databases.filter(isWanted), options)
+    const uploads = this.#startUploads(batches, head, since, isWanted)
+    await collect(mapAhead(uploads, layout.store.concurrency, ({ done }) => done()))
+    return head
+  }
+
+  async *#startUploads(
+    batches: AsyncIterator<PageBatch>,
+    { position: { index }, timeMs }: Catalog,
+    since: ReadonlyMap<number, number>,
+    isWanted: (database: StoredDatabase) => boolean,
+  ): AsyncGenerator<{ readonly done: () => Promise<void> }> {
+    const bases = this.#bases
+    for (let next = await batches.next(); !next.done; next = await batches.next()) {
+      const { database } = next.value
+      if (!isWanted(database)) continue
+      const base = bases.get(database.id)
+      const previous = since.has(database.id) ? base : undefined
+      const upload = new LtxUpload(this.#context, database, previous, timeMs)
+      const { stored } = await upload.start(next.value, batches)
+      const segment = base?.segment ?? this.#catalog?.segment ?? 0
+      yield {
+        done: async () => {
+          const files = await stored
+          // The round has failed meanwhile, and the next one has moved on.
+          if (bases !== this.#bases || bases.get(database.id) !== base) return
+          bases.set(database.id, { ...files, index, segment })
+          this.#unnamed.add(database.id)
+        },
+      }
+    }
+  }
+
+  /** Returns false if some database could not be restored from this catalog, or if there is a newer one. */
+  async #writeCatalog(head: Catalog): Promise<boolean> {
+    const { layout } = this.#context
+    const { index } = head.position
+    if (await this.#refresh()) return false
+    const segment = this.#log.segmentAt(index) ?? this.#catalog?.segment
+    const isUnreachable = (each: StoredDatabase): boolean =>
+      this.#needsFile(each) && this.#isCutOff(this.#bases.get(each.id))
+    if (segment === undefined || this.#log.gapEnd > index || head.databases.some(isUnreachable))
+      return false
+    const catalog = nextCatalog({
+      parent: this.#catalog,
+      generation: (this.#latest?.generation ?? 0) + 1,
+      head,
+      segment,
+      bases: this.#bases,
+      notes: this.#log.notes,
+      oldest: this.#oldest ?? momentOf(head),
+    })
+    const key = layout.catalog(catalog)
+    const isNew = await createObject(this.#context, key, encodeCatalog(layout, catalog))
+    if (!this.#oldest) this.setOldest(catalog)
+    if (isNew) this.#adopt(catalog, catalog)
+    else await this.#refresh()
+    return isNew
+  }
+
+  #ahead({ position, nodeId }: Catalog, { index }: Moment): QuorumliteError {
+    const message = `the archive has log index ${index} of this timeline, but node ${nodeId} has only ${position.index}`
+    const hint =
+      this.#context.source.consistency === 'stale'
+        ? 'The archive has a newer state than this node. Restore that, or ask another node.'
+        : 'The data directories were set back, or a copy of this cluster writes to the same URL. Use another URL.'
+    return new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+  }
+}
+
+/** Bounds the work of a restore, and lets retention delete the older files. */
+function isSnapshotDue({ increments, incrementBytes, snapshotBytes }: Base): boolean {
+  return increments >= INCREMENTS_MAX || incrementBytes > snapshotBytes
+}
+
+/** Progress is the share of the page numbers that the stream has passed, since the number of changed pages is not known. */
+async function* withProgress(
+  batches: AsyncIterable<PageBatch>,
+  databases: readonly StoredDatabase[],
+  { onProgress }: RoundOptions,
+): AsyncGenerator<PageBatch> {
+  const wanted = new Set(databases.map(({ id }) => id))
+  const bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
+  let before = 0
+  for await (const batch of batches) {
+    const passed = batch.last ? batch.database.pageCount : batch.pages.at(-1)?.pgno
+    if (passed && wanted.has(batch.database.id)) {
+      onProgress?.({ phase: 'copying', bytes: (before + passed) * PAGE_BYTES, bytesTotal })
+      if (batch.last) before += passed
+    }
+    yield batch
+  }
+}

@@ -1,0 +1,50 @@
+import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
+import type { Clock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Moment } from '../api/results.ts'
+import { timelineIdOf, type Layout } from '../objects/layout.ts'
+import type { CreateOptions, ObjectBody } from '../stores/object-store.ts'
+import type { Condition } from '../waiting.ts'
+
+/** What the parts of an archiver share while the cluster has one timeline. */
+export interface TimelineContext {
+  readonly client: Client
+  readonly layout: Layout
+  readonly clock: Clock
+  /** Ends all work on this timeline. */
+  readonly signal: AbortSignal
+  readonly changes: Condition
+  /** For all calls of `Client.pages`. */
+  readonly source: PageStreamOptions
+  readonly written: { objects: number; bytes: number }
+}
+
+/** The present state of the cluster, without pages. */
+export async function probeCluster(client: Client, source: PageStreamOptions): Promise<Catalog> {
+  await using stream = client.pages({ ...source, since: new Map() })
+  return await stream.catalog()
+}
+
+/** @throws QuorumliteError TIMELINE_CHANGED */
+export async function probeTimeline({ client, source, layout }: TimelineContext): Promise<Catalog> {
+  const catalog = await probeCluster(client, source)
+  if (timelineIdOf(catalog.clusterId, catalog.position.timelineId) === layout.id) return catalog
+  throw new QuorumliteError('TIMELINE_CHANGED', 'the cluster has begun another timeline')
+}
+
+export function momentOf(state: Pick<Catalog, 'position' | 'timeMs'>): Moment {
+  return { index: state.position.index, timeMs: state.timeMs }
+}
+
+/** As `ObjectStore.create`, and counts. The bytes of a stream are counted by its source. */
+export async function createObject(
+  { layout, written }: TimelineContext,
+  key: string,
+  body: ObjectBody,
+  options?: CreateOptions,
+): Promise<boolean> {
+  const isNew = await layout.store.create(key, body, options)
+  written.objects++
+  if ('length' in body) written.bytes += body.length
+  return isNew
+}

@@ -1,0 +1,157 @@
+// Whatever happens to the leader, the store and the archivers, a restore gives the pages that a
+// replica had at that position.
+
+import { ArchiveError, type Archive, type RestorableRange } from '@quorumlite/archive'
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { readSegment } from '../../../packages/archive/src/objects/segment.ts'
+import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import { SeededRandom } from '../../sim/random.ts'
+import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
+import { seeds } from '../../support/seed.ts'
+import { ArchivedCluster, sample, sha256Of, type Sample } from './archived-cluster.ts'
+import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
+
+const ROUNDS = Number(process.env['QUORUMLITE_ARCHIVE_ROUNDS'] ?? 1)
+const POSITIONS = 100
+
+/** Runs the workload with two archivers, until it has at least this many samples in the archive. */
+async function run(
+  seed: number,
+  keep: string,
+): Promise<{ world: ArchivedCluster; samples: Sample[] }> {
+  const random = new SeededRandom(seed)
+  const world = await ArchivedCluster.start({ seed, nodes: 3, node: { limits: SMALL_LIMITS } })
+  const { cluster, client, s3 } = world
+  s3.latencyMs = () => random.next() * 20
+  const errors = new Set<string>()
+  const options = {
+    every: 200,
+    ltxEvery: random.pick([600, 2_000, 5_000]),
+    keep,
+    drainMs: 0,
+    onStatus: ({ error }) => void (error?.code === 'INTERNAL' && errors.add(String(error.cause))),
+  } satisfies Parameters<typeof world.follow>[0]
+  const archivers = [await world.follow(options), await world.follow(options)]
+  s3.fault = () => {
+    const fault = random.next() < 0.08 ? random.pick(S3_FAULTS) : undefined
+    // These two take ten seconds.
+    return (fault === 'timeout' || fault === 'late') && random.next() < 0.7 ? undefined : fault
+  }
+  const samples: Sample[] = []
+  const take = async (): Promise<void> => {
+    const taken = await sample(client, random.pick(NAMES)).catch(unlessTyped)
+    if (taken) samples.push(taken)
+  }
+  const writer = async (): Promise<void> => {
+    await change(client, random)
+    await take()
+  }
+  for (let step = 0; samples.length < 2.5 * POSITIONS; step++) {
+    const work = Promise.all([writer(), writer()])
+    await world.wait(random.next() * random.pick([10, 300]))
+    if (step % 40 === 20) {
+      const leader = await cluster.awaitLeader()
+      cluster.crash(leader, random.pick([undefined, 'any']))
+      await cluster.awaitLeader()
+      await cluster.startNode(leader)
+    }
+    if (step % 25 === 10) {
+      await archivers.shift()!.stop()
+      archivers.push(await world.startArchiver(options))
+    }
+    await cluster.run(work)
+  }
+  s3.fault = () => undefined
+  const { index } = samples.at(-1)!.position
+  await world.wait(2 * options.ltxEvery)
+  await cluster.until(
+    () => archivers.some(({ status }) => (status.range?.to.index ?? 0) >= index),
+    'end',
+  )
+  for (const archiver of archivers) await archiver.stop()
+  expect([...errors]).toEqual([])
+  expect(cluster.failures).toEqual([])
+  await cluster.close()
+  return { world, samples }
+}
+
+/** Each segment begins where the one before ends. */
+async function expectOneChain(s3: FakeS3): Promise<void> {
+  const store = openStore(s3.url, s3.options, new AbortController().signal)
+  const segments = await Promise.all(s3.keys(/\.seg$/).map((key) => readSegment(store, key)))
+  expect(segments.slice(1).map(({ after }) => after.index)).toEqual(
+    segments.slice(0, -1).map(({ through }) => through.index),
+  )
+}
+
+function isIn(ranges: readonly RestorableRange[], { position: { index } }: Sample): boolean {
+  return ranges.some(({ from, to }) => from.index <= index && index <= to.index)
+}
+
+async function expectRestored(
+  world: ArchivedCluster,
+  archive: Archive,
+  { name, position, sha256 }: Sample,
+): Promise<void> {
+  const restored = await world.restore(archive, name, { at: position })
+  expect(restored, `${name} at ${position.index}`).toMatchObject({
+    index: position.index,
+    sha256,
+    damaged: [],
+  })
+}
+
+async function expectCluster(archive: Archive, { name, position, sha256 }: Sample): Promise<void> {
+  await using state = await archive.readCluster({ at: position })
+  for (const database of state.databases) {
+    const file = Buffer.alloc(database.pageCount * PAGE_BYTES)
+    for await (const pages of state.readPages(database.id))
+      for (const { pgno, data } of pages) file.set(data, (pgno - 1) * PAGE_BYTES)
+    if (database.name === name) expect(sha256Of(file.fill(1, 18, 20))).toBe(sha256)
+  }
+  expect(state.databases.map((each) => each.name)).toContain(name)
+}
+
+test.each(seeds(ROUNDS))(
+  'restores equal the replica at random positions, seed %i',
+  async (seed) => {
+    const { world, samples } = await run(seed, 'forever')
+    const s3 = world.s3.copy()
+    await expectOneChain(s3)
+    expect(new Set(world.s3.created).size).toBe(world.s3.created.length)
+    const archive = await world.open(s3)
+    const [{ ranges }] = (await archive.list()) as [Awaited<ReturnType<Archive['list']>>[number]]
+    const covered = samples.filter((each) => isIn(ranges, each))
+    expect(covered.length).toBeGreaterThanOrEqual(POSITIONS)
+    const random = new SeededRandom(seed)
+    for (let i = 0; i < POSITIONS; i++) {
+      const [chosen] = covered.splice(Math.floor(random.next() * covered.length), 1)
+      await expectRestored(world, archive, chosen!)
+      if (i % 10 === 0) await expectCluster(archive, chosen!)
+    }
+    for (const { name, position, sha256 } of samples.filter((each) => !isIn(ranges, each))) {
+      const outcome = await world
+        .restore(archive, name, { at: position })
+        .catch((error: unknown) => error)
+      if (outcome instanceof ArchiveError) expect(outcome.code).toBe('NOT_IN_ARCHIVE')
+      else expect(outcome).toMatchObject({ sha256 })
+    }
+    await archive.verify()
+  },
+)
+
+test.each(seeds(ROUNDS))(
+  'retention by two archivers keeps all listed states, seed %i',
+  async (seed) => {
+    const { world, samples } = await run(seed + 1_000_000, '20s')
+    const archive = await world.open()
+    const { ranges } = (await archive.list())[0]!
+    expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 20_000)
+    const deleted = world.s3.created.filter((key) => !world.s3.objects.has(key))
+    for (const kind of ['.seg', '.ltx', '.json.gz'])
+      expect(deleted.some((key) => key.endsWith(kind))).toBe(true)
+    for (const each of samples) if (isIn(ranges, each)) await expectRestored(world, archive, each)
+    await archive.verify()
+  },
+)
