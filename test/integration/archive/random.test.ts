@@ -1,13 +1,16 @@
 // Whatever happens to the leader, the store and the archivers, a restore gives the pages that a
 // replica had at that position.
 
+import { isDeepStrictEqual } from 'node:util'
 import { ArchiveError, type Archive, type RestorableRange } from '@quorumlite/archive'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { PAGE_BYTES, type DatabaseState } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { readSegment } from '../../../packages/archive/src/objects/segment.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import { collect } from '../../../packages/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
+import type { ClusterObserver } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { ArchivedCluster, sample, sha256Of, type Sample } from './archived-cluster.ts'
 import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
@@ -15,13 +18,53 @@ import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
 const ROUNDS = Number(process.env['QUORUMLITE_ARCHIVE_ROUNDS'] ?? 1)
 const POSITIONS = 100
 
+/** For each log index, what the state machine of a replica had after that entry. */
+type Applied = Map<number, { readonly timeMs: number; readonly databases: readonly string[] }>
+
+function toText({
+  id,
+  name,
+  sequence,
+  pageCount,
+  checksum,
+  pagesMax,
+}: Omit<DatabaseState, 'provisional'>): string {
+  return [id, name, sequence, pageCount, checksum, pagesMax].join(' ')
+}
+
+function recordInto(applied: Applied): ClusterObserver {
+  return {
+    onTransport: () => undefined,
+    onStorage: () => undefined,
+    onNode(
+      _,
+      {
+        server: {
+          replica: { state },
+        },
+      },
+    ) {
+      const apply = state.apply.bind(state)
+      state.apply = (...given) => {
+        const result = apply(...given)
+        const databases = state.databases.encode().filter(({ provisional }) => !provisional)
+        applied.set(state.appliedIndex, { timeMs: state.timeMs, databases: databases.map(toText) })
+        return result
+      }
+    },
+  }
+}
+
 /** Runs the workload with two archivers, until it has at least this many samples in the archive. */
 async function run(
   seed: number,
   keep: string,
-): Promise<{ world: ArchivedCluster; samples: Sample[] }> {
+): Promise<{ world: ArchivedCluster; samples: Sample[]; applied: Applied }> {
   const random = new SeededRandom(seed)
-  const world = await ArchivedCluster.start({ seed, nodes: 3, node: { limits: SMALL_LIMITS } })
+  const applied: Applied = new Map()
+  const observer = recordInto(applied)
+  const node = { limits: SMALL_LIMITS }
+  const world = await ArchivedCluster.start({ seed, nodes: 3, node, observer })
   const { cluster, client, s3 } = world
   s3.latencyMs = () => random.next() * 20
   const errors = new Set<string>()
@@ -40,8 +83,14 @@ async function run(
   }
   const samples: Sample[] = []
   const take = async (): Promise<void> => {
-    const taken = await sample(client, random.pick(NAMES)).catch(unlessTyped)
-    if (taken) samples.push(taken)
+    const name = random.pick(NAMES)
+    const find = async (): Promise<unknown> =>
+      (await client.databases()).find((each) => each.name === name)
+    // An export may be older than its position, if a commit comes between.
+    const before = await find().catch(unlessTyped)
+    const taken = await sample(client, name).catch(unlessTyped)
+    if (taken && before && isDeepStrictEqual(before, await find().catch(unlessTyped)))
+      samples.push(taken)
   }
   const writer = async (): Promise<void> => {
     await change(client, random)
@@ -73,7 +122,7 @@ async function run(
   expect([...errors]).toEqual([])
   expect(cluster.failures).toEqual([])
   await cluster.close()
-  return { world, samples }
+  return { world, samples, applied }
 }
 
 /** Each segment begins where the one before ends. */
@@ -85,7 +134,10 @@ async function expectOneChain(s3: FakeS3): Promise<void> {
   )
 }
 
-function isIn(ranges: readonly RestorableRange[], { position: { index } }: Sample): boolean {
+function isIn(
+  ranges: readonly RestorableRange[],
+  { position: { index } }: { position: { index: number } },
+): boolean {
   return ranges.some(({ from, to }) => from.index <= index && index <= to.index)
 }
 
@@ -116,7 +168,7 @@ async function expectCluster(archive: Archive, { name, position, sha256 }: Sampl
 test.each(seeds(ROUNDS))(
   'restores equal the replica at random positions, seed %i',
   async (seed) => {
-    const { world, samples } = await run(seed, 'forever')
+    const { world, samples, applied } = await run(seed, 'forever')
     const s3 = world.s3.copy()
     await expectOneChain(s3)
     expect(new Set(world.s3.created).size).toBe(world.s3.created.length)
@@ -129,6 +181,18 @@ test.each(seeds(ROUNDS))(
       const [chosen] = covered.splice(Math.floor(random.next() * covered.length), 1)
       await expectRestored(world, archive, chosen!)
       if (i % 10 === 0) await expectCluster(archive, chosen!)
+    }
+    // Any entry, also within a fragmented commit or a draft, by its index and by its time.
+    const indexes = [...applied.keys()]
+      .filter((index) => isIn(ranges, { position: { index } }))
+      .toSorted((a, b) => a - b)
+    for (let i = 0; i < POSITIONS; i++) {
+      const index = random.pick(indexes)
+      const { timeMs } = applied.get(index)!
+      const last = indexes.findLast((each) => applied.get(each)!.timeMs <= timeMs)!
+      await using state = await archive.readCluster({ at: i % 2 ? { index } : new Date(timeMs) })
+      expect(state.databases.map(toText)).toEqual(applied.get(i % 2 ? index : last)!.databases)
+      for (const { id } of state.databases) await collect(state.readPages(id))
     }
     for (const { name, position, sha256 } of samples.filter((each) => !isIn(ranges, each))) {
       const outcome = await world
