@@ -50,12 +50,27 @@ install_tools() {
     check "apt-get install prometheus" "${apt[@]}" install --no-install-recommends prometheus
 }
 
+# MinIO and Litestream, for the tests of the archive. Debian has neither.
+install_counterparts() {
+  command -v minio >/dev/null && command -v litestream >/dev/null && return
+  if ! command -v micromamba >/dev/null; then
+    record "not run: install MinIO and Litestream (needs micromamba)"
+    return
+  fi
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/archive-counterparts
+  [ -x "$prefix/bin/minio" ] && [ -x "$prefix/bin/litestream" ] ||
+    check "install MinIO and Litestream" \
+      micromamba create -y -q -p "$prefix" -c conda-forge litestream=0.5 minio-server
+  PATH=$PATH:$prefix/bin
+}
+
 # Installs what the checks need, or ends the run.
 prepare() {
   if ! { install_tools && check "npm ci" npm ci --no-audit --no-fund; }; then
     record "not run: all other checks"
     finish
   fi
+  install_counterparts
   # An optional sample database.
   if [ -f ../shared/data/chinook.sqlite ]; then
     QUORUMLITE_CHINOOK=$(cd ../shared/data && pwd)

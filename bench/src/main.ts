@@ -12,6 +12,7 @@ import { formatTable, writeReport } from './report.ts'
 import type { Suite } from './suite.ts'
 import { backup } from './suites/backup.ts'
 import { access } from './suites/access.ts'
+import { archive } from './suites/archive.ts'
 import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
 import { compare } from './suites/compare.ts'
@@ -67,6 +68,7 @@ const SUITES: readonly Suite[] = [
   move,
   recover,
   backup,
+  archive,
   rotation,
   testing,
   databases,

@@ -1,6 +1,7 @@
 // A database file of any size for `load`, and the commands that move such files.
 
 import { execFile } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
@@ -51,4 +52,15 @@ export async function moveFile(
 ): Promise<void> {
   const connection = cluster.peers.flatMap((address) => ['--connect', address])
   await runCommand(command, path, '--db', database, ...connection, '--secret', cluster.secretFile)
+}
+
+/** The SHA-256 of a database file, apart from the journal mode in the header. */
+export async function digest(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256')
+  let isFirst = true
+  for await (const chunk of chunks) {
+    hash.update(isFirst ? Buffer.from(chunk).fill(1, 18, 20) : chunk)
+    isFirst = false
+  }
+  return hash.digest('hex')
 }

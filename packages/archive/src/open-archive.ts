@@ -7,17 +7,15 @@ import { RULES } from './check-options.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
-import {
-  chooseTimeline,
-  describeTimeline,
-  openTimelines,
-  requireTimelines,
-} from './read/timelines.ts'
+import { locate, describeTimeline, openTimelines, requireTimelines } from './read/timelines.ts'
 import { verifyArchive } from './read/verify.ts'
 import { pruneTimeline } from './retention.ts'
 import type { ObjectStore } from './stores/object-store.ts'
 import { openStore } from './stores/open-store.ts'
 import { Scope } from './waiting.ts'
+
+/** Backups by hand may be months apart. */
+const YEAR_MS = 365 * 86_400_000
 
 /**
  * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed.
@@ -64,7 +62,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       const { signal, abort } = new Scope(given.signal)
       try {
         const store = openStore(url, options, signal)
-        const { reader, target } = await chooseTimeline(store, given, clock.wallMs())
+        const { reader, target } = await locate(store, given, clock.wallMs())
         return await readCluster(reader, target, { ...given, clock, signal }, abort)
       } catch (error) {
         abort()
@@ -74,10 +72,10 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     verify: (given = {}) => call(given, RULES.verify, verifyArchive),
     prune: (given) =>
       call(given, RULES.prune, async (store, { keep, timeline, dryRun = false }) => {
-        const beforeMs = clock.wallMs() - parseDuration(keep)
+        const period = { nowMs: clock.wallMs(), keepMs: parseDuration(keep), jumpMsMin: YEAR_MS }
         let objects = 0
         for (const { layout } of await requireTimelines(store, timeline))
-          objects += (await pruneTimeline(layout, beforeMs, dryRun)).objects
+          objects += (await pruneTimeline(layout, period, dryRun)).objects
         return { objects }
       }),
   }

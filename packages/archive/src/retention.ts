@@ -6,16 +6,23 @@ import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
 import type { Layout } from './objects/layout.ts'
 import { mapAhead } from './waiting.ts'
 
+export interface Period {
+  readonly nowMs: number
+  readonly keepMs: number
+  /** A longer interval without a catalog is taken for the jump of a wrong clock, and ages nothing. */
+  readonly jumpMsMin: number
+}
+
 const KEYS_PER_CALL = 1_000
 
 export async function pruneTimeline(
   layout: Layout,
-  beforeMs: number,
+  period: Period,
   isDryRun: boolean,
 ): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
   const { catalogs, idleMarks } = await layout.listCatalogs()
   if (catalogs.length === 0) return { objects: 0, oldest: undefined }
-  const floor = catalogs.findLastIndex(({ timeMs }) => timeMs <= beforeMs)
+  const floor = lastOlderThan(catalogs, period)
   // A catalog needs nothing older than its parent does. Two writers may have written two of one
   // generation, so all of the oldest generation are consulted.
   const generation = catalogs
@@ -40,6 +47,16 @@ export async function pruneTimeline(
   for await (const keys of obsoleteFiles(layout, roots)) await remove(keys)
   for await (const keys of obsoleteSegments(layout, roots)) await remove(keys)
   return { objects, oldest }
+}
+
+/** The position of the last catalog that is at least `keepMs` old, or -1. */
+function lastOlderThan(catalogs: readonly Moment[], { nowMs, keepMs, jumpMsMin }: Period): number {
+  let [ageMs, laterMs] = [0, nowMs]
+  return catalogs.findLastIndex(({ timeMs }) => {
+    if (Math.abs(laterMs - timeMs) <= Math.max(keepMs, jumpMsMin)) ageMs += laterMs - timeMs
+    laterMs = timeMs
+    return ageMs >= keepMs
+  })
 }
 
 function obsoleteFiles(layout: Layout, roots: readonly ArchiveCatalog[]): AsyncIterable<string[]> {

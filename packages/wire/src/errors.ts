@@ -312,7 +312,7 @@ export const ERROR_CODES = {
   },
   ARCHIVE_AMBIGUOUS: {
     retryable: false,
-    hint: 'Choose one of the timelines (`timeline`, `--timeline`). `quorumlite archive list` shows them.',
+    hint: 'Choose one of the timelines (`timeline`, `--timeline`), or name a log position instead of the time. `quorumlite archive list` shows both.',
   },
   NOT_IN_ARCHIVE: {
     retryable: false,

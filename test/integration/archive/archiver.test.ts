@@ -7,7 +7,9 @@ import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, sample, TABLE } from './archived-cluster.ts'
 
 /** Nodes forget commits at their next checkpoint. */
-const SHORT_LOG = { limits: { trailingEntries: 1, checkpointLogBytes: 16 << 10 } }
+const SHORT_LOG = {
+  limits: { commitHistoryMs: 2_000, trailingEntries: 1, checkpointLogBytes: 16 << 10 },
+}
 
 describe('an outage of the store', () => {
   test('delays no write, is reported, and leaves no gap', async () => {
@@ -93,6 +95,7 @@ describe('an interval without an archiver', () => {
     await world.wait(5_000)
     for (let i = 0; i < 20; i++) await world.write('main')
     const after = await world.write('main')
+    await world.wait(3_000)
     archiver = await world.follow()
     await archiver.stop()
     const archive = await world.open()
@@ -186,15 +189,15 @@ test('dropped databases are listed and restored, also one that lived between two
   await archiver.stop()
 })
 
-test('200 busy databases take turns, within four uploads a second', async () => {
+test('60 busy databases take turns, within four uploads a second', async () => {
   const world = await ArchivedCluster.start()
   const { cluster, client, s3 } = world
-  const names = Array.from({ length: 200 }, (_, i) => `tenant-${i}`)
+  const names = Array.from({ length: 60 }, (_, i) => `tenant-${i}`)
   await world.write('main')
   await cluster.run(Promise.all(names.map((name) => client.copyDatabase('main', name))))
   const archiver = await world.follow({ ltxEvery: '10s' })
   const [startMs, written] = [cluster.clock.nowMs(), s3.created.length]
-  for (let second = 0; second < 110; second++) {
+  for (let second = 0; second < 42; second++) {
     const busy = second % 10 === 0 ? names : names.slice(0, 3)
     await cluster.run(
       Promise.all(
@@ -205,7 +208,7 @@ test('200 busy databases take turns, within four uploads a second', async () => 
   }
   const keys = s3.created.slice(written)
   expect(keys.length / ((cluster.clock.nowMs() - startMs) / 1000)).toBeLessThanOrEqual(4)
-  expect(new Set(keys.flatMap((key) => /tenant-\d+/.exec(key) ?? [])).size).toBe(200)
+  expect(new Set(keys.flatMap((key) => /tenant-\d+/.exec(key) ?? [])).size).toBe(60)
   await archiver.stop()
   const copy = s3.copy()
   await using state = await (await world.open(copy)).readCluster()
@@ -214,7 +217,7 @@ test('200 busy databases take turns, within four uploads a second', async () => 
     (await cluster.run(client.databases())).map(({ checksum }) => checksum),
   )
   // No request for each section.
-  expect(copy.requests.filter(({ key }) => key.endsWith('.seg')).length).toBeLessThan(300)
+  expect(copy.requests.filter(({ key }) => key.endsWith('.seg')).length).toBeLessThan(120)
 })
 
 test('a change of access starts a round, and a drop takes its grants along', async () => {

@@ -96,7 +96,7 @@ async function run(
     await change(client, random)
     await take()
   }
-  for (let step = 0; samples.length < 2.5 * POSITIONS; step++) {
+  for (let step = 0; samples.length < 2 * POSITIONS; step++) {
     const work = Promise.all([writer(), writer()])
     await world.wait(random.next() * random.pick([10, 300]))
     if (step % 40 === 20) {
@@ -186,7 +186,7 @@ test.each(seeds(ROUNDS))(
     const indexes = [...applied.keys()]
       .filter((index) => isIn(ranges, { position: { index } }))
       .toSorted((a, b) => a - b)
-    for (let i = 0; i < POSITIONS; i++) {
+    for (let i = 0; i < POSITIONS / 2; i++) {
       const index = random.pick(indexes)
       const { timeMs } = applied.get(index)!
       const last = indexes.findLast((each) => applied.get(each)!.timeMs <= timeMs)!

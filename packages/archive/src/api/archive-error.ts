@@ -46,3 +46,7 @@ export function damaged(key: string, problem: string, cause?: unknown): ArchiveE
 export function isDamage(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.code === 'ARCHIVE_DAMAGED'
 }
+
+export function unlessDamaged(error: unknown): undefined {
+  if (!isDamage(error)) throw error
+}

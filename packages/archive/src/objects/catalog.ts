@@ -25,6 +25,13 @@ export interface ArchiveCatalog
   /** The last one ends here. */
   readonly ranges: readonly RestorableRange[]
   readonly dropped: readonly Lifetime[]
+  readonly clockSteps: readonly ClockStep[]
+}
+
+/** Two consecutive states, of which the second has an earlier time: a clock was wrong before or after. */
+export interface ClockStep {
+  readonly before: Moment
+  readonly after: Moment
 }
 
 type Keys = 'storedKey' | 'serverKey'

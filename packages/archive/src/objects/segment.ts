@@ -6,7 +6,7 @@ import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
-import { ARCHIVE_FORMAT, decodeJson } from './catalog.ts'
+import { ARCHIVE_FORMAT, decodeJson, type ClockStep } from './catalog.ts'
 
 /** What has happened to a database, other than a commit. */
 export type LogEvent = Moment &
@@ -58,6 +58,8 @@ export interface SectionRecord {
   readonly data: Buffer
 }
 
+/** Nodes follow a leader whose clock is further behind. Smaller steps do not appear in the log. */
+export const CLOCK_STEP_MS_MIN = 60_000
 const MAGIC = 'QLSG'
 const HEADER_BYTES = 12
 const RECORD_HEADER_BYTES = 16
@@ -154,6 +156,17 @@ export function* momentsOf({ after, through, times }: Contents): Generator<Momen
     yield { index, timeMs }
   }
   if (index < through.index) yield through
+}
+
+/** Where the time goes back. */
+export function clockStepsOf(contents: Contents): ClockStep[] {
+  const steps: ClockStep[] = []
+  let before = contents.after
+  for (const after of momentsOf(contents)) {
+    if (after.timeMs < before.timeMs - CLOCK_STEP_MS_MIN) steps.push({ before, after })
+    before = after
+  }
+  return steps
 }
 
 function recordsByDatabase(changes: readonly CommitEvent[]): Map<number, Uint8Array[]> {

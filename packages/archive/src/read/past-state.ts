@@ -3,15 +3,23 @@ import { checksumAt } from '@quorumlite/wire'
 import { ArchiveError, isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
-import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
+import type { ArchiveCatalog, CatalogEntry, ClockStep } from '../objects/catalog.ts'
 import type { CatalogName, LtxFile } from '../objects/layout.ts'
-import { decodeSection, momentsOf, sectionsOf } from '../objects/segment.ts'
+import { clockStepsOf, decodeSection, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
 import { COMMIT_HEADER } from './page-file.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 /** An index, a time, or with neither the latest state. */
-export type Target = Partial<Moment>
+export interface Target extends Partial<Moment> {
+  /** With a time: the part of the log in which to look for it, if the clock has gone back. */
+  readonly within?: { readonly first: number; readonly last: number }
+}
+
+/** The position in `catalogs` of the last one up to the target; -1 if there is none. */
+export function lastCatalogOf(catalogs: readonly CatalogName[], target: Target): number {
+  return catalogs.findLastIndex((name) => isUpTo(name, target))
+}
 
 /** How one database is restored. */
 export interface RestorePlan {
@@ -112,6 +120,21 @@ export class PastState {
       if (kind === 'dropped') this.databases.delete(database.id)
       else this.databases.set(database.id, database)
     }
+  }
+
+  /** The state that follows, if the segments that were read have one. */
+  get next(): Moment | undefined {
+    const last = this.#segments.at(-1)
+    return last && [...momentsOf(last)].find(({ index }) => index > this.moment.index)
+  }
+
+  /** All up to the end of the segments that were read. */
+  get clockSteps(): ClockStep[] {
+    const later = this.#segments.flatMap(clockStepsOf)
+    return [
+      ...this.catalog.clockSteps,
+      ...later.filter(({ after }) => after.index > this.catalog.index),
+    ]
   }
 
   /** Drafts have ids, too. */
@@ -236,16 +259,21 @@ class LogIndex {
 }
 
 function advance(start: Moment, segment: Segment, target: Target): Moment {
-  const { index = Infinity, timeMs = Infinity } = target
+  const { index = Infinity } = target
   let moment = start
   for (const next of momentsOf(segment)) {
     if (next.index <= start.index) continue
     // Several changes of one millisecond have one entry in the table.
     if (next.index >= index) return { index, timeMs: next.timeMs }
-    if (next.timeMs > timeMs) break
+    if (!isUpTo(next, target)) break
     moment = next
   }
   return moment
+}
+
+function isUpTo(moment: Moment, { index = Infinity, timeMs = Infinity, within }: Target): boolean {
+  if (moment.index < (within?.first ?? 0)) return true
+  return moment.index <= Math.min(index, within?.last ?? Infinity) && moment.timeMs <= timeMs
 }
 
 function overlaps(segment: Segment, after: number, through: number): boolean {

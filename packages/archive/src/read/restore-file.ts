@@ -14,7 +14,7 @@ import { Restorer, withNearest, type Selection } from './restorer.ts'
 import { runPlan } from './run-plan.ts'
 import { toWriteError } from './scratch-directory.ts'
 import type { TimelineReader } from './timeline-reader.ts'
-import { chooseTimeline, describeTimeline } from './timelines.ts'
+import { locate, describeTimeline } from './timelines.ts'
 
 export async function restoreFile(
   store: ObjectStore,
@@ -26,7 +26,7 @@ export async function restoreFile(
   const partial = join(dirname(path), `.${basename(path)}.partial-${randomUUID().slice(0, 8)}`)
   try {
     await checkFree(path, options)
-    const { reader, target } = await chooseTimeline(store, options, options.clock.wallMs())
+    const { reader, target } = await locate(store, options, options.clock.wallMs())
     let restored: RestoredDatabase
     {
       using file = new PageFile(partial)

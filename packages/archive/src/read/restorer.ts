@@ -2,7 +2,7 @@ import { ArchiveError, isDamage, type NearestStates } from '../api/archive-error
 import { describeMoment } from '../api/parse-time.ts'
 import type { ArchivedState, Moment } from '../api/results.ts'
 import type { CatalogName } from '../objects/layout.ts'
-import { PastState, type Target } from './past-state.ts'
+import { lastCatalogOf, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 /** The ids of the databases that a restore needs of a state. Undefined if they do not exist in it. */
@@ -15,14 +15,12 @@ const ATTEMPTS_MAX = 8
 export class Restorer {
   readonly reader: TimelineReader
   readonly #target: Target
-  /** The position in `reader.catalogs` of the last one up to the target; -1 if there is none. */
   readonly #last: number
 
   constructor(reader: TimelineReader, target: Target) {
-    const { index = Infinity, timeMs = Infinity } = target
     this.reader = reader
     this.#target = target
-    this.#last = reader.catalogs.findLastIndex((it) => it.index <= index && it.timeMs <= timeMs)
+    this.#last = lastCatalogOf(reader.catalogs, target)
   }
 
   /**

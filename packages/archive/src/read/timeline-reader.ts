@@ -33,7 +33,7 @@ export class TimelineReader {
 
   /** The last time at which the cluster is known to have had this state. */
   lastSeen({ index, timeMs }: Moment): Moment {
-    const mark = this.#idleMarks.findLast((each) => each.index <= index)
+    const mark = this.#idleMarks.findLast((each) => each.index === index)
     return { index, timeMs: Math.max(timeMs, mark?.timeMs ?? 0) }
   }
 

@@ -2,13 +2,14 @@
 
 import { isDate } from 'node:util/types'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { ArchiveError, isDamage } from '../api/archive-error.ts'
+import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
 import type { ArchivedDatabase, ArchivedTimeline, Moment } from '../api/results.ts'
 import { Layout, TIMELINE_ID } from '../objects/layout.ts'
 import { clip, lifetimesOf } from '../objects/lifetimes.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
+import { locateTime } from './locate-time.ts'
 import { PastState, type Target } from './past-state.ts'
 import { TimelineReader } from './timeline-reader.ts'
 
@@ -40,7 +41,18 @@ export async function requireTimelines(
 }
 
 /** @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_AMBIGUOUS */
-export async function chooseTimeline(
+export async function locate(
+  store: ObjectStore,
+  options: RestoreOptions,
+  nowMs: number,
+): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
+  const { reader, target } = await chooseTimeline(store, options, nowMs)
+  if (target.timeMs === undefined) return { reader, target }
+  const clockSteps = (await lastStateOf(reader).catch(unlessDamaged))?.clockSteps ?? []
+  return { reader, target: await locateTime(reader, clockSteps, target.timeMs, nowMs) }
+}
+
+async function chooseTimeline(
   store: ObjectStore,
   { at, timeline }: RestoreOptions,
   nowMs: number,
@@ -123,8 +135,6 @@ function startMs(reader: TimelineReader): number {
 }
 
 async function endOf(reader: TimelineReader): Promise<Moment> {
-  const state = await lastStateOf(reader).catch((error: unknown) => {
-    if (!isDamage(error)) throw error
-  })
+  const state = await lastStateOf(reader).catch(unlessDamaged)
   return reader.lastSeen(state?.moment ?? reader.catalogs.at(-1)!)
 }

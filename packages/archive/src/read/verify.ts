@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import { ArchiveError, damaged, isDamage } from '../api/archive-error.ts'
+import { ArchiveError, damaged, unlessDamaged } from '../api/archive-error.ts'
 import type { VerifyOptions } from '../api/options.ts'
 import type { VerifyResult } from '../api/results.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
@@ -186,6 +186,6 @@ class Verification {
 
   /** The reader has noted the damage. */
   #noting<Result>(work: Promise<Result>): Promise<Result | undefined> {
-    return work.catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
+    return work.catch(unlessDamaged)
   }
 }

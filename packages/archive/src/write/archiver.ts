@@ -153,10 +153,9 @@ class Archiver {
     const everyMs = Math.max(ltxEveryMs, Math.min(keepMs / PRUNES_PER_KEEP, PRUNE_EVERY_MS_MAX))
     while (this.#retention !== 'off') {
       await changes.until(() => !rounds.isBridging)
-      // The clock of this process may be far ahead of the times in the archive.
-      const nowMs = Math.min(clock.wallMs(), rounds.catalog!.timeMs + keepMs)
+      const period = { nowMs: clock.wallMs(), keepMs, jumpMsMin: 10 * ltxEveryMs }
       try {
-        const { oldest } = await pruneTimeline(layout, nowMs - keepMs, false)
+        const { oldest } = await pruneTimeline(layout, period, false)
         if (oldest) rounds.setOldest(oldest)
         this.#retention = 'on'
         this.#errors.delete('prune')

@@ -1,16 +1,24 @@
 import type { CommitEvent } from '@quorumlite/client'
 import type { QuorumliteError } from '@quorumlite/wire'
-import { isDamage } from '../api/archive-error.ts'
+import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
-import { readCatalog } from '../objects/catalog.ts'
+import { readCatalog, type ClockStep } from '../objects/catalog.ts'
 import { GROUP } from '../objects/layout.ts'
-import { encodeSegment, readSegment, type Contents } from '../objects/segment.ts'
+import {
+  CLOCK_STEP_MS_MIN,
+  clockStepsOf,
+  encodeSegment,
+  readSegment,
+  type Contents,
+} from '../objects/segment.ts'
 import { collect, mapAhead, nextTurn } from '../waiting.ts'
 import { hasChanged } from './has-changed.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 /** What rounds need to know of a segment. */
-export type SegmentNote = Pick<Contents, 'after' | 'through' | 'isGap' | 'events'>
+export interface SegmentNote extends Pick<Contents, 'after' | 'through' | 'isGap' | 'events'> {
+  readonly clockSteps: readonly ClockStep[]
+}
 
 const SEGMENT_BYTES_MAX = 16 << 20
 /** Then the stream is not read. The nodes keep their log for another minute, and after that there is a gap. */
@@ -32,6 +40,7 @@ export class LogWriter {
   #read: Moment = this.#end
   #pending: CommitEvent[] = []
   #pendingBytes = 0
+  #waitingSinceMs = 0
   #wantedIndex = 0
   #heardMs: number
   #notes: SegmentNote[] = []
@@ -78,7 +87,10 @@ export class LogWriter {
   get lagMs(): number {
     const { clock } = this.#context
     const [oldest] = this.#pending
-    const waitedMs = oldest ? clock.wallMs() - oldest.timeMs : 0
+    // The clock of the leader may be ahead.
+    const waitedMs = oldest
+      ? Math.max(clock.wallMs() - oldest.timeMs, clock.nowMs() - this.#waitingSinceMs)
+      : 0
     return Math.max(0, waitedMs, clock.nowMs() - this.#heardMs - SILENCE_MS)
   }
 
@@ -176,10 +188,11 @@ export class LogWriter {
     this.#isFollowing = true
     if (event.position.index > this.#read.index) {
       // Before cluster version 3, each node has its own times.
-      if (event.timeMs < this.#read.timeMs) event = { ...event, timeMs: this.#read.timeMs }
+      const backMs = this.#read.timeMs - event.timeMs
+      if (backMs > 0 && backMs <= CLOCK_STEP_MS_MIN) event = { ...event, timeMs: this.#read.timeMs }
       this.#read = momentOf(event)
       if (event.kind !== 'progress' && event.kind !== 'discarded') {
-        this.#pending.push(event)
+        if (this.#pending.push(event) === 1) this.#waitingSinceMs = this.#heardMs
         this.#pendingBytes += bytesOf(event)
       }
     }
@@ -227,17 +240,19 @@ export class LogWriter {
   }
 
   #skip(through: Moment): void {
-    this.#advance({ after: this.#end, through, isGap: true, events: [] })
+    this.#advance({ after: this.#end, through, isGap: true, events: [], times: [], sections: [] })
   }
 
-  #advance({ after, through, isGap, events }: SegmentNote): void {
-    this.#notes.push({ after, through, isGap, events })
+  #advance(contents: Contents): void {
+    const { after, through, isGap, events } = contents
+    this.#notes.push({ after, through, isGap, events, clockSteps: clockStepsOf(contents) })
     if (isGap) this.#gapEnd = through.index
     this.#moveTo(through)
   }
 
   #moveTo(end: Moment): void {
     this.#end = end
+    this.#waitingSinceMs = this.#context.clock.nowMs()
     if (end.index > this.#read.index) this.#read = end
     this.#pending = this.#pending.filter(({ position }) => position.index > end.index)
     this.#pendingBytes = this.#pending.reduce((sum, event) => sum + bytesOf(event), 0)
@@ -249,10 +264,6 @@ export class LogWriter {
     this.#turn = result.catch(() => undefined)
     return result
   }
-}
-
-export function unlessDamaged(error: unknown): undefined {
-  if (!isDamage(error)) throw error
 }
 
 function bytesOf(event: CommitEvent): number {

@@ -29,6 +29,9 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
   const events = notes.flatMap((note) => note.events).filter(({ index }) => index <= now.index)
   const lifetimes = lifetimesOf(parent, events)
   const gap = notes.find(({ isGap, through }) => isGap && through.index > (parent?.index ?? 0))
+  const newSteps = notes
+    .flatMap((note) => note.clockSteps)
+    .filter(({ after }) => after.index > (parent?.index ?? 0) && after.index <= now.index)
   const drafted = new Set(head.databases.map(({ draftOf }) => draftOf))
   const databases: CatalogEntry[] = []
   for (const database of head.databases) {
@@ -65,6 +68,9 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
     })),
     ranges: clip(extend(parent?.ranges ?? [], gap, now), oldest).slice(-RANGES_MAX),
     dropped: dropped.slice(-DROPPED_MAX),
+    clockSteps: [...(parent?.clockSteps ?? []), ...newSteps]
+      .filter(({ after }) => after.index > oldest.index)
+      .slice(-RANGES_MAX),
   }
 }
 

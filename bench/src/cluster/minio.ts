@@ -1,0 +1,97 @@
+// MinIO and Litestream, the real counterparts of the archive. Both are taken from PATH:
+// micromamba create -p DIR -c conda-forge minio-server litestream
+
+import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { freeAddresses } from 'quorumlite'
+import { endWithUs, makeDirectory, removeDirectory } from '../leftovers.ts'
+
+const START_MS_MAX = 60_000
+
+/** Undefined if the program is not installed. */
+export function versionOf(program: 'minio' | 'litestream'): string | undefined {
+  const { status, stdout } = spawnSync(program, [program === 'minio' ? '--version' : 'version'])
+  return status === 0 ? stdout.toString().split('\n')[0] : undefined
+}
+
+/** A server on loopback with one empty bucket. */
+export class Minio implements AsyncDisposable {
+  readonly address: string
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } = {
+    accessKeyId: 'quorumlite',
+    secretAccessKey: randomUUID(),
+  }
+  readonly #directory = makeDirectory('minio')
+  readonly #process: ChildProcess
+
+  static async start(): Promise<Minio> {
+    const minio = new Minio((await freeAddresses(1))[0]!)
+    const deadline = Date.now() + START_MS_MAX
+    const health = `http://${minio.address}/minio/health/cluster`
+    while (!(await fetch(health).catch(() => undefined))?.ok) {
+      if (minio.#process.exitCode !== null || Date.now() > deadline) {
+        await minio[Symbol.asyncDispose]()
+        throw new Error('MinIO has not started')
+      }
+      await pause(50)
+    }
+    return minio
+  }
+
+  private constructor(address: string) {
+    this.address = address
+    // A folder is a bucket.
+    mkdirSync(join(this.#directory, 'bucket'))
+    const env = {
+      PATH: process.env['PATH'],
+      HOME: this.#directory,
+      MINIO_ROOT_USER: this.credentials.accessKeyId,
+      MINIO_ROOT_PASSWORD: this.credentials.secretAccessKey,
+      MINIO_BROWSER: 'off',
+      MINIO_UPDATE: 'off',
+    }
+    const args = ['server', this.#directory, '--address', address, '--quiet']
+    this.#process = spawn('minio', args, { env, stdio: 'ignore' })
+    endWithUs(this.#process)
+  }
+
+  /** For programs that are to use it. */
+  get environment(): Record<string, string> {
+    return {
+      AWS_ACCESS_KEY_ID: this.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: this.credentials.secretAccessKey,
+      AWS_SESSION_TOKEN: '',
+      // Litestream 0.5.10 fails with one, even without TLS.
+      AWS_CA_BUNDLE: '',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    }
+  }
+
+  url(path: string, address: string = this.address): string {
+    return `s3://bucket/${path}?endpoint=http://${address}&region=us-east-1`
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#process.kill('SIGKILL')) await once(this.#process, 'exit')
+    removeDirectory(this.#directory)
+  }
+}
+
+export async function litestreamRestore(
+  url: string,
+  path: string,
+  environment: Record<string, string>,
+  ...options: string[]
+): Promise<void> {
+  const env = { ...process.env, ...environment }
+  await promisify(execFile)('litestream', ['restore', ...options, '-o', path, url], { env }).catch(
+    (cause: Error & { stdout: string }) => {
+      throw new Error(cause.message + cause.stdout, { cause })
+    },
+  )
+}

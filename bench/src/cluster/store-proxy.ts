@@ -1,0 +1,46 @@
+import { once } from 'node:events'
+import { createServer, request, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+
+export interface Upload {
+  readonly path: string
+  /** When the store has confirmed it, in milliseconds since 1970. */
+  readonly timeMs: number
+  readonly isStored: boolean
+}
+
+/** Stands before an S3 store, and notes the uploads. So the archiver's own figures are not needed. */
+export class StoreProxy implements AsyncDisposable {
+  readonly uploads: Upload[] = []
+  /** Requests get no response. */
+  isDown = false
+  readonly #server: Server
+
+  static async start(target: string): Promise<StoreProxy> {
+    const proxy = new StoreProxy(target)
+    await once(proxy.#server.listen(0, '127.0.0.1'), 'listening')
+    return proxy
+  }
+
+  private constructor(target: string) {
+    this.#server = createServer((incoming, outgoing) => {
+      if (this.isDown) return void incoming.resume()
+      const { method, url: path = '', headers } = incoming
+      const onward = request(`http://${target}${path}`, { method, headers }, (response) => {
+        if (method === 'PUT')
+          this.uploads.push({ path, timeMs: Date.now(), isStored: response.statusCode === 200 })
+        response.pipe(outgoing.writeHead(response.statusCode!, response.headers))
+      })
+      incoming.pipe(onward).on('error', () => outgoing.destroy())
+    })
+  }
+
+  get address(): string {
+    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#server.close().closeAllConnections()
+    await once(this.#server, 'close')
+  }
+}

@@ -1,0 +1,68 @@
+// Times follow the order of the log, unless a leader had a wrong clock. The log then has a step back,
+// and often a jump of at least that size before or after it.
+
+import { ArchiveError, unlessDamaged } from '../api/archive-error.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { Moment } from '../api/results.ts'
+import type { ClockStep } from '../objects/catalog.ts'
+import { CLOCK_STEP_MS_MIN } from '../objects/segment.ts'
+import { lastCatalogOf, PastState, type Target } from './past-state.ts'
+import type { TimelineReader } from './timeline-reader.ts'
+
+/** A part of the log in which the time does not go back. */
+interface Run {
+  readonly begin: ClockStep | undefined
+  readonly end: ClockStep | undefined
+}
+
+/** @throws ArchiveError ARCHIVE_AMBIGUOUS if the log has the time twice, or the clock has jumped over it */
+export async function locateTime(
+  reader: TimelineReader,
+  steps: readonly ClockStep[],
+  timeMs: number,
+  nowMs: number,
+): Promise<Target> {
+  const runs = [undefined, ...steps]
+    .map((begin, i): Run => ({ begin, end: steps[i] }))
+    .filter(({ begin }) => (begin?.after.timeMs ?? -Infinity) <= timeMs)
+    .filter(({ end }) => timeMs <= (end?.before.timeMs ?? Infinity))
+  const found: { target: Target; moment: Moment }[] = []
+  const jumps: Moment[] = []
+  let failing: Target = { timeMs }
+  for (const run of runs) {
+    const within = { first: run.begin?.after.index ?? 0, last: run.end?.before.index ?? Infinity }
+    const target = { timeMs, within }
+    const name = reader.catalogs[lastCatalogOf(reader.catalogs, target)]
+    const reached = name && (await PastState.towards(reader, name, target).catch(unlessDamaged))
+    if (!reached || reached.obstacle) {
+      failing = target
+      continue
+    }
+    const { moment, next } = reached.state
+    const isJumped = next && moment.timeMs < timeMs && isJump(moment, next, run, nowMs)
+    if (isJumped) jumps.push(moment, next)
+    else found.push({ target, moment })
+  }
+  if (found.length === 1) return found[0]!.target
+  if (found.length === 0 && jumps.length === 0) return failing
+  const states = found.length > 0 ? found.map(({ moment }) => moment) : jumps
+  const how =
+    found.length > 0
+      ? 'has passed this time more than once, after'
+      : 'has jumped over this time, between'
+  const message = `a wrong clock of a leader ${how} ${states.map(describeMoment).join(' and ')}`
+  throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, {
+    nearest: { before: states[0], after: states.at(-1) },
+    hint: "Name a log position instead of the time, such as '#4711'.",
+  })
+}
+
+/** Whether the interval between two states is the jump that a step back undoes or follows, or one into the future. */
+function isJump(from: Moment, to: Moment, { begin, end }: Run, nowMs: number): boolean {
+  const spans = (timeMs: number, lengthMs: number): boolean =>
+    from.timeMs <= timeMs && timeMs <= to.timeMs && to.timeMs - from.timeMs >= lengthMs
+  const sizeOf = ({ before, after }: ClockStep): number => before.timeMs - after.timeMs
+  if (end && spans(end.after.timeMs, sizeOf(end))) return true
+  if (begin && spans(begin.before.timeMs, sizeOf(begin))) return true
+  return spans(nowMs + CLOCK_STEP_MS_MIN, CLOCK_STEP_MS_MIN)
+}
