@@ -16,7 +16,7 @@ export function testObjectStore(open: () => ObjectStore): void {
   test('of eight racing creates one wins, and the object has its content', async () => {
     const [store, key] = [open(), `${folder()}a~1/x.seg`]
     const won = await Promise.all(
-      [...'01234567'].map((text) => store.create(key, Buffer.from(text))),
+      Array.from({ length: 8 }, (_, i) => store.create(key, Buffer.from(String(i)))),
     )
     expect(won.filter(Boolean)).toHaveLength(1)
     expect(String(await readBytes(store, key))).toBe(String(won.indexOf(true)))

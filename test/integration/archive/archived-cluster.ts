@@ -10,17 +10,19 @@ import type {
   ArchiverStatus,
   RestoreFileOptions,
 } from '@quorumlite/archive'
-import type { Client, LogPosition } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
+import type { LogPosition } from '@quorumlite/wire'
 import { onTestFinished } from 'vitest'
+import { loadLz4 } from '../../../packages/archive/src/ltx/libraries.ts'
 import { LtxChecksums } from '../../../packages/archive/src/ltx/ltx-format.ts'
 import { hashPage } from '../../../packages/archive/src/ltx/page-hash.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { InlineCluster, type InlineClusterOptions } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
 
-// Compiling WebAssembly takes real time, in which a virtual clock would run far ahead.
-await Promise.all([LtxChecksums.create(), hashPage(1, new Uint8Array(1))])
+// Loading libraries takes real time, in which a virtual clock would run far ahead.
+await Promise.all([loadLz4(), LtxChecksums.create(), hashPage(1, new Uint8Array(1))])
 
 export const TABLE = 'create table if not exists t (id integer primary key, v)'
 

@@ -317,7 +317,7 @@ describe('a backup', () => {
     expect(progress.at(-1)!.bytes).toBe(progress.at(-1)!.bytesTotal)
     const archiver = await world.follow()
     const { sha256 } = await world.write('main')
-    const second = await world.backup()
+    const second = await world.backup({ stale: true })
     expect(second.bytesWritten).toBeLessThan(50_000)
     await archiver.stop()
     const archive = await world.open()

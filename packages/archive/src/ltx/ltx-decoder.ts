@@ -1,7 +1,7 @@
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { uncompressSync } from 'lz4-napi'
 import { damaged } from '../api/archive-error.ts'
 import type { LtxFile } from '../objects/layout.ts'
+import { loadLz4, type Lz4 } from './libraries.ts'
 import type { LtxPage } from './ltx-encoder.ts'
 import {
   decodeHeader,
@@ -28,7 +28,7 @@ export async function* decodeLtx(
   databaseId: number,
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<LtxPage[]> {
-  const decoder = new LtxDecoder(file, databaseId, await LtxChecksums.create())
+  const decoder = new LtxDecoder(file, databaseId, await LtxChecksums.create(), await loadLz4())
   for await (const chunk of chunks) yield decoder.push(chunk)
   decoder.finish()
 }
@@ -37,12 +37,14 @@ class LtxDecoder {
   readonly #file: LtxFile
   readonly #databaseId: number
   readonly #checksums: LtxChecksums
+  readonly #lz4: Lz4
   #bytes = Buffer.alloc(0)
   #header: LtxHeader | undefined
   #previous = 0
   #isAfterPages = false
 
-  constructor(file: LtxFile, databaseId: number, checksums: LtxChecksums) {
+  constructor(file: LtxFile, databaseId: number, checksums: LtxChecksums, lz4: Lz4) {
+    this.#lz4 = lz4
     this.#file = file
     this.#databaseId = databaseId
     this.#checksums = checksums
@@ -97,7 +99,7 @@ class LtxDecoder {
     const page =
       word >= STORED_FLAG
         ? bytes.subarray(BLOCK_OFFSET, end)
-        : uncompress(bytes.subarray(BLOCK_OFFSET - 4, end))
+        : uncompress(bytes.subarray(BLOCK_OFFSET - 4, end), this.#lz4)
     if (page?.length !== PAGE_BYTES || bytes.readUInt32LE(end) !== 0) throw this.#altered()
     if (bytes.readUInt32LE(end + 4) !== this.#checksums.ofFrame(page)) throw this.#altered()
     this.#checksums.add(bytes.subarray(0, PAGE_HEADER_BYTES))
@@ -118,7 +120,7 @@ class LtxDecoder {
 }
 
 /** The library expects the plain length before a block. It replaces the length of the block. */
-function uncompress(lengthAndBlock: Buffer): Buffer | undefined {
+function uncompress(lengthAndBlock: Buffer, { uncompressSync }: Lz4): Buffer | undefined {
   lengthAndBlock.writeUInt32LE(PAGE_BYTES)
   try {
     return uncompressSync(lengthAndBlock)

@@ -1,6 +1,6 @@
 import assert from 'node:assert'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { compressSync } from 'lz4-napi'
+import { loadLz4, type Lz4 } from './libraries.ts'
 import {
   encodeHeader,
   FRAME_END_BYTES,
@@ -26,7 +26,7 @@ export async function* encodeLtx(
   header: LtxHeader,
   batches: AsyncIterable<readonly LtxPage[]> | Iterable<readonly LtxPage[]>,
 ): AsyncGenerator<Uint8Array, undefined> {
-  const checksums = await LtxChecksums.create()
+  const [checksums, lz4] = await Promise.all([LtxChecksums.create(), loadLz4()])
   const start = encodeHeader(header)
   checksums.add(start)
   yield start
@@ -40,7 +40,7 @@ export async function* encodeLtx(
     for (const { pgno, data } of pages) {
       assert(pgno > previous && pgno <= header.pageCount && pgno !== LOCK_PAGE)
       previous = pgno
-      const bytes = encodePage(chunk.subarray(length), pgno, data, checksums)
+      const bytes = encodePage(chunk.subarray(length), pgno, data, checksums, lz4)
       entries.push(pgno, offset + length, bytes)
       length += bytes
     }
@@ -58,7 +58,13 @@ export async function* encodeLtx(
 }
 
 /** The library's function for frames takes four times as long as that for blocks, and 64 KiB for each. */
-function encodePage(to: Buffer, pgno: number, page: Uint8Array, checksums: LtxChecksums): number {
+function encodePage(
+  to: Buffer,
+  pgno: number,
+  page: Uint8Array,
+  checksums: LtxChecksums,
+  { compressSync }: Lz4,
+): number {
   to.writeUInt32BE(pgno)
   to.writeUInt16BE(0, 4)
   checksums.add(to.subarray(0, PAGE_HEADER_BYTES))

@@ -2,7 +2,8 @@
 // frames, which all releases of Litestream 0.5 read.
 
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { createCRC64, createXXHash32, type IHasher } from 'hash-wasm'
+import type { IHasher } from 'hash-wasm'
+import { loadHashes } from './libraries.ts'
 
 export interface LtxHeader {
   readonly minTxid: number
@@ -57,6 +58,7 @@ export class LtxChecksums {
   #saved: Uint8Array | undefined
 
   static async create(): Promise<LtxChecksums> {
+    const { createCRC64, createXXHash32 } = await loadHashes()
     hashers ??= Promise.all([createCRC64('d800000000000000'), createXXHash32()])
     return new LtxChecksums(...(await hashers))
   }

@@ -18,12 +18,12 @@ export async function openTimelines(store: ObjectStore, wanted = ''): Promise<Ti
   const readers: TimelineReader[] = []
   for await (const folder of store.list('')) {
     const id = folder.slice(0, -1)
-    if (!TIMELINE_ID.test(id) || !(id.startsWith(wanted) || id.startsWith(wanted, 33))) continue
+    if (!TIMELINE_ID.test(id) || !isNamed(id, wanted)) continue
     const reader = await TimelineReader.open(new Layout(store, id))
     if (reader.catalogs.length > 0) readers.push(reader)
   }
   // The first timeline has the id of its cluster.
-  const exact = readers.filter(({ layout }) => wanted && layout.id.startsWith(wanted, 33))
+  const exact = readers.filter(({ layout }) => wanted && layout.timelineId.startsWith(wanted))
   return (exact.length > 0 ? exact : readers).toSorted((a, b) => startMs(a) - startMs(b))
 }
 
@@ -58,20 +58,14 @@ async function chooseTimeline(
   nowMs: number,
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
   const point = typeof at === 'string' ? parseRestorePoint(at, nowMs) : at
+  const position = isDate(point) ? undefined : point
   const target: Target = isDate(point)
     ? { timeMs: point.getTime() }
-    : point
-      ? { index: point.index }
-      : {}
-  const own = isDate(point) ? undefined : point?.timelineId
+    : { ...(position && { index: position.index }) }
+  const own = position?.timelineId
   const ownId = own && (typeof own === 'string' ? own : Buffer.from(own).toString('hex'))
-  // A position that a restore has returned names its timeline, too.
   const readers = await requireTimelines(store, ownId || timeline)
-  if (
-    timeline &&
-    ![0, 33].some((offset) => readers[0]!.layout.id.startsWith(timeline, offset)) &&
-    ownId
-  )
+  if (ownId && timeline && !isNamed(readers[0]!.layout.id, timeline))
     throw new ArchiveError('NOT_IN_ARCHIVE', `the position is not of the timeline ${timeline}`)
   if (readers.length === 1) return { reader: readers[0]!, target }
   const key = target.index === undefined ? 'timeMs' : 'index'
@@ -128,6 +122,11 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
     ranges,
     databases,
   }
+}
+
+/** By the start of its cluster id or of its timeline id. */
+function isNamed(id: string, wanted: string): boolean {
+  return id.startsWith(wanted) || id.startsWith(wanted, id.indexOf('-') + 1)
 }
 
 function startMs(reader: TimelineReader): number {

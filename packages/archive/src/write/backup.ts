@@ -13,6 +13,8 @@ import { LogWriter } from './log-writer.ts'
 import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
 
+const LEADER_WAIT_MS = 2_000
+
 /**
  * Adds the present state of all databases to an archive, or begins one. It has every write that was
  * acknowledged before the call. Only pages that have changed since the last backup are written, and
@@ -29,10 +31,12 @@ export async function backup(
   options: BackupOptions = {},
 ): Promise<BackupResult> {
   checkOptions(options, RULES.backup)
-  const { clock = systemClock, stale, readFrom, timeoutMs } = options
+  const { clock = systemClock, readFrom, timeoutMs, onProgress } = options
   using scope = new Scope(options.signal)
   const { signal } = scope
   const store = openStore(url, options, signal)
+  // A stale backup leaves a gap in the log, which is not needed while the cluster has a leader.
+  const stale = !!options.stale && (readFrom !== undefined || !(await hasLeader(client, signal)))
   const source: PageStreamOptions = {
     consistency: stale ? 'stale' : 'linearizable',
     preferFollower: true,
@@ -50,7 +54,7 @@ export async function backup(
   // The commits since the last backup are added if the nodes still have them. A gap instead could
   // interrupt the log of an archiver.
   const logTasks = stale ? [] : [log.follow(() => undefined), writeSegments(context, log)]
-  const tasks = [writeRound(context, log, options), ...logTasks]
+  const tasks = [writeRound(context, log, { stale, onProgress }), ...logTasks]
   const { index, timeMs, databases } = await Promise.race(tasks).finally(() => {
     scope.abort()
     return Promise.allSettled(tasks)
@@ -66,6 +70,13 @@ export async function backup(
       .map(({ base: _base, created: _created, ...database }) => database),
     bytesWritten: written.bytes,
   }
+}
+
+function hasLeader(client: Client, signal: AbortSignal): Promise<boolean> {
+  return client.databases({ timeoutMs: LEADER_WAIT_MS, signal }).then(
+    () => true,
+    () => false,
+  )
 }
 
 async function writeRound(

@@ -1,0 +1,20 @@
+// Loaded on first use, so that importing this package costs little, and works without the addon.
+
+import { QuorumliteError } from '@quorumlite/wire'
+
+export type Lz4 = Pick<typeof import('lz4-napi'), 'compressSync' | 'uncompressSync'>
+
+let lz4: Promise<Lz4> | undefined
+let hashes: Promise<typeof import('hash-wasm')> | undefined
+
+export function loadLz4(): Promise<Lz4> {
+  return (lz4 ??= import('lz4-napi').catch((cause: unknown) => {
+    const message = 'the archive needs the package lz4-napi, which has no binary for this system'
+    const hint = 'Install again on the system that runs the service, with optional dependencies.'
+    throw new QuorumliteError('ARCHIVE_REFUSED', message, { cause, hint })
+  }))
+}
+
+export function loadHashes(): Promise<typeof import('hash-wasm')> {
+  return (hashes ??= import('hash-wasm'))
+}
