@@ -155,6 +155,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/node': {
     'packages/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
     'packages/node/src/host/replica-worker.ts': ['systemClock'],
+    'packages/node/src/host/thread-channel.ts': ['systemClock'],
     'packages/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
     'packages/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/node/src/offline/recover.ts': ['node:fs/promises', 'systemRandom'],

@@ -144,7 +144,7 @@ groups:
           summary: A restart would replay more than 512 MiB
           description: 'Use a faster disk, or write less.'
       - alert: QuorumliteErrorEvent
-        expr: increase(quorumlite_events_total{level="error"}[15m]) > 0
+        expr: increase(quorumlite_events_total{level="error",kind!="archiveFailed"}[15m]) > 0
         labels:
           severity: critical
         annotations:
@@ -166,3 +166,19 @@ groups:
         annotations:
           summary: More than one login or request a second is refused
           description: 'Look for expired tokens and strangers in the audit events.'
+      - alert: QuorumliteArchiveBehind
+        expr: min by (job) (quorumlite_archive_lag_seconds - 3 * quorumlite_archive_interval_seconds) > 60
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The archive lacks the commits of more than a minute
+          description: 'quorumlite status has the error. Check the store, and that an archiver runs.'
+      - alert: QuorumliteArchiveFailing
+        expr: quorumlite_archive_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archiver or a node cannot use the store
+          description: 'quorumlite status has the error. Check the URL and the credentials of that node.'

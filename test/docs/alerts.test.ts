@@ -38,6 +38,9 @@ const HEALTHY: Series = {
   ...onAll('disk_reserve_bytes', '100x20'),
   ...onAll('memory_available_bytes', '500x20'),
   ...onAll('memory_limit_bytes', '1000x20'),
+  ...onAll('archive_lag_seconds', '100x20'),
+  ...onAll('archive_interval_seconds', '60x20'),
+  ...onAll('archive_failing', '0x20'),
   '1 is_leader': '1x20',
 }
 
@@ -81,6 +84,13 @@ const CASES: Record<string, Case> = {
     firing: ['ErrorEvent critical', 'NotReady warning'],
   },
   'a removed node is not scraped any more': { series: { '3 up': ENDS }, firing: [] },
+  'the store was down briefly, and one node misses the reports of the archiver': {
+    series: {
+      '1 events_total{kind="archiveFailed",level="error"}': '0x18 1 1',
+      '2 archive_lag_seconds': '0+60x20',
+    },
+    firing: [],
+  },
   'only a follower misses a peer': { series: { '2 peer_connected{peer="3"}': FAILS }, firing: [] },
   ...Object.fromEntries([
     only('NotReady warning', { '2 ready': FAILS }),
@@ -100,6 +110,8 @@ const CASES: Record<string, Case> = {
     only('CheckpointsBehind warning', { '2 log_replay_bytes': '600000000x20' }),
     only('ErrorEvent critical', { '2 events_total{kind="damaged",level="error"}': '0x18 1 1' }),
     only('SlowStatements warning', { '1 events_total{kind="slowStatement"}': '0+120x20' }),
+    only('ArchiveBehind critical', onAll('archive_lag_seconds', '0x9 60+60x11')),
+    only('ArchiveFailing warning', { '2 archive_failing': '0x9 1x11' }),
     only('AccessRefused warning', { '1 denied_requests_total': '0+120x20' }),
   ]),
 }

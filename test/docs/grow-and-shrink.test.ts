@@ -1,4 +1,4 @@
-// Runs the commands of "Grow and shrink" in docs/operations.md, with `top`, a backup schedule and a
+// Runs the commands of "Grow and shrink" in docs/operations.md, with `top`, an archiver and a
 // shell beside them that know only the first node.
 
 import { once } from 'node:events'
@@ -6,7 +6,7 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { freeAddresses } from 'quorumlite'
+import { freeAddresses, openArchive } from 'quorumlite'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { CommandIo } from '../../packages/quorumlite/src/cli/command.ts'
 import { runCommand } from '../../packages/quorumlite/src/cli/run-command.ts'
@@ -97,13 +97,20 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   copyFileSync(join(directory, '0/cluster.secret'), join(directory, 'cluster.secret'))
   await sql('create table t as select 4711 as a')
   const top = machines.run(`top ${CONNECTION} --count 0 --interval-ms 200 --json`)
-  const backups = machines.run(`backup ${CONNECTION} --every 1s --keep 1 /var/lib/app/backups`)
+  const backups = machines.run(`archive run ${CONNECTION} /var/lib/app/backups`)
+  const expectArchived = async (a: number): Promise<void> => {
+    const archive = await openArchive(join(directory, 'backups'))
+    await vi.waitFor(async () => {
+      using past = await archive.open('main')
+      expect(past.get('select a from t')).toEqual({ a })
+    }, WAIT)
+  }
   const expectNew = async ({ lines }: Running, text: RegExp): Promise<void> => {
     lines.length = 0
     await vi.waitFor(() => expect(lines.join('\n')).toMatch(text), WAIT)
   }
   await expectNew(top, /"leader"/)
-  await expectNew(backups, /1 database/)
+  await expectArchived(4711)
   await grow()
 
   for (const remove of [REMOVE_2, REMOVE_1]) await machines.output(remove)
@@ -125,9 +132,10 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   await expectNew(top, /"nodeId":5/)
   await nodes[0]!.stop()
   await expectNew(top, /"no answer".*"leader"/)
-  await expectNew(backups, /1 database/)
+  await sql('update t set a = a + 1')
+  await expectArchived(4713)
   input.end('select a from t;\n')
   expect(await shell.exited, shell.lines.join('\n')).toBe(0)
-  expect(String(output.read())).toContain('4712')
+  expect(String(output.read())).toContain('4713')
   expect(await Promise.all([top.stop(), backups.stop()])).toEqual([0, 0])
 }, 180_000)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Client, ImportOptions, ImportProgress, ImportSource } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import type { SimulatedScratchDisk } from '@quorumlite/testing'
-import { backup, migrate, open, restoreDatabase } from 'quorumlite'
+import { backup, migrate, open, openArchive } from 'quorumlite'
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { runScript } from '../../packages/quorumlite/src/cli/run-script.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
@@ -263,10 +263,8 @@ test('in real threads, a database is restored from its backup, vacuumed, and its
     await using ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, limits })
     await ql.client.importDatabase('main', new Blob([file as Uint8Array<ArrayBuffer>]))
     await backup(ql.client, join(directory, 'backup'))
-    await restoreDatabase(ql.client, join(directory, 'backup'), {
-      database: 'main',
-      as: 'restored',
-    })
+    const archive = await openArchive(join(directory, 'backup'))
+    await archive.restoreInto(ql.client, 'main', { as: 'restored' })
     const restored = ql.client.database('restored')
     await restored.execute('vacuum')
     const sql = 'create table new (filler not null); insert into new select * from t; drop table t'

@@ -161,8 +161,10 @@ export class RawClient {
     const waiting = this.#waiting.get(id)
     if (!waiting) throw new Error(`an answer to ${id}, which waits for none`)
     waiting.bodies.push(body)
-    if (body.kind === 'resultPart') return
-    if ((body.kind === 'rows' || body.kind === 'exportChunk') && !body.value.last) return
+    if (body.kind === 'resultPart' || body.kind === 'commitsChunk') return
+    const isChunk =
+      body.kind === 'rows' || body.kind === 'exportChunk' || body.kind === 'pagesChunk'
+    if (isChunk && !body.value.last) return
     this.#waiting.delete(id)
     if (body.kind === 'failure') waiting.reject(failureToError(body.value))
     else waiting.resolve(body)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
-import { verifyBackup } from 'quorumlite'
+import { openArchive } from '@quorumlite/archive'
 import { ProcessCluster, runCommand } from '../cluster/process-cluster.ts'
 import { fillDatabase, untilCaughtUp } from '../cluster/large-database.ts'
 import { Latencies } from '../load/latencies.ts'
@@ -83,8 +83,9 @@ async function assertRestored(
   directory: string,
   indexes: number[],
 ): Promise<void> {
-  const { position, databases } = await verifyBackup(directory)
-  const included = [...indexes.keys()].filter((k) => indexes[k]! <= position.index)
+  await using archived = await (await openArchive(directory)).readCluster()
+  const { index, databases } = archived
+  const included = [...indexes.keys()].filter((k) => indexes[k]! <= index)
   assert(included.length < indexes.length, 'writes have continued during the backup')
   await using client = await cluster.connect()
   for (const { nodeId } of cluster.nodes.map(({ ready }) => ready)) {

@@ -1,4 +1,5 @@
 import {
+  type ArchiveStatus,
   type Member,
   type NodeStatus,
   type QuorumliteError,
@@ -9,6 +10,7 @@ import {
   type RoleChange,
   FIRST_CLUSTER_VERSION,
 } from '@quorumlite/wire'
+import { archiveProblems, archiveStatusOf } from './archive-status.ts'
 import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
 import { policyOf, type RolePolicy } from './role-policy.ts'
 
@@ -42,6 +44,8 @@ export interface ClusterStatus {
   readonly policy?: RolePolicy
   /** The last 64 changes of roles, with their reasons; the oldest first. */
   readonly roleChanges: readonly RoleChange[]
+  /** Lag, errors and restorable range of the archive. Absent without one, and for a token without a role for all databases. */
+  readonly archive?: ArchiveStatus
 }
 
 export type Answer =
@@ -73,6 +77,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     ...new Set(statuses.flatMap((status) => status.conflicts ?? [])),
     ...differentChecksums(statuses),
   ]
+  const archive = archiveStatusOf(statuses)
   const isStuck = statuses.some(({ stall }) => stall) && (!!leader?.stall || tolerates.nodes < 0)
   return {
     healthy: leader !== undefined && conflicts.length === 0 && !isStuck,
@@ -82,6 +87,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...failures(nodes, leader),
       ...joining(nodes, leader),
       ...outOfService(statuses),
+      ...archiveProblems(statuses, known?.confState.voters ?? []),
       ...differentSecrets(statuses),
       ...differentFunctions(statuses),
       ...shortOfSpace(statuses),
@@ -98,6 +104,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     tolerates,
     ...(hasPolicy && { policy: policyOf(known) }),
     roleChanges: known?.roleChanges ?? [],
+    ...(archive && { archive }),
   }
 }
 

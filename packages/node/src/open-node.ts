@@ -4,6 +4,7 @@ import { inspectFunctions } from '@quorumlite/sql'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
 import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
 import { isKeyFile, loadSecrets } from '@quorumlite/transport'
+import type { NodeEvent, NodeEventListener } from './api/events.ts'
 import type { MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
 import { resolveNodeOptions, type NodeOptions, type ResolvedNodeOptions } from './api/options.ts'
 import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
@@ -58,11 +59,20 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     options.health === undefined
       ? undefined
       : await (await import('./monitoring/health-server.ts')).serveHealth(options.health, health)
-  const node = await startNode(options, resolved, monitor, log).catch(async (cause: Error) => {
-    onFailure(cause)
-    await server?.close()
-    throw cause
-  })
+  const emit = (event: NodeEvent): void => {
+    log.onEvent(event)
+    options.onEvent?.(event)
+    // Otherwise an application without a log would believe that it has an archive.
+    if (event.kind === 'archiveFailed' && !options.logger && !options.onEvent)
+      process.emitWarning(`quorumlite: ${event.message}`)
+  }
+  const node = await startNode(options, resolved, monitor, log, emit).catch(
+    async (cause: Error) => {
+      onFailure(cause)
+      await server?.close()
+      throw cause
+    },
+  )
   started = node
   log.onStarted(node.info)
   void node.failed.then(onFailure)
@@ -84,6 +94,7 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     }
   }
   return Object.assign(node, {
+    emit,
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
@@ -106,8 +117,9 @@ async function startNode(
   resolved: ResolvedNodeOptions,
   monitor: HealthMonitor,
   log: NodeLog,
+  onEvent: NodeEventListener,
 ): Promise<Node> {
-  const { onProgress, onEvent, signal } = options
+  const { onProgress, signal } = options
   const listeners: Omit<NodeServerEvents, 'onFailure'> = {
     signal,
     ...(onProgress && { onProgress }),
@@ -115,10 +127,7 @@ async function startNode(
       monitor.update(health)
       log.onHealth(monitor.health)
     },
-    onEvent: (event) => {
-      log.onEvent(event)
-      onEvent?.(event)
-    },
+    onEvent,
   }
   return options.threads === 'inline'
     ? openInlineNode(resolved, undefined, listeners)

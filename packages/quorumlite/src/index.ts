@@ -1,7 +1,32 @@
 /** @module quorumlite */
 
+export type {
+  ArchivedDatabase,
+  ArchivedState,
+  ArchivedTimeline,
+  ArchiveError,
+  ArchiveProgress,
+  ArchiverOptions,
+  ArchiverStatus,
+  BackupOptions,
+  BackupResult,
+  Duration,
+  Moment,
+  PruneOptions,
+  PruneResult,
+  RestorableRange,
+  RestoredDatabase,
+  RestoreFileOptions,
+  RestoreIntoOptions,
+  RestorePoint,
+  S3Credentials,
+  StoreOptions,
+  VerifyOptions,
+  VerifyResult,
+} from '@quorumlite/archive'
 export {
   type BeginOptions,
+  type Catalog,
   type ChunkedReadOptions,
   type Client,
   connect,
@@ -9,6 +34,10 @@ export {
   type CloseOptions,
   type ColumnDescription,
   type ColumnTypes,
+  type CommitEvent,
+  type CommitNotice,
+  type CommitStream,
+  type CommitStreamOptions,
   type ConnectOptions,
   type ConsistencyLevel,
   type CopyDatabaseOptions,
@@ -32,6 +61,10 @@ export {
   type OpenTransaction,
   type OperationOptions,
   OutcomeUnknownError,
+  type Page,
+  type PageBatch,
+  type PageStream,
+  type PageStreamOptions,
   type QueryOptions,
   type ReadFrom,
   type ReadOptions,
@@ -47,6 +80,7 @@ export {
   type SqlStatement,
   type StatementDescription,
   type StatementInput,
+  type StoredDatabase,
   StreamError,
   type StreamErrorDetails,
   type StreamHead,
@@ -96,6 +130,7 @@ export {
 } from '@quorumlite/node'
 export {
   type AccessRole,
+  type ArchiveStatus,
   type ErrorCode,
   type Grant,
   type LogPosition,
@@ -109,15 +144,11 @@ export {
   type RoleChange,
   type SqlValue,
 } from '@quorumlite/wire'
-export type { BackupDatabase, BackupManifest } from './backup/manifest.ts'
-export type { BackupProgress, ProgressOptions } from './backup/progress.ts'
-export {
-  restoreCluster,
-  type RestoreClusterOptions,
-  restoreDatabase,
-  type RestoreDatabaseOptions,
-  verifyBackup,
-} from './backup/restore.ts'
+export { backup, openArchive, runArchiver } from './archive/archive.ts'
+export type { Archive } from './archive/archive-api.ts'
+export type { ArchiveOptions } from './archive/node-archiver.ts'
+export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'
+export type { RestoreClusterOptions, RestoredCluster } from './archive/restore-cluster.ts'
 export { freeAddresses } from './free-addresses.ts'
 export { readDatabaseFile } from './load/read-database-file.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'

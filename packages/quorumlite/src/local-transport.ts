@@ -10,18 +10,20 @@ import {
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 
+export type LocalNode = Pick<Node, 'info' | 'failed' | 'connect'>
+
 /**
  * Connects a client to the node in its own process directly, and to all other nodes over the
  * network. libp2p is loaded when it is first needed, which is never in a cluster of one node.
  */
 export class LocalTransport implements Dialer {
-  readonly #node: Node
+  readonly #node: LocalNode
   readonly #identity: Identity
   #network: Promise<Transport> | undefined
   #isClosed = false
   #hasNodeFailed = false
 
-  constructor(node: Node, identity: Identity) {
+  constructor(node: LocalNode, identity: Identity) {
     this.#node = node
     this.#identity = identity
     void node.failed.then(() => (this.#hasNodeFailed = true))

@@ -34,6 +34,12 @@ import {
   rule,
   DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
+import {
+  type ArchiveOptions,
+  checkNodeArchive,
+  type NodeArchiver,
+  startNodeArchiver,
+} from './archive/node-archiver.ts'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
@@ -56,6 +62,16 @@ export interface OpenOptions extends NodeOptions {
    * { listen: ':4180', tls: { cert: { file: 'cert.pem' }, key: { file: 'key.pem' } } }
    */
   readonly http?: HttpOptions | undefined
+  /**
+   * A continuous archive of all databases, from which any second can be restored: see
+   * docs/archive.md. Give all nodes the same; a thread of the leader writes it. A store that cannot
+   * be used is reported in the log and the status, and does not keep the node from serving. Default:
+   * no archive, and its code is not loaded.
+   *
+   * @example
+   * { url: 's3://backups/shop', keep: '30d' }
+   */
+  readonly archive?: ArchiveOptions | undefined
 }
 
 export const OPEN_RULES: OptionRules<OpenOptions> = {
@@ -65,6 +81,7 @@ export const OPEN_RULES: OptionRules<OpenOptions> = {
   local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
   // The package http has the rules of its fields.
   http: { ...rule.anyObject, isRequired: false },
+  archive: { ...rule.anyObject, isRequired: false, isSecret: true },
 }
 
 /** A database of the cluster, and this node's copy of it. */
@@ -121,7 +138,9 @@ export interface Quorumlite extends AsyncDisposable {
  */
 export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
-  const { database: _database, client: _client, local: _local, http, ...nodeOptions } = options
+  const { database: _database, client: _client, local: _local, ...rest } = options
+  const { http, archive, ...nodeOptions } = rest
+  if (archive) await checkNodeArchive(archive)
   const gateway = http && (await serveNodeGateway(http, options))
   const opening = openNode(nodeOptions)
   // Created while the workers start. Its error is thrown below, where the node can be stopped.
@@ -132,6 +151,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     throw cause
   })
   gateway?.attach(node)
+  const archiver = archive && startNodeArchiver(node, archive, options)
   const connecting = new AbortController()
   let failure: Error | undefined
   // Stops connecting, and replaces its error: without the node the client would only report a
@@ -145,9 +165,13 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     const transport = new LocalTransport(node, await identity)
     // Loaded now, so that it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
-    return await connectToNode(node, transport, options, connecting.signal, gateway?.server)
+    return await connectToNode(node, transport, options, connecting.signal, {
+      http: gateway?.server,
+      archiver,
+    })
   } catch (cause) {
     await gateway?.server.close()
+    await archiver?.[Symbol.asyncDispose]()
     await node.stop()
     throw failure ?? cause
   }
@@ -155,13 +179,19 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
 
 const DEFAULT_DATABASE = 'main'
 
-/** Adds a client to a running node. The result closes both, the transport and the gateway. */
+/** What runs beside a node, and stops before it. */
+interface NodeServices {
+  readonly http?: GatewayServer | undefined
+  readonly archiver?: NodeArchiver | undefined
+}
+
+/** Adds a client to a running node. The result closes both, the transport and the services. */
 export async function connectToNode(
   node: MonitoredNode,
   transport: Dialer,
   options: OpenOptions,
   signal: AbortSignal,
-  gateway?: GatewayServer,
+  services: NodeServices = {},
 ): Promise<Quorumlite> {
   let stopObserving: (() => void) | undefined
   const release = (): Promise<void> => {
@@ -182,7 +212,7 @@ export async function connectToNode(
       transport,
       database,
     })
-    return new EmbeddedNode(node, client, databases, options, release, gateway)
+    return new EmbeddedNode(node, client, databases, options, release, services)
   } catch (cause) {
     await release()
     throw cause
@@ -210,6 +240,7 @@ class EmbeddedNode implements Quorumlite {
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
   readonly http: GatewayServer | undefined
+  readonly #archiver: NodeArchiver | undefined
   readonly #node: MonitoredNode
   readonly #localDatabases: LocalDatabases
   readonly #inProcessReads: InProcessReads
@@ -224,8 +255,9 @@ class EmbeddedNode implements Quorumlite {
     localDatabases: LocalDatabases,
     options: OpenOptions,
     release: () => Promise<void>,
-    http: GatewayServer | undefined,
+    { http, archiver }: NodeServices,
   ) {
+    this.#archiver = archiver
     this.http = http
     this.#node = node
     this.#localDatabases = localDatabases
@@ -305,6 +337,8 @@ class EmbeddedNode implements Quorumlite {
     this.#node.announceStop()
     const { drainMs } = options
     await Promise.all([this.client.close({ drainMs }), this.http?.close({ drainMs })])
+    // After the last writes of this process, so that it uploads them.
+    await this.#archiver?.[Symbol.asyncDispose]()
     this.#localDatabases.close()
     await this.#release()
     await this.#node.stop(options)

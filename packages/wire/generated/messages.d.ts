@@ -198,6 +198,65 @@ export interface CancelOutcome {
 
 export declare const CancelOutcome: MessageCodec<CancelOutcome>
 
+/** A request. From protocol 4 on. */
+export interface ArchiveReport {
+  /** Sent to all members, about once a second. */
+  readonly status?: ArchiveStatus | undefined
+  /** Sent by a node with the option `archive` to itself. */
+  readonly check?: ArchiveCheck | undefined
+}
+
+export declare const ArchiveReport: MessageCodec<ArchiveReport>
+
+export interface ArchiveStatus {
+  /** 'starting', 'bridging' or 'following'. A node reports 'silent' if no archiver has sent it anything for some seconds. */
+  readonly state: string
+  /** The node in whose process the archiver runs; 0: it has a process of its own. */
+  readonly nodeId: number
+  /** How long the oldest commit that cannot be restored has waited. The time of a silence counts. */
+  readonly lagMs: number
+  /** The option `every`. */
+  readonly intervalMs: number
+  /** The oldest and the newest state that can be restored. There may be gaps between them. */
+  readonly from?: ArchiveMoment | undefined
+  readonly to?: ArchiveMoment | undefined
+  /** What fails now; empty: nothing. */
+  readonly error: string
+  /** The latest failure, also if it has ended, and its time in milliseconds since 1970. */
+  readonly lastError: string
+  readonly lastErrorAtMs: number
+  /** 'on', 'off', or 'refused' if the credentials cannot delete. */
+  readonly retention: string
+  /** Commits that wait in the memory of the archiver. */
+  readonly pendingBytes: number
+  /** These three count from the start of the archiver. */
+  readonly writtenBytes: number
+  readonly failures: number
+  readonly gaps: number
+  /** Set by the node: since it has received this. */
+  readonly ageMs: number
+}
+
+export declare const ArchiveStatus: MessageCodec<ArchiveStatus>
+
+export interface ArchiveMoment {
+  readonly index: number
+  /** Milliseconds since 1970. */
+  readonly timeMs: number
+}
+
+export declare const ArchiveMoment: MessageCodec<ArchiveMoment>
+
+/** Whether a node could write to the store of its option `archive`. */
+export interface ArchiveCheck {
+  /** What it has left in the store; empty until the check has passed. */
+  readonly name: string
+  /** Why the last attempt has failed. */
+  readonly error: string
+}
+
+export declare const ArchiveCheck: MessageCodec<ArchiveCheck>
+
 /** A position in the log of one group and one timeline. */
 export interface LogPosition {
   readonly group: number
@@ -300,6 +359,7 @@ export interface ClientRequestAlternatives {
   readonly backup: BackupRequest
   readonly commits: CommitsRequest
   readonly pages: PagesRequest
+  readonly reportArchive: ArchiveReport
   readonly grantCredit: GrantCreditRequest
   readonly setPolicy: SetPolicyRequest
   readonly activity: ActivityRequest
@@ -569,8 +629,8 @@ export declare const CommitRequest: MessageCodec<CommitRequest>
 export interface RollbackRequest {
   readonly transaction: number
   /**
-   * For a concurrent transaction: it is answered when everything that the transaction has seen is
-   * committed, or fails with TRANSACTION_LOST. From protocol 4 on.
+   * For a write transaction: it is answered when everything that the transaction has seen is
+   * committed and was current, or fails with TRANSACTION_LOST. From protocol 4 on.
    */
   readonly confirms?: boolean | undefined
 }
@@ -922,6 +982,9 @@ export interface NodeStatus {
   /** The names of its SQL functions in JavaScript, and a hash of the file that exports them. */
   readonly functions?: readonly string[] | undefined
   readonly functionsDigest?: string | undefined
+  /** What an archiver has told this node last, and the check of its own option `archive`. */
+  readonly archive?: ArchiveStatus | undefined
+  readonly archiveCheck?: ArchiveCheck | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
@@ -1886,7 +1949,7 @@ export interface ReplicatedState {
   readonly drafts?: readonly DraftState[] | undefined
   /** Those of each database in the order of the log. */
   readonly adoptions?: readonly Adoption[] | undefined
-  /** The highest `timeMs` of the applied entries. */
+  /** The `timeMs` of the last entry that has one. A step back of up to a minute is not followed. */
   readonly timeMs?: number | undefined
 }
 

@@ -1457,6 +1457,406 @@ export const CancelOutcome = {
   },
 }
 
+export const ArchiveReport = {
+  create: () => ({ status: undefined, check: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.status != null) ArchiveStatus.encode(m.status, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.check != null) ArchiveCheck.encode(m.check, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ArchiveReport.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.status = ArchiveStatus.decode(r, r.size(), undefined, q + 1, m.status)
+
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.check = ArchiveCheck.decode(r, r.size(), undefined, q + 1, m.check)
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ArchiveStatus = {
+  create: () => ({
+    state: '',
+    nodeId: 0,
+    lagMs: 0,
+    intervalMs: 0,
+    from: undefined,
+    to: undefined,
+    error: '',
+    lastError: '',
+    lastErrorAtMs: 0,
+    retention: '',
+    pendingBytes: 0,
+    writtenBytes: 0,
+    failures: 0,
+    gaps: 0,
+    ageMs: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.state != null && m.state !== '') w.uint32(10).string(m.state)
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(16).uint64(m.nodeId)
+    if (
+      m.lagMs != null &&
+      (typeof m.lagMs === 'object' ? m.lagMs.low || m.lagMs.high : m.lagMs !== 0)
+    )
+      w.uint32(24).uint64(m.lagMs)
+    if (
+      m.intervalMs != null &&
+      (typeof m.intervalMs === 'object'
+        ? m.intervalMs.low || m.intervalMs.high
+        : m.intervalMs !== 0)
+    )
+      w.uint32(32).uint64(m.intervalMs)
+    if (m.from != null) ArchiveMoment.encode(m.from, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.to != null) ArchiveMoment.encode(m.to, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.error != null && m.error !== '') w.uint32(58).string(m.error)
+    if (m.lastError != null && m.lastError !== '') w.uint32(66).string(m.lastError)
+    if (
+      m.lastErrorAtMs != null &&
+      (typeof m.lastErrorAtMs === 'object'
+        ? m.lastErrorAtMs.low || m.lastErrorAtMs.high
+        : m.lastErrorAtMs !== 0)
+    )
+      w.uint32(72).uint64(m.lastErrorAtMs)
+    if (m.retention != null && m.retention !== '') w.uint32(82).string(m.retention)
+    if (
+      m.pendingBytes != null &&
+      (typeof m.pendingBytes === 'object'
+        ? m.pendingBytes.low || m.pendingBytes.high
+        : m.pendingBytes !== 0)
+    )
+      w.uint32(88).uint64(m.pendingBytes)
+    if (
+      m.writtenBytes != null &&
+      (typeof m.writtenBytes === 'object'
+        ? m.writtenBytes.low || m.writtenBytes.high
+        : m.writtenBytes !== 0)
+    )
+      w.uint32(96).uint64(m.writtenBytes)
+    if (
+      m.failures != null &&
+      (typeof m.failures === 'object' ? m.failures.low || m.failures.high : m.failures !== 0)
+    )
+      w.uint32(104).uint64(m.failures)
+    if (m.gaps != null && (typeof m.gaps === 'object' ? m.gaps.low || m.gaps.high : m.gaps !== 0))
+      w.uint32(112).uint64(m.gaps)
+    if (
+      m.ageMs != null &&
+      (typeof m.ageMs === 'object' ? m.ageMs.low || m.ageMs.high : m.ageMs !== 0)
+    )
+      w.uint32(120).uint64(m.ageMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ArchiveStatus.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lagMs = v
+          else m.lagMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.intervalMs = v
+          else m.intervalMs = 0
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.from = ArchiveMoment.decode(r, r.size(), undefined, q + 1, m.from)
+
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.to = ArchiveMoment.decode(r, r.size(), undefined, q + 1, m.to)
+
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.error = v
+          else m.error = ''
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.lastError = v
+          else m.lastError = ''
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastErrorAtMs = v
+          else m.lastErrorAtMs = 0
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.retention = v
+          else m.retention = ''
+          continue
+        }
+        case 11: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pendingBytes = v
+          else m.pendingBytes = 0
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.writtenBytes = v
+          else m.writtenBytes = 0
+          continue
+        }
+        case 13: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.failures = v
+          else m.failures = 0
+          continue
+        }
+        case 14: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.gaps = v
+          else m.gaps = 0
+          continue
+        }
+        case 15: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ageMs = v
+          else m.ageMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ArchiveMoment = {
+  create: () => ({ index: 0, timeMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(8).uint64(m.index)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(16).uint64(m.timeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ArchiveMoment.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ArchiveCheck = {
+  create: () => ({ name: '', error: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.error != null && m.error !== '') w.uint32(18).string(m.error)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ArchiveCheck.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.error = v
+          else m.error = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const LogPosition = {
   create: () => ({ group: 0, timelineId: EMPTY_BYTES, index: 0 }),
   encode: function (m, w, q) {
@@ -1918,6 +2318,8 @@ export const ClientRequest = {
       CommitsRequest.encode(m.body.value, w.uint32(2722).fork(), q + 1).ldelim()
     if (m.body.kind === 'pages')
       PagesRequest.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
+    if (m.body.kind === 'reportArchive')
+      ArchiveReport.encode(m.body.value, w.uint32(2738).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2259,6 +2661,18 @@ export const ClientRequest = {
             m.body?.kind === 'pages' ? m.body.value : undefined,
           )
           m.body = { kind: 'pages', value }
+          continue
+        }
+        case 342: {
+          if (u !== 2) break
+          const value = ArchiveReport.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'reportArchive' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'reportArchive', value }
           continue
         }
         case 30: {
@@ -6495,6 +6909,9 @@ export const NodeStatus = {
     }
     if (m.functionsDigest != null && m.functionsDigest !== '')
       w.uint32(1370).string(m.functionsDigest)
+    if (m.archive != null) ArchiveStatus.encode(m.archive, w.uint32(2722).fork(), q + 1).ldelim()
+    if (m.archiveCheck != null)
+      ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6724,6 +7141,16 @@ export const NodeStatus = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.functionsDigest = v
           else delete m.functionsDigest
+          continue
+        }
+        case 340: {
+          if (u !== 2) break
+          m.archive = ArchiveStatus.decode(r, r.size(), undefined, q + 1, m.archive)
+          continue
+        }
+        case 341: {
+          if (u !== 2) break
+          m.archiveCheck = ArchiveCheck.decode(r, r.size(), undefined, q + 1, m.archiveCheck)
           continue
         }
       }

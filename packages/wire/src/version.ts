@@ -188,6 +188,7 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   backup: 3,
   commits: 4,
   pages: 4,
+  reportArchive: 4,
   setPolicy: 3,
   activity: 4,
   cancelActivity: 4,

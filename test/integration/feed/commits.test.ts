@@ -1,7 +1,7 @@
 import type { CommitEvent, CommitNotice, CommitStream } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import type { AccessRole } from '@quorumlite/wire'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { InlineCluster, type InlineNodeOptions } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 
@@ -47,6 +47,19 @@ test('a commit has the time of its leader, and changes of settings are announced
   expect(commit).toMatchObject({ kind: 'commit', position, databaseId: 1, sequence: 2 })
   expect(commit!.timeMs).toSatisfy((timeMs: number) => timeMs >= beforeMs && timeMs <= afterMs)
   expect(rest.map(({ kind }) => kind)).toEqual(['settings', 'settings', 'settings', 'settings'])
+})
+
+test('the time stands still for a clock that is a little behind, and heals after one that was far ahead', async () => {
+  const { cluster, client, insert, caughtUp } = await setUp(1)
+  const after = client.position
+  const nowMs = Math.floor(cluster.clock.wallMs())
+  const wallMs = vi.spyOn(cluster.node(0).server.replica.clock, 'wallMs')
+  for (const offsetMs of [50_000, 1_000, 1e12, 60_000]) {
+    wallMs.mockReturnValue(nowMs + offsetMs)
+    await insert()
+  }
+  const events = await caughtUp(client.commits({ after }))
+  expect(events.map(({ timeMs }) => timeMs - nowMs)).toEqual([50_000, 50_000, 1e12, 60_000])
 })
 
 test('the log is kept for a minute, then the position is too old', async () => {

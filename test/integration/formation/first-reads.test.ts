@@ -1,7 +1,7 @@
 // The first leader creates the database `main`, some time after its election. Slow disks make that
 // time long.
 
-import { type Client, streamBackup } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
 import { expect, test } from 'vitest'
 import { ListedCluster } from '../../support/listed-cluster.ts'
 
@@ -34,8 +34,10 @@ function callsOf(client: Client): Record<string, () => Promise<unknown>> {
     calls[`${consistency} transaction`] = () =>
       client.transaction((tx) => tx.query('select 1'), { ...options, readOnly: true })
     calls[`${consistency} export`] = () => textOf(client.export(options))
-    calls[`${consistency} backup`] = async () =>
-      expect(await textOf(streamBackup(client, options))).toContain('main')
+    calls[`${consistency} pages`] = async () => {
+      await using stream = client.pages(options)
+      expect((await stream.catalog()).databases).toMatchObject([{ name: 'main' }])
+    }
   }
   return calls
 }

@@ -7,6 +7,7 @@ import { read } from '../../architecture/sources.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { CONNECTION_LIMITS } from './connection-limits.ts'
+import { FEED_LIMITS } from './feed-limits.ts'
 import type { LimitCases } from './limit-case.ts'
 import { PRINCIPAL_LIMITS } from './principal-limits.ts'
 import { READ_LIMITS } from './read-limits.ts'
@@ -20,6 +21,7 @@ const CASES: LimitCases = {
   ...SESSION_LIMITS,
   ...WRITE_LIMITS,
   ...READ_LIMITS,
+  ...FEED_LIMITS,
   ...TIME_LIMITS,
 }
 

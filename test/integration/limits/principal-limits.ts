@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import type { NodeLimits } from '../../../packages/node/src/api/limits.ts'
 import { query, write, type RawClient } from '../../support/raw-client.ts'
 import { RawRelayClient } from '../../support/raw-relay-client.ts'
+import { COMMITS, PAGES } from './feed-limits.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { begin, chunk, expectProblem, lowered, tokenOf, usageOf, wait } from './scene-steps.ts'
 
@@ -16,6 +17,12 @@ export const PRINCIPAL_LIMITS: LimitCases = {
     unlessRefused(scene, raw.send(begin(false)).answer),
   ),
   ...ofTwoClients('openReadsPerPrincipalMax', 2, (raw) => raw.begin('main', true)),
+  ...ofTwoClients('commitStreamsPerPrincipalMax', 2, (raw, scene) =>
+    unlessRefused(scene, raw.send(COMMITS).answer),
+  ),
+  ...ofTwoClients('pageStreamsPerPrincipalMax', 2, (raw, scene) =>
+    unlessRefused(scene, raw.send(PAGES).answer),
+  ),
   ...ofTwoClients('uploadBytesPerPrincipalMax', 1000, (raw) => raw.ask(chunk(1, 1000))),
   ...ofTwoClients('scratchBytesPerPrincipalMax', 2000, (raw) => raw.ask(chunk(1, 1000, 0, 'main'))),
   ...ofTwoClients('unreadBytesPerPrincipalMax', 6_000_000, async (raw, scene) => {

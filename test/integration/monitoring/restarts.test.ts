@@ -1,4 +1,4 @@
-// `top` and the backup schedule run for months, and meet a node at every step of its stop.
+// `top` and an archiver run for months, and meet a node at every step of its stop.
 
 import { PassThrough } from 'node:stream'
 import { clusterOf } from '@quorumlite/cluster'

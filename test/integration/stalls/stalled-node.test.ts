@@ -1,6 +1,5 @@
 // Times are virtual. The election timeout is 1 s, and a silent voter is replaced after 10 s.
 
-import { streamBackup } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { describe, expect, test } from 'vitest'
 import { RawClient } from '../../support/raw-client.ts'
@@ -261,9 +260,9 @@ describe('a backup that waits for a checkpoint on a disk that hangs', () => {
     await cluster.inline.clock.advance(500)
     cluster.hang(LEADER, 'disk')
     const read = async (): Promise<string> => {
-      let bytes = 0
-      for await (const chunk of streamBackup(cluster.client, {})) bytes += chunk.length
-      return bytes > 0 ? 'ok' : 'empty'
+      let count = 0
+      for await (const { pages } of cluster.client.pages()) count += pages.length
+      return count > 0 ? 'ok' : 'empty'
     }
     return { cluster, backup: read().catch(({ code }) => code) }
   }
@@ -278,7 +277,7 @@ describe('a backup that waits for a checkpoint on a disk that hangs', () => {
     const { inline, client } = cluster
     await inline.clock.advance(500)
     const { activities } = await inline.run(clusterOf(client).activity())
-    const { id } = activities.find(({ kind }) => kind === 'backup')!
+    const { id } = activities.find(({ kind }) => kind === 'pages')!
     expect(await inline.run(clusterOf(client).cancel(id))).toBe('cancelled')
     expect(await inline.run(backup, 100)).toBe('CANCELLED')
   })

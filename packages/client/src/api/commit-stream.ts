@@ -52,8 +52,8 @@ export interface EventPosition {
   /** Pass it as `after` to continue. Only a `progress` can have the position of the event before it. */
   readonly position: LogPosition
   /**
-   * When the leader proposed the entry, in milliseconds since 1970. It is the same on all nodes, and
-   * never decreases. Before cluster version 3 it is the time at which the sending node applied it.
+   * When the leader proposed the entry, in milliseconds since 1970. It is the same on all nodes. It
+   * decreases only if a clock was wrong by more than a minute. Before cluster version 3 it is the time at which the sending node applied it.
    */
   readonly timeMs: number
 }

@@ -27,6 +27,7 @@ export type NodeEvent =
   | RoleChangedEvent
   | SecretsEvent
   | KeyRotationEvent
+  | ArchiveEvent
 
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
@@ -53,6 +54,8 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   roleChanged: 'info',
   secretsUnreadable: 'warn',
   keyNotRotated: 'warn',
+  archiveFailed: 'error',
+  archiveRecovered: 'info',
 }
 
 export interface LeaderChangedEvent {
@@ -206,6 +209,12 @@ export interface KeyRotationEvent {
 /** A member has joined, was removed, or has another role. All nodes but spares report it, from cluster version 2 on. */
 export interface RoleChangedEvent extends RoleChange {
   readonly kind: 'roleChanged'
+  readonly message: string
+}
+
+/** The archive cannot be written, or works again. The node continues to serve. See docs/archive.md. */
+export interface ArchiveEvent {
+  readonly kind: 'archiveFailed' | 'archiveRecovered'
   readonly message: string
 }
 

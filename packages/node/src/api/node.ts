@@ -1,7 +1,9 @@
+import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
 import type { PointRows } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type { LogPosition, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
 /** A running node of a cluster. Disposing stops it. */
@@ -16,6 +18,8 @@ export interface Node extends AsyncDisposable {
    * itself `peerId`, proves the cluster secret like any other client.
    */
   connect(peerId: string): Channel
+  /** The same for another thread, which calls `openPortChannel` with the other end of `port`. Absent if the node has no threads. */
+  connectPort?(peerId: string, port: MessagePort): void
   /**
    * Opens the databases of this node for reads in the calling thread. May be called once.
    *
@@ -41,6 +45,8 @@ export interface MonitoredNode extends Node {
   announceStop(): void
   /** Drains the node, then stops it. Later calls share the first one. @throws as `drain`, after the node has stopped */
   stop(options?: StopOptions): Promise<void>
+  /** Passes an event of the host thread to the logger and to `onEvent`. */
+  emit(event: NodeEvent): void
   /** The last health that the node has reported. Sends nothing. */
   health(): NodeHealth
   readonly metrics: ReadMetrics

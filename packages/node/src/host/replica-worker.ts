@@ -12,7 +12,6 @@ import {
   type SqlCommand,
   type SqlReport,
 } from '@quorumlite/sql'
-import { CLIENT_PROTOCOL } from '@quorumlite/transport'
 import { errorToFailure, type Failure, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
@@ -22,7 +21,7 @@ import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
 import { AppliedPosition } from './applied-position.ts'
-import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
 /** Messages from the host thread to the replica worker. */
@@ -143,8 +142,7 @@ export function startReplicaWorker({
       if (server) host.post({ kind: 'metrics', metrics: await server.replica.collectMetrics() })
       return
     }
-    const client = createThreadPort(command.port, systemClock, THREAD_FRAME_PACKING)
-    const channel = createThreadChannel(client, command.peerId, CLIENT_PROTOCOL)
+    const channel = openPortChannel(command.port, command.peerId)
     // If the handshake fails, the client gets the reason on its channel.
     if (server) await server.serveLocal(channel).catch(() => undefined)
     else channel.abort(new Error('the node did not start'))

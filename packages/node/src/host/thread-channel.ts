@@ -1,6 +1,14 @@
-import type { Channel } from '@quorumlite/transport'
+import type { MessagePort } from 'node:worker_threads'
+import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type MessageCodec, type Port, type PortCodecs, queueMicrotask } from '@quorumlite/runtime'
+import {
+  createThreadPort,
+  type MessageCodec,
+  type Port,
+  type PortCodecs,
+  queueMicrotask,
+  systemClock,
+} from '@quorumlite/runtime'
 
 /** Messages on a port that replaces a network stream. `taken` acknowledges a frame, so that the sender can limit what it sends. */
 export type ThreadFrame =
@@ -50,6 +58,12 @@ export function createThreadChannel(
   protocol: string,
 ): Channel {
   return new ThreadChannel(port, remotePeer, protocol)
+}
+
+/** One end of a client stream between two threads. */
+export function openPortChannel(port: MessagePort, remotePeer: string): Channel {
+  const frames = createThreadPort(port, systemClock, THREAD_FRAME_PACKING)
+  return new ThreadChannel(frames, remotePeer, CLIENT_PROTOCOL)
 }
 
 class ThreadChannel implements Channel {

@@ -2,7 +2,7 @@ import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
 import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
-import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
@@ -16,7 +16,7 @@ import { AppliedPosition } from './applied-position.ts'
 import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
-import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
 type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent' | 'onHealth' | 'signal'>
@@ -114,10 +114,12 @@ class WorkerNode implements Node {
 
   connect(peerId: string): Channel {
     const { port1, port2 } = new MessageChannel()
-    const command: HostCommand = { kind: 'connect', port: port2, peerId }
-    this.#hostPort.postMessage([command], [port2])
-    const port = createThreadPort(port1, systemClock, THREAD_FRAME_PACKING)
-    return createThreadChannel(port, this.info.peerId, CLIENT_PROTOCOL)
+    this.connectPort(peerId, port2)
+    return openPortChannel(port1, this.info.peerId)
+  }
+
+  connectPort(peerId: string, port: MessagePort): void {
+    this.#hostPort.postMessage([{ kind: 'connect', port, peerId } satisfies HostCommand], [port])
   }
 
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {

@@ -213,7 +213,15 @@ export class NodeServer implements AsyncDisposable {
       })
       const scratch = platform.scratchDisk ?? directoryScratchDisk(options.dataDir, 'upload')
       const files = new UploadDisk(scratch, storage.disk, options.limits)
-      const listener = new StreamListener({ transport, network, replica, logins, audit, files })
+      const listener = new StreamListener({
+        transport,
+        network,
+        replica,
+        logins,
+        audit,
+        files,
+        onEvent,
+      })
       replica.beforeClose((reason) => listener.close(reason))
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()

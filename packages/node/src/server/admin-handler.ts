@@ -1,4 +1,5 @@
 import type { ClientRequest } from '@quorumlite/wire'
+import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Responder } from './responder.ts'
@@ -12,6 +13,7 @@ type Body = Extract<
 export function handleAdminRequest(
   replica: Replica,
   quotas: ClientQuotas,
+  archive: ArchiveMonitor,
   remotePeer: string,
   body: Body,
   responder: Responder,
@@ -25,7 +27,7 @@ export function handleAdminRequest(
   const respond = (): void =>
     responder.sendInTurn(() => {
       const limits = body.value.withoutDatabases ? [] : quotas.usage()
-      return { kind: 'status', value: { ...replica.status(body.value), limits } }
+      return { kind: 'status', value: { ...replica.status(body.value), ...archive.status, limits } }
     })
   // Many clients send this request at the same time when the leader is lost: it must be cheap.
   if (body.value.withoutDatabases) replica.leadership.waiters.wait(body.value, respond)

@@ -7,6 +7,7 @@ import {
   limitExceeded,
   type ClientRequest,
 } from '@quorumlite/wire'
+import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage } from '../monitoring/usage.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
@@ -48,6 +49,7 @@ export interface ClientConnectionOptions {
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
   readonly activity: ActivityHandler
+  readonly archive: ArchiveMonitor
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
@@ -70,6 +72,7 @@ export class ClientConnection implements ActiveClient {
   readonly #transactions: TransactionHandler
   readonly #activityHandler: ActivityHandler
   readonly #activity: ClientActivity
+  readonly #archive: ArchiveMonitor
   #isCancelled = false
   #metricsInFlight = 0
   #isDraining = false
@@ -87,10 +90,12 @@ export class ClientConnection implements ActiveClient {
     metrics,
     usage,
     activity,
+    archive,
     isInProcess,
   }: ClientConnectionOptions) {
     this.startedMs = replica.clock.nowMs()
     this.#activityHandler = activity
+    this.#archive = archive
     this.#channel = channel
     this.#login = login
     this.#audit = audit
@@ -333,6 +338,9 @@ export class ClientConnection implements ActiveClient {
       case 'cancel':
         this.#reads.cancel(body.value.requestId)
         return responder.send({ kind: 'done', value: { position: undefined } })
+      case 'reportArchive':
+        this.#archive.receive(body.value)
+        return responder.send({ kind: 'done', value: { position: undefined } })
       case 'metrics':
         return this.#sendMetrics(responder)
       case 'activity':
@@ -348,6 +356,7 @@ export class ClientConnection implements ActiveClient {
         return handleAdminRequest(
           this.#replica,
           this.#quotas,
+          this.#archive,
           this.#channel.remotePeer,
           body,
           responder,
@@ -408,6 +417,7 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'cancel',
   'status',
   'metrics',
+  'reportArchive',
   'activity',
   'cancelActivity',
   'tokenUses',

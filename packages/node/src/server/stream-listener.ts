@@ -7,6 +7,8 @@ import {
   JOIN_PROTOCOL,
 } from '@quorumlite/transport'
 import { failureToError } from '@quorumlite/wire'
+import type { NodeEventListener } from '../api/events.ts'
+import { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import { RequestMetrics } from '../monitoring/request-metrics.ts'
 import { Usage } from '../monitoring/usage.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
@@ -31,6 +33,7 @@ export interface StreamListenerOptions {
   readonly logins: Logins
   readonly audit: AuditLog
   readonly files: UploadDisk
+  readonly onEvent: NodeEventListener
 }
 
 /** Accepts the streams that clients and other nodes open to this node. */
@@ -45,6 +48,7 @@ export class StreamListener {
   readonly #metrics: RequestMetrics | undefined
   readonly #usage: Usage | undefined
   readonly #activity: ActivityHandler
+  readonly #archive: ArchiveMonitor
   #nextStreamId: number
   #isDraining = false
   #closed: Error | undefined
@@ -66,6 +70,8 @@ export class StreamListener {
     const usage = metrics.isEnabled ? new Usage(metrics, clock) : undefined
     this.#usage = usage
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
+    const isLeader = (): boolean => replica.raft.role === 'leader'
+    this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
     // It is part of the ids that `cancel` takes, which must not mean another client after a restart.
     this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
     sql.on('sqlTime', ({ times }) => {
@@ -135,6 +141,7 @@ export class StreamListener {
       metrics: this.#metrics,
       usage: this.#usage,
       activity: this.#activity,
+      archive: this.#archive,
       isInProcess,
     }
     const connection = new ClientConnection(options)

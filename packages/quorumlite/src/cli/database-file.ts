@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { toWriteError } from '../backup/durable-files.ts'
+import { toWriteError } from '../write-error.ts'
 
 export interface ExportFileOptions extends ExportOptions {
   /** Replaces an existing file. */

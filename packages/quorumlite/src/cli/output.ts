@@ -29,3 +29,7 @@ function hexEscape(control: string): string {
 /** Includes marks that reverse the direction of text, which could make a value look like another one. */
 const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

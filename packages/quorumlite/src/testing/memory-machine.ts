@@ -113,14 +113,15 @@ export class MemoryMachine {
     const monitor = new HealthMonitor(clock, undefined)
     life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
     const log = new NodeLog(clock, this.#options.logger)
+    const emit: MonitoredNode['emit'] = (event) => {
+      log.onEvent(event)
+      this.#options.onEvent?.(event)
+    }
     const { client: _client, ...nodeOptions } = this.#options
     const options = await withFunctions(resolveNodeOptions(nodeOptions, peerId), nodeOptions)
     const node = await openInlineNode(options, this.#platform(clock, life.signal), {
       onHealth: (health) => monitor.update(health),
-      onEvent: (event) => {
-        log.onEvent(event)
-        this.#options.onEvent?.(event)
-      },
+      onEvent: emit,
     })
     log.onStarted(node.info)
     const failed = new Promise<Error>((resolve) => {
@@ -132,6 +133,7 @@ export class MemoryMachine {
     })
     return Object.assign(node, {
       failed,
+      emit,
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
       whenReady: () => monitor.whenReady(),

@@ -5,6 +5,9 @@ import type { DatabaseState } from './replicated-state.ts'
 import type { RoleRecords } from './roles.ts'
 
 export type {
+  ArchiveCheck,
+  ArchiveReport,
+  ArchiveStatus,
   ClusterVersions,
   IntegrityStatus,
   LastRepair,

@@ -38,6 +38,7 @@ const parameters = fc.record({ cells: bytes, names: list(text) })
 const statement: Arbitrary<Statement> = fc.record({ sql: text, parameters })
 const consistency = fc.constantFrom('linearizable' as const, 'session' as const, 'stale' as const)
 const role = fc.constantFrom('voter', 'standby', 'spare', 'auto')
+const window = uint32.filter((chunks) => chunks > 0)
 const setting = fc.option(fc.nat(), { nil: undefined })
 
 export const executeBatch: Arbitrary<ExecuteBatch> = fc.record({
@@ -139,9 +140,24 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       consistency,
       minimum: maybePosition,
       stalenessMaxMs: natural,
-      window: uint32.filter((window) => window > 0),
+      window,
     }),
-    backup: fc.record({ stale: fc.boolean(), window: uint32.filter((window) => window > 0) }),
+    backup: fc.constant({}),
+    commits: fc.record({ after: maybePosition, database: text, pages: flag, window }),
+    pages: fc.record({
+      database: text,
+      consistency,
+      minimum: maybePosition,
+      stalenessMaxMs: natural,
+      window,
+      databases: list(natural),
+      since: list(natural),
+      sendsUnlisted: flag,
+    }),
+    reportArchive: fc.record({
+      status: fc.constant(undefined),
+      check: fc.option(fc.record({ name: text, error: text }), { nil: undefined }),
+    }),
     grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
   }),
 })
@@ -329,6 +345,42 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
           lastAtMs: natural,
         }),
       ),
+    }),
+    commitsChunk: fc.record({
+      records: list(
+        fc.record({
+          kind: text,
+          index: natural,
+          timeMs: natural,
+          databaseId: natural,
+          sequence: natural,
+          name: text,
+          data: bytes,
+          database: fc.option(databaseState, { nil: undefined }),
+          draftOf: natural,
+          others: list(natural),
+        }),
+      ),
+      position,
+      isProgress: flag,
+      timeMs: natural,
+    }),
+    pagesChunk: fc.record({
+      catalog: bytes,
+      catalogContinues: flag,
+      runs: list(
+        fc.record({
+          database: natural,
+          pageNumbers: list(uint32),
+          hashes: bytes,
+          data: bytes,
+          holes: list(uint32),
+          last: flag,
+        }),
+      ),
+      last: flag,
+      position,
+      nodeId: natural,
     }),
     exportChunk: fc.record({
       offset: natural,

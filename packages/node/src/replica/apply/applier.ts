@@ -1,10 +1,10 @@
 import type { Entry, RawNode } from '@quorumlite/raft'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import type { CommitHistory } from '../feed/commit-history.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
 import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
 import type { WriterEpochs } from '../writes/writer-epochs.ts'
 import type { ApplyQueue } from './apply-queue.ts'
+import type { CommitHistory } from './commit-history.ts'
 import type { PageApplier } from './page-applier.ts'
 
 export interface ApplierOptions {

@@ -6,8 +6,8 @@ import {
   QuorumliteError,
   type CommitRecord,
 } from '@quorumlite/wire'
+import type { CommitHistory, Effect } from '../apply/commit-history.ts'
 import type { Database } from '../state-machine/database-catalog.ts'
-import type { CommitHistory, Effect } from './commit-history.ts'
 
 export interface CommitSelection {
   /** False: notices. */

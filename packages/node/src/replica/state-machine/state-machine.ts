@@ -36,6 +36,7 @@ import {
 import { AccessTable } from './access-table.ts'
 import { DatabaseCatalog, type Database, type Draft } from './database-catalog.ts'
 import { readCommitHeader } from './commit-header.ts'
+import { timeAfter } from './entry-time.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'
 import { SessionTable } from './session-table.ts'
@@ -113,7 +114,7 @@ export class StateMachine {
   appliedTerm = 0
   confState: ConfState = NO_MEMBERS
   logClockMs = 0
-  /** Milliseconds since 1970: the latest time of an applied entry; 0 if none has one. */
+  /** Milliseconds since 1970: the time of the last applied entry that has one, or 0. */
   timeMs = 0
   /** The log and the state use only formats of this version. It never decreases. */
   clusterVersion: number = FIRST_CLUSTER_VERSION
@@ -198,7 +199,7 @@ export class StateMachine {
 
   #applyPayload(entry: Entry, payload: EntryPayload): ApplyResult {
     this.logClockMs = Math.max(this.logClockMs, payload.logClockMs)
-    this.timeMs = Math.max(this.timeMs, payload.timeMs ?? 0)
+    this.timeMs = timeAfter(this.timeMs, payload.timeMs)
     this.sessions.expire(this.logClockMs)
     switch (payload.body.kind) {
       case 'commit':

@@ -7,10 +7,10 @@ import {
   failureToError,
 } from '@quorumlite/wire'
 import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import { CommitHistory } from '../apply/commit-history.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
 import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
-import { CommitHistory } from '../feed/commit-history.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'

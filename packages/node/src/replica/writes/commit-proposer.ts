@@ -198,6 +198,7 @@ export class CommitProposer {
           respond(report.kind === 'encodedFragment' ? report : undefined)
         })
       },
+      timeMs: () => this.#timeMs(),
       onReady: wake,
     })
   }

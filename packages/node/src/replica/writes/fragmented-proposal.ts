@@ -13,6 +13,8 @@ export interface FragmentedProposalOptions {
   readonly requestNext: (
     respond: (next: Pick<EncodedFragment, 'fragment' | 'header'> | undefined) => void,
   ) => void
+  /** For the last entry, which may be encoded long after the first. */
+  readonly timeMs: () => number
   /** `peek` may have a fragment now. */
   readonly onReady: () => void
 }
@@ -77,6 +79,7 @@ export class FragmentedProposal implements FragmentSource {
   #encodeEnd(header: Uint8Array | undefined): Uint8Array {
     const { commit, commitId } = this.#options
     const fragments = this.#proposed + (header ? 0 : 1)
-    return encodeCommit(commit, header ?? NO_BYTES, { fragments, commitId })
+    const timeMs = this.#options.timeMs()
+    return encodeCommit({ ...commit, timeMs }, header ?? NO_BYTES, { fragments, commitId })
   }
 }

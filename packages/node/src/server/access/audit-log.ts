@@ -58,6 +58,7 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'listAccess',
   'activity',
   'tokenUses',
+  'reportArchive',
 ])
 
 /** Fields that describe how a request is transferred, not what it does. */
@@ -71,6 +72,7 @@ const TRANSFER_FIELDS = new Set([
 ])
 
 export function isAdministrative({ kind, value }: ClientRequestBody): boolean {
+  if (kind === 'commits') return value.pages
   return !ROUTINE.has(kind === 'write' ? value.operation.kind : kind)
 }
 

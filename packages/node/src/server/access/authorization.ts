@@ -79,6 +79,7 @@ export function authorize(
     case 'metrics':
       return needsRole(principal, 'read', ALL_DATABASES)
     case 'backup':
+    case 'reportArchive':
     case 'listAccess':
     case 'tokenUses':
     case 'changeRole':

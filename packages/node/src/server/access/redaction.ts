@@ -45,6 +45,8 @@ function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
     ...status,
     databases,
     limits: [],
+    archive: undefined,
+    archiveCheck: undefined,
     failure: failure && OUT_OF_SERVICE,
     integrity: { ...integrity, outOfService: integrity.outOfService && OUT_OF_SERVICE },
   }

@@ -13,6 +13,7 @@ import { loadImage, readImage } from '../commands/data/load.ts'
 import { Display } from './display.ts'
 import { NodeProcess } from './node-process.ts'
 import { OrderStream, type OrdersDone } from './order-stream.ts'
+import { undoDelete } from './undo-delete.ts'
 import { verifyOrders } from './verify-orders.ts'
 import { generateShop } from './shop.ts'
 
@@ -26,7 +27,8 @@ export const define: DefineCommand = (command, io, setExitCode) => {
   command
     .description(`Starts three nodes in temporary directories, loads a database, writes orders
 from another process, kills the leader with SIGKILL and restarts it. Then it checks that all nodes
-have every acknowledged order exactly once. The exit code is 0 if so.`)
+have every acknowledged order exactly once. At last it deletes all orders by mistake, and gets them
+back from the archive. The exit code is 0 if all of that works.`)
     .option('--load <FILE>', 'loads an SQLite file or script instead of the generated shop')
     .option('--seconds <N>', 'orders are written at least so long', integer(0, 86_400), 12)
     .option('--seed <N>', 'the seed of the generated shop', integer(0, 2 ** 32 - 1), 42)
@@ -65,7 +67,9 @@ class Demo {
       const client = await this.#connect()
       await this.#load(client)
       const done = await this.#writeAndKill(client)
-      const proven = await verifyOrders(client, DATABASE, done, this.#display)
+      const proven =
+        (await verifyOrders(client, DATABASE, done, this.#display)) &&
+        (await undoDelete(client, DATABASE, this.#archive, this.#display))
       kept = this.#settings.keep && proven
       if (kept) this.#printHowToConnect()
       return proven ? 0 : 1
@@ -82,6 +86,10 @@ class Demo {
     return join(this.#directory, 'cluster.secret')
   }
 
+  get #archive(): string {
+    return join(this.#directory, 'archive')
+  }
+
   async #startNodes(): Promise<void> {
     this.#display.title('Three nodes, each in its own process and directory')
     await createSecretFile(this.#secretFile)
@@ -91,7 +99,14 @@ class Demo {
   async #startNode(i: number): Promise<void> {
     const { peers, keep } = this.#settings
     const name = `node-${i + 1}`
-    const shared = ['--peers', peers.join(), '--secret', this.#secretFile]
+    const shared = [
+      '--peers',
+      peers.join(),
+      '--secret',
+      this.#secretFile,
+      '--archive',
+      this.#archive,
+    ]
     const own = ['--data', join(this.#directory, name), '--name', name, '--listen', peers[i]!]
     const node = await NodeProcess.start([...shared, ...own], { detached: keep })
     this.#nodes[i] = node
@@ -192,6 +207,7 @@ class Demo {
     this.#display.plain(
       `quorumlite sql ${connectTo} --db ${DATABASE} 'select count(*) from placed_order'`,
     )
+    this.#display.plain(`quorumlite archive list ${this.#archive}`)
     const pids = this.#nodes.map(({ ready }) => ready.pid).join(' ')
     this.#display.plain(`stop it with: kill ${pids}; its files are in ${this.#directory}`)
   }

@@ -1,6 +1,6 @@
 import type { ClusterStatus, FaultTolerance, NodeReport } from '@quorumlite/cluster'
 import type { SqlValue } from '@quorumlite/wire'
-import { printable } from '../../output.ts'
+import { counted, printable } from '../../output.ts'
 import { displayWidth, fit } from '../../shell/rendering/display-width.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib } from '../../size.ts'
@@ -18,6 +18,7 @@ export function summarizeStatus(cluster: ClusterStatus): string {
   const footer = [
     describeTolerance(cluster.tolerates),
     ...describeSize(cluster),
+    ...describeArchive(cluster),
     '--verbose shows more',
   ].map((line) => fit(line, SCREEN_COLUMNS))
   const rows = SCREEN_ROWS - FRAME_ROWS - footer.length
@@ -70,6 +71,14 @@ export function describeTolerance({ nodes, domains, criticalNodes }: FaultTolera
     : `${ofNodes}, but not of every failure domain`
 }
 
+export function describeArchive({ archive }: ClusterStatus): string[] {
+  if (!archive) return []
+  const { state, lagMs, from, to } = archive
+  const time = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+/, '')
+  const range = from && to ? `${time(from.timeMs)} to ${time(to.timeMs)}` : 'nothing yet'
+  return [`archive: ${printable(state)}, ${(lagMs / 1000).toFixed(1)} s behind; restores ${range}`]
+}
+
 /** Problems are shown whole or not at all, because their end says what to do. */
 function listProblems({ problems }: ClusterStatus, rowsMax: number): string[] {
   const wrapped = problems.map((problem) => wrap(printable(problem)))
@@ -117,8 +126,4 @@ function describeSize({ nodes, leaderId }: ClusterStatus): string[] {
   if (!known) return []
   const pages = known.databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
   return [`${counted(known.databases.length, 'database')}, ${pagesToMib(pages)} MiB`]
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

@@ -7,11 +7,12 @@ import {
 } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
-import { printable, toJson } from '../../output.ts'
+import { counted, printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib, toMib } from '../../size.ts'
 import { describePolicy } from './policy.ts'
 import {
+  describeArchive,
   describeMember,
   describeTolerance,
   describeVerdict,
@@ -114,6 +115,7 @@ export function describeStatus(cluster: ClusterStatus): string {
     [describeVerdict(cluster), ...problems].join('\n'),
     table([...MEMBER_COLUMNS, 'commit', 'address'], rows),
     describeRoles(cluster),
+    ...describeArchiver(cluster),
     ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),
@@ -131,6 +133,20 @@ function describeRoles({ tolerates, policy, roleChanges }: ClusterStatus): strin
     ...(policy ? [describePolicy(policy)] : []),
     ...changes,
   ].join('\n')
+}
+
+function describeArchiver(cluster: ClusterStatus): string[] {
+  if (!cluster.archive) return []
+  const { nodeId, writtenBytes, failures, gaps, retention, lastError, lastErrorAtMs } =
+    cluster.archive
+  const where = nodeId > 0 ? `on node ${nodeId}` : 'in a process of its own'
+  const work = `${toMib(writtenBytes)} MiB written, ${counted(failures, 'failure')}, ${counted(gaps, 'gap')}`
+  const lines = [
+    ...describeArchive(cluster),
+    ...(retention ? [`archiver ${where}: ${work}; retention: ${retention}`] : []),
+    ...(lastError ? [`last error, at ${new Date(lastErrorAtMs).toISOString()}: ${lastError}`] : []),
+  ]
+  return [lines.map(printable).join('\n')]
 }
 
 function describeDatabases({ nodes }: ClusterStatus): string[] {

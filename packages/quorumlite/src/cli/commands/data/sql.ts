@@ -1,10 +1,15 @@
 import { Option } from '@commander-js/extra-typings'
-import { splitStatements, type ConsistencyLevel } from '@quorumlite/client'
+import {
+  connect,
+  type ConnectOptions,
+  splitStatements,
+  type ConsistencyLevel,
+} from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
+import { withPointFlags } from '../../archive-flags.ts'
 import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import {
-  connectBy,
   connectOptions,
   CONSISTENCY_LEVELS,
   withConnection,
@@ -26,10 +31,16 @@ interface SqlFlags extends ConnectFlags {
 }
 
 export const define: DefineCommand = (command, io, setExitCode) => {
-  withConnection(command)
+  withPointFlags(
+    withConnection(command).option(
+      '--archive <URL>',
+      'reads the past from this archive, instead of a cluster',
+    ),
+  )
     .description(`Executes SQL and prints the rows. Without SQL it opens a shell, in which '.help'
 lists the commands; if standard input is not a terminal, it runs the script on it, up to the first
-error.`)
+error. With --archive it needs no cluster: it reads the database as it was at --at, from a temporary
+copy.`)
     .argument('[SQL]')
     .option('--db <NAME>', 'the database', databaseName, 'main')
     .addOption(
@@ -38,13 +49,29 @@ error.`)
     .option('--mode <MODE>', 'in the shell: table, json, csv or line', oneOf(OUTPUT_MODES), 'table')
     .option('--no-history', 'the shell stores no history ($QUORUMLITE_HISTORY names its file)')
     .action(async (sql, options) => {
-      if (sql === undefined) setExitCode(await openShell(options, io))
-      else await executeStatement(sql, options, io)
+      const run = async (target: ConnectOptions): Promise<void> => {
+        if (sql === undefined) setExitCode(await openShell(target, options, io))
+        else await executeStatement(sql, target, options, io)
+      }
+      const { archive: url, at, timeline, databaseId, timeoutMs } = options
+      if (url === undefined) {
+        if ((at ?? timeline ?? databaseId) === undefined) return run(connectOptions(options))
+        throw usage('--at, --timeline and --database-id need --archive URL')
+      }
+      if (options.connect) throw usage('give either --archive or --connect')
+      const { withPastNode } = await import('../../past-node.ts')
+      const settings = { integers: 'mixed', ...(timeoutMs && { timeoutMs }) } as const
+      await withPastNode(url, options, io, (target) => run({ ...target, ...settings }))
     })
 }
 
-async function executeStatement(sql: string, options: SqlFlags, io: CommandIo): Promise<void> {
-  await using client = await connectBy(options, { database: options.db })
+async function executeStatement(
+  sql: string,
+  target: ConnectOptions,
+  options: SqlFlags,
+  io: CommandIo,
+): Promise<void> {
+  await using client = await connect({ ...target, database: options.db })
   const { signal } = io
   const read = { values: true, consistency: options.consistency, signal } as const
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
@@ -74,13 +101,11 @@ function unlessRefused(error: unknown): undefined {
   if (!(error instanceof QuorumliteError) || error.code !== 'STATEMENT_REFUSED') throw error
 }
 
-function openShell(options: SqlFlags, io: CommandIo): Promise<number> {
+function openShell(target: ConnectOptions, options: SqlFlags, io: CommandIo): Promise<number> {
   const { streams } = io
   if (!streams) throw usage('give the SQL as an argument')
-  // Reports missing options now, instead of at the first statement.
-  connectOptions(options)
   return runShell({
-    connect: (signal) => connectBy(options, { signal: AbortSignal.any([signal, io.signal]) }),
+    connect: (signal) => connect({ ...target, signal: AbortSignal.any([signal, io.signal]) }),
     database: options.db,
     consistency: options.consistency,
     mode: options.json ? 'json' : options.mode,

@@ -7,7 +7,13 @@ import {
   parseLimit,
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
+import {
+  type ArchiveOptions,
+  checkNodeArchive,
+  startNodeArchiver,
+} from '../../../archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
+import { EVERY_HELP, KEEP_HELP, LTX_EVERY_HELP } from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
@@ -34,6 +40,8 @@ export const define: DefineCommand = (command, io) => {
     const { joinToken: file, drainMs, fixedRole, functions } = options
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
     const logger = createLogger(options, io)
+    const archive = toArchiveOptions(options)
+    if (archive) await checkNodeArchive(archive)
     const http = toHttpOptions(options.http, options)
     const gateway = http && (await serveNodeGateway(http, { logger }))
     await using server = gateway?.server
@@ -65,6 +73,8 @@ export const define: DefineCommand = (command, io) => {
     })
     if (!node) return
     gateway?.attach(node)
+    const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
+    const archiver = archive && startNodeArchiver(node, archive, keys)
     const { nodeId, peerId, addresses, clusterId } = node.info
     io.out(
       toJson({
@@ -83,6 +93,7 @@ export const define: DefineCommand = (command, io) => {
     })
     const failure = await Promise.race([node.failed, stopped])
     await server?.close({ drainMs })
+    await archiver?.[Symbol.asyncDispose]()
     await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
     if (failure) throw failure
   })
@@ -189,12 +200,32 @@ once. The exit code is 1 if the node has failed.`)
       'a limit of docs/limits.md, as in transactionTotalMs=60000 or experimental.sessionsMax=1000; repeatable',
       repeatable,
     )
+    .optionsGroup('Archive (docs/archive.md; the same on all nodes):')
+    .option(
+      '--archive <URL>',
+      'the leader archives every commit to s3://BUCKET/PATH, or to a directory that all nodes share',
+    )
+    .option('--archive-every <DURATION>', EVERY_HELP)
+    .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP)
+    .option('--archive-keep <DURATION>', KEEP_HELP)
     .optionsGroup('HTTP gateway (docs/http.md):')
     .option(
       '--http <ADDRESS>',
       'serves the protocols of libSQL and rqlite, and the console, at host:port or :port',
     )
   return withHttpFlags(declared)
+}
+
+function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
+  const {
+    archive: url,
+    archiveEvery: every,
+    archiveLtxEvery: ltxEvery,
+    archiveKeep: keep,
+  } = options
+  if (url !== undefined) return { url, every, ltxEvery, keep }
+  if ((every ?? ltxEvery ?? keep) === undefined) return undefined
+  throw usage('the options of the archive need --archive URL')
 }
 
 function toLimits(options: StartFlags): LimitOptions {

@@ -1,30 +1,35 @@
-import type { BackupManifest } from '../../../backup/manifest.ts'
-import type { ProgressOptions } from '../../../backup/progress.ts'
-import { bytesOf } from '../../../backup/restore.ts'
-import type { CommandIo, DefineCommand } from '../../command.ts'
-import { toJson } from '../../output.ts'
-import { describeProgress, toMib } from '../../size.ts'
+import { Option } from '@commander-js/extra-typings'
+import { describeMoment } from '@quorumlite/archive'
+import { backup } from '../../../archive/archive.ts'
+import { showProgress, URL_HELP } from '../../archive-flags.ts'
+import { usage, type DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
+import { counted, toJson } from '../../output.ts'
+import { integer } from '../../parsers.ts'
+import { toMib } from '../../size.ts'
 
-export const define: DefineCommand = (command) => {
-  command.description('Being replaced by the archive.')
-}
+export const define: DefineCommand = (command, io) => {
+  withConnection(command)
+    .description(`Adds all databases as of one log position to the archive at URL, with size limits
+and principals. Only pages that it lacks are read, and writers are not blocked. 'quorumlite restore'
+reads it. To restore any second, use 'quorumlite archive run' or 'quorumlite start --archive'. For
+a plain SQLite file, use 'quorumlite export'.
 
-export function showProgress({ progress, signal }: CommandIo): Required<ProgressOptions> {
-  return {
-    signal,
-    onProgress: ({ phase, bytes, bytesTotal }) =>
-      progress(describeProgress(phase, bytes, bytesTotal)),
-  }
-}
-
-export function describeBackup(
-  directory: string,
-  { createdAt, position, databases }: BackupManifest,
-  json = false,
-): string {
-  const bytes = bytesOf(databases)
-  const content = `${databases.length} database${databases.length === 1 ? '' : 's'}, ${toMib(bytes)} MiB`
-  return json
-    ? toJson({ directory, createdAt, position, databases: databases.length, bytes })
-    : `${directory}: ${content}, as of index ${position.index} (${createdAt})`
+${URL_HELP}`)
+    .argument('<URL>')
+    .option('--node <ID>', 'the node that is read (default: a follower)', integer(1))
+    .option('--stale', 'needs no majority; the last writes may be missing')
+    .addOption(new Option('--every <DURATION>').hideHelp())
+    .addOption(new Option('--keep <N>').hideHelp())
+    .action(async (url, options) => {
+      const { node: readFrom, stale, timeoutMs } = options
+      if ((options.every ?? options.keep) !== undefined)
+        throw usage("schedules are replaced by 'quorumlite archive run URL --keep DURATION'")
+      await using client = await connectBy(options)
+      const result = await backup(client, url, { ...showProgress(io), stale, readFrom, timeoutMs })
+      const { databases, bytesWritten } = result
+      if (options.json) return io.out(toJson({ ...result, databases: databases.length }))
+      const content = counted(databases.length, 'database')
+      io.out(`${content} as of ${describeMoment(result)}; ${toMib(bytesWritten)} MiB were written`)
+    })
 }

@@ -1,69 +1,93 @@
-import type { BackupManifest } from '../../../backup/manifest.ts'
-import { restoreCluster, restoreDatabase, verifyBackup } from '../../../backup/restore.ts'
+import { describeMoment, type RestoredDatabase } from '@quorumlite/archive'
+import { openArchive } from '../../../archive/archive.ts'
+import { showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
+import { counted, printable, toJson } from '../../output.ts'
 import { databaseName } from '../../parsers.ts'
-import { describeBackup, showProgress } from './backup.ts'
+import { pagesToMib } from '../../size.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
-/** The option that chooses a form of the command, and the options that only this form has. */
+/** The option that chooses a form of the command, and the options that not all forms have. */
 const FORMS = {
+  output: ['db', 'database-id', 'replace'],
+  connect: ['db', 'database-id', 'replace', 'as'],
   data: ['without-principals', 'keep-tokens'],
-  db: ['as', 'replace', 'connect'],
-  check: [],
 }
 
 export const define: DefineCommand = (command, io) => {
-  withConnection(command)
-    .usage(`--data DIR [--keep-tokens | --without-principals] BACKUP
-       quorumlite restore --connect ADDRESS --db NAME [--as NAME] [--replace] BACKUP
-       quorumlite restore --check BACKUP`)
-    .description(`With --data, founds a new cluster: run it on one machine, then start all nodes
-as usual, the others with empty directories. With --db, adds one database to a
-running cluster. A damaged backup is refused before anything changes.`)
-    .argument('<BACKUP>')
+  withPointFlags(withConnection(command))
+    .usage(`URL [--db NAME] [--at TIME] -o FILE
+       quorumlite restore URL [--db NAME] [--at TIME] --connect ADDRESS [--as NAME]
+       quorumlite restore URL [--at TIME] --data DIR [--keep-tokens | --without-principals]`)
+    .description(`Restores from an archive: one database to an SQLite file (-o) or into a running
+cluster (--connect), or all databases as a new cluster (--data). For that, run it on one machine,
+then start all nodes as usual, the others with empty directories. The result is verified before it
+appears. If a state cannot be restored, the error names the nearest ones that can.
+
+${URL_HELP} With --data, it can also be the directory of a backup of release 0.2.`)
+    .argument('<URL>')
+    .option('--db <NAME>', 'the database, also a dropped one (default: main)', databaseName)
+    .option('-o, --output <FILE>', 'the SQLite file; only its owner may read it')
+    .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
+    .option('--replace', 'replaces an existing file, or the content of an existing database')
     .option('-d, --data <DIR>', 'the new directory of the first node')
     .option('--keep-tokens', KEEP_TOKENS_HELP)
     .option('--without-principals', 'the new cluster has no principals and no grants')
-    .option('--db <NAME>', 'the database in the backup', databaseName)
-    .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
-    .option('--replace', 'replaces the content of an existing database')
-    .option('--check', 'only verifies the backup')
-    .action(async (directory, options) => {
+    .action(async (url, options) => {
       checkForm(
         command.options
           .filter((each) => each.attributeName() in options)
           .map((each) => each.name()),
       )
-      const { data: dataDir, db: database, withoutPrincipals = false, replace = false } = options
-      const progress = showProgress(io)
-      const print = (manifest: BackupManifest, done: string): void => {
-        io.out(describeBackup(directory, manifest, options.json))
-        if (!options.json) io.out(done)
+      const { at, timeline, databaseId, replace, json, db: name = 'main' } = options
+      const archive = await openArchive(url)
+      const point = { ...showProgress(io), at, timeline }
+      const print = (result: { readonly damaged: readonly string[] }, text: string): void => {
+        for (const object of result.damaged)
+          io.err(`quorumlite: ${printable(object)} is damaged, and was not needed`)
+        io.out(json ? toJson(result) : text)
       }
-      if (dataDir !== undefined) {
-        const { keepTokens = false } = options
-        const settings = { ...progress, dataDir, withoutPrincipals, keepTokens }
-        const { manifest } = await restoreCluster(directory, settings)
-        const show = options.json ? io.err : io.out
-        if (!withoutPrincipals)
-          for (const line of describeTokens(manifest.tokens, keepTokens)) show(line)
+      if (options.data !== undefined) {
+        const { data: dataDir, withoutPrincipals, keepTokens = false } = options
+        const result = await archive.restoreCluster({
+          ...point,
+          dataDir,
+          withoutPrincipals,
+          keepTokens,
+        })
+        for (const line of withoutPrincipals ? [] : describeTokens(result.tokens, keepTokens))
+          (json ? io.err : io.out)(line)
+        const content = `${counted(result.databases.length, 'database')} as of ${describeMoment(result)}`
         const next = 'Start it, and the others with empty directories.'
-        print(manifest, `${dataDir} is the first node of a new cluster. ${next}`)
-      } else if (database !== undefined) {
-        const { as = database } = options
-        const settings = { ...progress, database, as, replace }
-        await using client = await connectBy(options)
-        print(await restoreDatabase(client, directory, settings), `Database '${as}' is restored.`)
-      } else print(await verifyBackup(directory, progress), 'No damage was found.')
+        return print(
+          result,
+          `${dataDir} is the first node of a new cluster, with ${content}.\n${next}`,
+        )
+      }
+      if (options.output !== undefined) {
+        const file = options.output
+        if (file === '-') throw usage('FILE cannot be standard output')
+        const result = await archive.restoreFile(name, file, { ...point, databaseId, replace })
+        return print(result, `${file} has ${describeDatabase(result)}`)
+      }
+      const { as = name } = options
+      await using client = await connectBy(options)
+      const result = await archive.restoreInto(client, name, { ...point, databaseId, replace, as })
+      print(result, `database '${as}' has ${describeDatabase(result)}`)
     })
 }
 
+function describeDatabase(restored: RestoredDatabase): string {
+  const { name, pageCount } = restored
+  return `'${name}' as of ${describeMoment(restored)}: ${pagesToMib(pageCount)} MiB`
+}
+
 function checkForm(given: readonly string[]): void {
-  if (given.filter((name) => name in FORMS).length !== 1)
-    throw usage('give one of --data, --db and --check')
-  for (const [form, own] of Object.entries(FORMS)) {
-    const misplaced = own.find((name) => given.includes(name))
-    if (misplaced && !given.includes(form)) throw usage(`--${misplaced} needs --${form}`)
-  }
+  const [form, ...others] = Object.entries(FORMS).filter(([name]) => given.includes(name))
+  if (!form || others.length > 0) throw usage('give one of --output, --connect and --data')
+  const [name, allowed] = form
+  const special = Object.values(FORMS).flat()
+  const misplaced = given.find((each) => special.includes(each) && !allowed.includes(each))
+  if (misplaced) throw usage(`--${misplaced} cannot be used with --${name}`)
 }

@@ -4,25 +4,21 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { verifyDirectory } from '@quorumlite/node'
-import { systemClock } from '@quorumlite/runtime'
 import {
   backup,
   connect,
   freeAddresses,
   generateSecret,
   open,
-  restoreCluster,
-  restoreDatabase,
-  runBackupSchedule,
-  verifyBackup,
-  type BackupManifest,
+  openArchive,
+  runArchiver,
+  type RestoreClusterOptions,
   type Client,
   type OpenOptions,
   type Quorumlite,
 } from 'quorumlite'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { writeManifest } from '../../../packages/quorumlite/src/backup/manifest.ts'
-import { BIN, quorumlite, valuesOf } from './support.ts'
+import { BIN, quorumlite, valuesOf } from '../disaster/support.ts'
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
 const at = (...names: string[]): string => join(root, ...names)
@@ -36,6 +32,10 @@ function start(
 ): Promise<Quorumlite> {
   const client = { timeoutMs: 120_000, waitForMajority: true }
   return open({ dataDir: at(name), secret, threads: 'inline', client, ...options })
+}
+
+async function restoreCluster(url: string, options: RestoreClusterOptions): Promise<void> {
+  await (await openArchive(url)).restoreCluster(options)
 }
 
 async function catalogOf(client: Client): Promise<unknown[]> {
@@ -109,21 +109,21 @@ test('ten databases under 64 writers are restored to a new cluster as of the pos
   const onProgress = (): void => {
     changes ??= Promise.all([ql.client.dropDatabase('dropped'), ql.client.createDatabase('late')])
   }
-  const { position, databases } = await backup(ql.client, at('loaded'), { onProgress })
+  const { index, databases } = await backup(ql.client, at('loaded'), { onProgress })
   done.abort()
   await Promise.all([...writers, changes])
-  expect(position.index).toBeGreaterThanOrEqual(acknowledged)
-  expect(position.index).toBeLessThan(indexes.at(-1)!)
+  expect(index).toBeGreaterThanOrEqual(acknowledged)
+  expect(index).toBeLessThan(indexes.at(-1)!)
   expect(databases.map(({ name }) => name)).toEqual(['main', ...names, 'dropped'])
 
-  await restoreCluster(at('loaded'), { dataDir: at('new-0') })
+  await restoreCluster(at('loaded'), { dataDir: at('new-0'), at: { index } })
   const peers = await freeAddresses(3)
   const nodes = await Promise.all(
     peers.map((own, i) => start(`new-${i}`, { peers, listen: [own] })),
   )
   const joined = nodes[2]!
   expect(joined.node.clusterId).not.toBe(ql.node.clusterId)
-  const included = [...indexes.keys()].filter((a) => indexes[a]! <= position.index)
+  const included = [...indexes.keys()].filter((a) => indexes[a]! <= index)
   for (const [i, name] of names.entries())
     expect(await valuesOf(joined.database(name))).toEqual(included.filter((a) => a % 10 === i))
   await joined.db.execute('insert into t values (1)')
@@ -140,11 +140,11 @@ test('many databases keep their checksums and limits, in the same files as expor
   await ql.db.execute('insert into t values (zeroblob(50000))')
   await ql.client.setSizeLimit(2 << 20)
   await ql.client.setSizeLimit(1 << 20, { database: 'Main' })
-  const { databases } = await backup(ql.client, at('of-many'))
-  expect(databases[1]!.file).toBe('Main~2.sqlite')
+  await backup(ql.client, at('of-many'))
+  await (await openArchive(at('of-many'))).restoreFile('main', at('main.sqlite'))
   const exported: Uint8Array[] = []
   for await (const chunk of ql.db.export()) exported.push(chunk)
-  expect(fs.readFileSync(at('of-many', 'main.sqlite')).equals(Buffer.concat(exported))).toBe(true)
+  expect(fs.readFileSync(at('main.sqlite')).equals(Buffer.concat(exported))).toBe(true)
   await restoreCluster(at('of-many'), { dataDir: at('many-restored') })
   await using restored = await start('many-restored')
   expect(await catalogOf(restored.client)).toEqual(await catalogOf(ql.client))
@@ -168,7 +168,7 @@ test('tokens keep their roles in a restored cluster if they are kept, and otherw
   ).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
 })
 
-test('a restored cluster has the policy for roles, and ends a schedule and top of the original one', async () => {
+test('a restored cluster has the policy for roles, and ends an archiver and top of the original one', async () => {
   const peers = await freeAddresses(2)
   const originals = await Promise.all(
     peers.map((own, i) => start(`original-${i}`, { peers, listen: [own] })),
@@ -197,66 +197,12 @@ test('a restored cluster has the policy for roles, and ends a schedule and top o
   await restoreCluster(at('with-policy'), { dataDir: at('successor'), withoutPrincipals: true })
   await using restored = await start('successor', { peers, listen: [peers[0]!] })
   expect((await restored.cluster.status()).policy).toEqual(policy)
-  const end = new AbortController()
-  const schedule = { everyMs: 1_000, onError: () => end.abort(), signal: end.signal }
-  await expect(runBackupSchedule(client, at('ended'), schedule)).rejects.toMatchObject({
+  const archiver = runArchiver(client, { url: at('ended'), signal: new AbortController().signal })
+  await expect(archiver).rejects.toMatchObject({
     code: 'WRONG_CLUSTER',
   })
   expect((await topError).join('')).toContain('WRONG_CLUSTER')
 })
-
-test('a backup is private, replaces no directory, and leaves nothing if it fails', async () => {
-  for (const name of ['.', ...fs.readdirSync(at('first'))])
-    expect(fs.statSync(at('first', name)).mode & 0o077, name).toBe(0)
-  await expect(backup(source.client, at('first'))).rejects.toThrow('exists')
-  const abort = new AbortController()
-  const options = { signal: abort.signal, onProgress: () => abort.abort() }
-  await expect(backup(source.client, at('failed', 'a'), options)).rejects.toMatchObject({
-    code: 'ABORTED',
-  })
-  expect(fs.readdirSync(at('failed'))).toEqual([])
-})
-
-const replaceText = (from: string, to: string) => (path: string) =>
-  fs.writeFileSync(path, fs.readFileSync(path, 'latin1').replace(from, to), 'latin1')
-
-test.each<[string, string, (path: string) => void]>([
-  ['changed', 'shop.sqlite', replaceText('TABLE t', 'TABLE u')],
-  ['truncated', 'shop.sqlite', (path) => fs.truncateSync(path, 4096)],
-  ['missing', 'shop.sqlite', fs.rmSync],
-  ['changed', 'manifest.json', replaceText('"pagesMax": 256', '"pagesMax": 257')],
-  ['missing', 'manifest.json', fs.rmSync],
-])('a backup with a %s %s is refused before anything changes', async (kind, file, damage) => {
-  const copy = at(`${kind}-${file}`)
-  fs.cpSync(at('first'), copy, { recursive: true })
-  damage(join(copy, file))
-  const error = { code: 'BACKUP_DAMAGED', message: expect.stringContaining(file) }
-  await expect(restoreCluster(copy, { dataDir: at('never') })).rejects.toMatchObject(error)
-  expect(fs.existsSync(at('never'))).toBe(false)
-  const { position } = source.client
-  const restoring = restoreDatabase(source.client, copy, { database: 'shop', as: 'never' })
-  await expect(restoring).rejects.toMatchObject(error)
-  expect(source.client.position).toBe(position)
-})
-
-/** Copies the backup `first`, with another manifest and the SHA-256 of that. */
-async function copyWith(copy: string, change: (manifest: BackupManifest) => object): Promise<void> {
-  const manifest = await verifyBackup(at('first'))
-  fs.cpSync(at('first'), copy, { recursive: true })
-  for (const file of ['manifest.json', 'SHA256SUMS']) fs.rmSync(join(copy, file))
-  await writeManifest(copy, { ...manifest, ...change(manifest) })
-}
-
-test.each([{ id: 1 }, { name: 'main' }, { pageCount: 3 }, { file: '../first/shop.sqlite' }])(
-  'a manifest whose second database has %o does not pass the check',
-  async (change) => {
-    const copy = at(`edited-${Object.keys(change).join()}`)
-    await copyWith(copy, ({ databases: [main, shop] }) => ({
-      databases: [main, { ...shop, ...change }],
-    }))
-    await expect(verifyBackup(copy)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' })
-  },
-)
 
 test('of two machines that have restored a backup, the second does not start', async () => {
   const peers = await freeAddresses(2)
@@ -268,8 +214,8 @@ test('of two machines that have restored a backup, the second does not start', a
 
 test('an interrupted restore starts no node and can be repeated; a complete one is not overwritten', async () => {
   const dataDir = at('interrupted')
-  const onProgress = ({ phase }: { phase: string }): void => {
-    if (phase === 'restoring') throw new Error('crash')
+  const onProgress = (): never => {
+    throw new Error('crash')
   }
   await expect(restoreCluster(at('first'), { dataDir, onProgress })).rejects.toThrow('crash')
   await expect(start('interrupted')).rejects.toThrow('has not finished')
@@ -281,99 +227,67 @@ test('an interrupted restore starts no node and can be repeated; a complete one 
   expect(await valuesOf(restored.database('shop'))).toEqual([1])
 })
 
-test('one database is added to a running cluster, and replaces another only on request', async () => {
-  const { client } = source
-  const options = { database: 'shop', as: 'old-shop' }
-  await restoreDatabase(client, at('first'), options)
-  expect(await client.databases()).toMatchObject([{}, {}, { name: 'old-shop', pagesMax: 256 }])
-  await client.database('old-shop').execute('insert into t values (2)')
-  await expect(restoreDatabase(client, at('first'), options)).rejects.toMatchObject({
-    code: 'DATABASE_EXISTS',
+test('time travel reads a database that is larger than its memory', async () => {
+  await using ql = await start('large')
+  const numbers = 'with recursive n(a) as (select 1 union all select a + 1 from n where a < 160)'
+  await ql.db.execute(`create table t as ${numbers} select a, zeroblob(500000) as b from n`, [], {
+    timeoutMs: 120_000,
   })
-  await restoreDatabase(client, at('first'), { ...options, replace: true })
-  expect(await valuesOf(client.database('old-shop'))).toEqual([1])
+  await backup(ql.client, at('of-large'))
+  const scratchDirectory = fs.mkdtempSync(at('scratch-'))
+  using past = await (await openArchive(at('of-large'))).open('main', { scratchDirectory })
+  expect(fs.readdirSync(scratchDirectory)).toEqual([])
+  const { external } = process.memoryUsage()
+  expect(past.get('pragma integrity_check')).toEqual({ integrity_check: 'ok' })
+  // It counts the memory of WebAssembly. The database has 80 MB.
+  expect(process.memoryUsage().external - external).toBeLessThan(50e6)
 })
 
-test('a schedule keeps the newest backups through failed runs and restarts', async () => {
-  const [parent, everyMs] = [at('scheduled'), 3_600_000]
-  // Each wait ends at once, at its time.
-  let nowMs = 0
-  const clock = {
-    ...systemClock,
-    nowMs: () => nowMs,
-    wallMs: () => nowMs,
-    setTimer: (delayMs: number, callback: () => void) =>
-      systemClock.setImmediate(() => {
-        nowMs += delayMs
-        callback()
-      }),
-  }
-  /** Returns the minute of each run. */
-  const run = async (client: Client, fails: boolean[]): Promise<number[]> => {
-    const minutes: number[] = []
-    const end = new AbortController()
-    const onEnd = (): void => {
-      if (minutes.push(nowMs / 60_000) === fails.length) end.abort()
-    }
-    const onProgress = (): void => {
-      if (fails[minutes.length]) throw new Error('the disk has failed')
-    }
-    const listeners = { onProgress, onBackup: onEnd, onError: onEnd }
-    await runBackupSchedule(client, parent, {
-      everyMs,
-      keep: 2,
-      clock,
-      signal: end.signal,
-      ...listeners,
-    })
-    return minutes
-  }
-  const listing = (): string[] =>
-    fs
-      .readdirSync(parent)
-      .map((name) => name.replace('1970-01-01T', ''))
-      .toSorted()
-  for (const name of ['.quorumlite-partial-1969-12-31T230000Z-killed', 'notes'])
-    fs.mkdirSync(join(parent, name), { recursive: true })
-  expect(await run(source.client, [false, false, true, true, true])).toEqual([0, 60, 120, 121, 122])
-  expect(listing()).toEqual(['000000Z', '010000Z', 'notes'])
-  expect(await run(source.client, [false])).toEqual([122])
-  expect(await run(source.client, [false])).toEqual([182])
-  await using other = await start('other')
-  await run(other.client, [false])
-  expect(listing()).toEqual(['020200Z', '030200Z', '040200Z', 'notes'])
-})
-
-test('a schedule deletes no backup with writes that the new one lacks, nor one that is made by hand', async () => {
-  const parent = at('mixed')
-  const changes = [{}, { timelineId: 'before a recovery' }, { index: 1e9 }]
-  const paths = changes.map((_, i) => join(parent, `2000-01-01T00000${i}Z`))
-  for (const [i, change] of changes.entries())
-    await copyWith(paths[i]!, ({ position }) => ({ position: { ...position, ...change } }))
-  paths.push(fs.mkdtempSync(join(parent, '.quorumlite-partial-monday-')))
-  const end = new AbortController()
-  const listeners = { onBackup: () => end.abort(), onError: () => end.abort() }
-  await runBackupSchedule(source.client, parent, {
-    everyMs: 1_000,
-    keep: 1,
-    signal: end.signal,
-    ...listeners,
-  })
-  expect(paths.map((path) => fs.existsSync(path))).toEqual([false, true, true, true])
-})
-
-test('the commands make, check and restore a backup', async () => {
+test('the commands archive, list, verify, query, restore and prune', async () => {
+  await using ql = await start('commands')
+  await ql.cluster.access.grant('api', 'read', 'main')
+  await ql.cluster.access.createToken('api')
   fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
-  const connection = ['-c', source.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
-  const made = await quorumlite('backup', ...connection, '--json', at('by-command'))
-  expect(JSON.parse(made.out)).toMatchObject({
-    position: (await verifyBackup(at('by-command'))).position,
-  })
-  const restore = (...args: string[]) => quorumlite('restore', ...args, at('by-command'))
-  expect((await restore('--check')).out).toContain('No damage')
-  expect((await restore('--data', at('founded'))).out).toMatch(
+  const connection = ['-c', ql.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
+  const url = at('by-command')
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, out, err } = await quorumlite(...args)
+    expect(code, err).toBe(0)
+    return out
+  }
+  expect(await run('backup', url, ...connection)).toContain('1 database as of')
+  const archiver = spawn(process.execPath, [
+    BIN,
+    'archive',
+    'run',
+    url,
+    '--every',
+    '50ms',
+    ...connection,
+  ])
+  onTestFinished(() => void archiver.kill())
+  await expect.poll(async () => (await ql.cluster.status()).archive?.state, POLL).toBe('following')
+  expect(await run('status', ...connection)).toMatch(/archive: following, .* behind; restores \d/)
+  await ql.client.createDatabase('shop')
+  const { position } = await ql.database('shop').execute('create table t as select 4711 as a')
+  await ql.database('shop').execute('delete from t')
+  await ql.client.dropDatabase('shop')
+  archiver.kill()
+  expect(await once(archiver, 'exit')).toEqual([0, null])
+
+  const before = ['--db', 'shop', '--at', `#${position.index}`]
+  expect(await run('archive', 'list', url)).toMatch(/shop .* dropped/)
+  expect(await run('archive', 'verify', url)).toContain('No damage')
+  expect(await run('archive', 'prune', url, '--keep', '1d')).toContain('deleted 0 objects')
+  expect(await run('sql', '--archive', url, ...before, 'select a from t')).toContain('4711')
+  await run('restore', url, ...before, '-o', at('shop.db'))
+  await ql.client.importDatabase('from-file', fs.readFileSync(at('shop.db')))
+  await run('restore', url, ...before, ...connection, '--as', 'added')
+  for (const name of ['from-file', 'added'])
+    expect(await valuesOf(ql.database(name))).toEqual([4711])
+  expect(await run('restore', url, '--data', at('founded'))).toMatch(
     /tokens are not valid[^]*api[^]*first node of a new cluster/,
   )
-  await restore(...connection, '--db', 'shop', '--as', 'added')
-  expect(await valuesOf(source.database('added'))).toEqual([1])
+  const tooEarly = await quorumlite('restore', url, '--at', '1 day ago', '-o', at('never.db'))
+  expect(tooEarly).toMatchObject({ code: 1, err: expect.stringContaining('NOT_IN_ARCHIVE') })
 })

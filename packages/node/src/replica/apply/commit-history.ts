@@ -3,6 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { GroupStorage } from '@quorumlite/storage'
 import type { EntryPayload } from '@quorumlite/wire'
 import type { Database, Draft } from '../state-machine/database-catalog.ts'
+import { timeAfter } from '../state-machine/entry-time.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 
 /** What an applied entry has changed, without its pages: those are in the log. */
@@ -76,7 +77,7 @@ export class CommitHistory {
 
   /** Of the last applied entry. Before cluster version 3 entries have no time, and this node's clock stands in. */
   get timeMs(): number {
-    this.#timeMs = Math.max(this.#timeMs, Math.floor(this.#clock.wallMs()))
+    this.#timeMs = timeAfter(this.#timeMs, Math.floor(this.#clock.wallMs()))
     return this.#state.timeMs || this.#timeMs
   }
 

@@ -1,0 +1,119 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { ArchiveCheck, ArchiveReport, ArchiveStatus, NodeStatus } from '@quorumlite/wire'
+import type { NodeEventListener } from '../api/events.ts'
+import type { MetricRegistry } from './metrics.ts'
+
+export interface ArchiveMonitorOptions {
+  readonly clock: Clock
+  readonly metrics: MetricRegistry
+  readonly isLeader: () => boolean
+  readonly onEvent: NodeEventListener
+}
+
+/** Archivers report once a second. After this time without a report, the lag grows. */
+const SILENCE_MS = 5_000
+const TEXT_CHARS_MAX = 1_000
+
+const NOT_STARTED: ArchiveStatus = {
+  state: 'starting',
+  nodeId: 0,
+  lagMs: 0,
+  intervalMs: 0,
+  from: undefined,
+  to: undefined,
+  error: '',
+  lastError: '',
+  lastErrorAtMs: 0,
+  retention: '',
+  pendingBytes: 0,
+  writtenBytes: 0,
+  failures: 0,
+  gaps: 0,
+  ageMs: 0,
+}
+
+/**
+ * Keeps what archivers report, for the status, the metrics and the log of this node. An archiver is
+ * a client, in a thread of the leader or in another process.
+ */
+export class ArchiveMonitor {
+  readonly #options: ArchiveMonitorOptions
+  #status: ArchiveStatus | undefined
+  #receivedAtMs = 0
+  #check: ArchiveCheck | undefined
+  #loggedError = ''
+
+  constructor(options: ArchiveMonitorOptions) {
+    this.#options = options
+    this.#registerMetrics()
+  }
+
+  /** Its fields are absent if nothing was reported. */
+  get status(): Pick<NodeStatus, 'archive' | 'archiveCheck'> {
+    return { archive: this.#current, archiveCheck: this.#check }
+  }
+
+  receive({ status, check }: ArchiveReport): void {
+    // A node with the option `archive` expects an archiver, also if none ever reports.
+    if (status || !this.#status) {
+      this.#status = status ? shorten(status) : NOT_STARTED
+      this.#receivedAtMs = this.#options.clock.nowMs()
+    }
+    if (check) this.#check = shorten(check)
+    this.#logChange()
+  }
+
+  get #current(): ArchiveStatus | undefined {
+    const status = this.#status
+    if (!status) return undefined
+    const ageMs = Math.floor(this.#options.clock.nowMs() - this.#receivedAtMs)
+    if (ageMs < SILENCE_MS) return { ...status, ageMs }
+    const lagMs = Math.min(status.lagMs + ageMs, Number.MAX_SAFE_INTEGER)
+    return { ...status, state: 'silent', lagMs, ageMs }
+  }
+
+  /** All nodes get the errors of the archiver. Only the leader logs them. */
+  #logChange(): void {
+    const { isLeader, onEvent } = this.#options
+    const error = this.#check?.error || (isLeader() && this.#status?.error) || ''
+    // Messages of one outage differ, for example by the object that they name.
+    if ((error === '') === (this.#loggedError === '')) return
+    this.#loggedError = error
+    if (error) onEvent({ kind: 'archiveFailed', message: `the archive fails: ${error}` })
+    else if (!this.#status?.error)
+      onEvent({ kind: 'archiveRecovered', message: 'the archive works again' })
+  }
+
+  #registerMetrics(): void {
+    const { metrics } = this.#options
+    const read = (of: (status: ArchiveStatus) => number | undefined) => (): number | undefined => {
+      const status = this.#current
+      return status && of(status)
+    }
+    const gauge = (name: string, help: string, of: Parameters<typeof read>[0]): void =>
+      metrics.gauge(`archive_${name}`, help, read(of))
+    const counter = (name: string, help: string, of: Parameters<typeof read>[0]): void =>
+      metrics.observedCounter(`archive_${name}_total`, help, read(of))
+    gauge('lag_seconds', 'Age of the oldest commit that is not archived.', (it) => it.lagMs / 1e3)
+    gauge('interval_seconds', 'Interval of uploads.', (it) => it.intervalMs / 1e3)
+    gauge('failing', 'Whether the archiver or the check of this node has an error.', (it) =>
+      Number(Boolean(it.error || this.#check?.error)),
+    )
+    gauge(
+      'oldest_timestamp_seconds',
+      'Time of the oldest state that can be restored.',
+      ({ from }) => from && from.timeMs / 1e3,
+    )
+    gauge('newest_timestamp_seconds', 'Time of the newest one.', ({ to }) => to && to.timeMs / 1e3)
+    gauge('pending_bytes', 'Commits that wait for their upload.', (it) => it.pendingBytes)
+    counter('written_bytes', 'Bytes that the archiver has written.', (it) => it.writtenBytes)
+    counter('gaps', 'Intervals whose commits were not archived.', (it) => it.gaps)
+  }
+}
+
+/** The texts are part of every status. */
+function shorten<Report extends object>(report: Report): Report {
+  const cut = (value: unknown): unknown =>
+    typeof value === 'string' ? value.slice(0, TEXT_CHARS_MAX) : value
+  return Object.fromEntries(Object.entries(report).map(([name, it]) => [name, cut(it)])) as Report
+}

@@ -1,0 +1,49 @@
+// The functions of the package `archive`, with what needs a node or SQLite. Each loads its code when
+// it is first called.
+
+import type * as base from '@quorumlite/archive'
+import type { Client } from '@quorumlite/client'
+import type { Archive } from './archive-api.ts'
+
+/**
+ * Opens an archive: `s3://BUCKET/PATH`, `file:///PATH` or a path. See docs/archive.md.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ * @example
+ * const archive = await openArchive('s3://backups/shop')
+ * await archive.restoreFile('main', 'before.db', { at: '10 minutes ago' })
+ */
+export async function openArchive(url: string, options?: base.StoreOptions): Promise<Archive> {
+  return (await import('./stored-archive.ts')).openStoredArchive(url, options)
+}
+
+/**
+ * Archives a cluster continuously from this process, until `signal` aborts, and reports to its
+ * nodes for their status and metrics. The client needs the role `admin` for all databases. With the
+ * option `archive` of `open`, the leader does this.
+ *
+ * @throws OptionError; QuorumliteError CLOSED, PERMISSION_DENIED, AUTHENTICATION_FAILED,
+ * WRONG_CLUSTER. Failures of the store go to `onStatus`, and are retried for ever
+ * @example
+ * await runArchiver(client, { url: 's3://backups/shop', keep: '7d', signal })
+ */
+export async function runArchiver(client: Client, options: base.ArchiverOptions): Promise<void> {
+  return (await import('./reporting-archiver.ts')).runReportingArchiver(client, options, 0)
+}
+
+/**
+ * Adds the present state of all databases to an archive, and ends. It has every write that was
+ * acknowledged before the call. Only pages that the archive lacks are read.
+ *
+ * @throws QuorumliteError ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, DISK_FULL, TIMEOUT;
+ * PERMISSION_DENIED without the role `admin` for all databases
+ * @example
+ * const { index, databases } = await backup(client, '/mnt/backups/shop')
+ */
+export async function backup(
+  client: Client,
+  url: string,
+  options?: base.BackupOptions,
+): Promise<base.BackupResult> {
+  return (await import('@quorumlite/archive')).backup(client, url, options)
+}

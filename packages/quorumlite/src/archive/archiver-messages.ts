@@ -1,0 +1,23 @@
+// What the host thread and the thread of the archiver send each other.
+
+import type { MessagePort } from 'node:worker_threads'
+import type { S3Credentials } from '@quorumlite/archive'
+import type { NodeInfo } from '@quorumlite/node'
+import type { LeaderArchiverOptions } from './leader-archiver.ts'
+
+export interface ArchiverThreadData extends Pick<LeaderArchiverOptions, 'secret'> {
+  readonly info: NodeInfo
+  /** A function stays in the host thread: `credentials` is then undefined. */
+  readonly archive: LeaderArchiverOptions['archive']
+  readonly asksForCredentials: boolean
+}
+
+export type ArchiverRequest =
+  /** Its frames then travel on `port`, without the host thread. */
+  | { readonly kind: 'connect'; readonly peerId: string; readonly port: MessagePort }
+  | { readonly kind: 'credentials'; readonly id: number }
+
+export type ArchiverCommand =
+  | { readonly kind: 'credentials'; readonly id: number; readonly value: S3Credentials }
+  | { readonly kind: 'noCredentials'; readonly id: number; readonly message: string }
+  | { readonly kind: 'stop' }

@@ -1,0 +1,102 @@
+import { closeSync, openSync, readSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type {
+  Archive,
+  RestoredDatabase,
+  RestoreFileOptions,
+  ScratchOptions,
+} from '@quorumlite/archive'
+import type { LocalDatabases } from '@quorumlite/node'
+import { createEngine, type Engine, type PageSource } from '@quorumlite/sqlite'
+import { checkOption, type IntegerMode, PAGE_BYTES, QuorumliteError, rule } from '@quorumlite/wire'
+import { createLocalDatabase, type LocalDatabase } from '../local-database.ts'
+import { toWriteError } from '../write-error.ts'
+
+export interface OpenPastOptions extends Omit<RestoreFileOptions, 'replace'>, ScratchOptions {
+  /** As in the options of `connect`. Default: `number`. */
+  readonly integers?: IntegerMode | undefined
+}
+
+/**
+ * A database as it was, for synchronous reads without a time limit. It is a temporary file, so it can
+ * have any size. It never changes, and `waitFor` resolves at once.
+ */
+export interface PastDatabase extends LocalDatabase, Disposable {
+  /** Which state this is. */
+  readonly state: RestoredDatabase
+  /** Deletes the file. Later reads throw CLOSED. Idempotent. */
+  close(): void
+}
+
+const PAGE_MEMORY_BYTES = 32 << 20
+/** The page store only hands a root to its source. All zeros would mean that there are no pages. */
+const ROOT = new Uint8Array(32).fill(1)
+/** Bytes 18 and 19 of page 1: the file is in rollback-journal mode, and the page store needs WAL mode. */
+const MODE_RANGE = [18, 20] as const
+const WAL_MODE = 2
+
+/** Implements `Archive.open`. */
+export async function openPastDatabase(
+  archive: Pick<Archive, 'restoreFile'>,
+  name: string,
+  { integers, scratchDirectory = tmpdir(), ...options }: OpenPastOptions,
+): Promise<PastDatabase> {
+  checkOption('integers', integers, rule.oneOf('number', 'bigint', 'mixed'))
+  const directory = await mkdtemp(join(scratchDirectory, 'quorumlite-past-')).catch(
+    (cause: unknown) => Promise.reject(toWriteError(scratchDirectory, cause)),
+  )
+  try {
+    const path = join(directory, 'database')
+    const state = await archive.restoreFile(name, path, options)
+    // The page source runs inside a call of the first engine, so it needs another one for hashes.
+    const [engine, hasher] = [await createEngine(), await createEngine()]
+    const databases = openFile(openSync(path, 'r'), state, engine, hasher)
+    const close = (): void => databases.close()
+    const local = createLocalDatabase({ name, databases, integers, waitFor: async () => undefined })
+    return Object.assign(local, { state, close, [Symbol.dispose]: close })
+  } finally {
+    // The open file outlives its name, and ends with the process at the latest.
+    await rm(directory, { recursive: true, force: true })
+  }
+}
+
+function openFile(
+  fd: number,
+  { name, pageCount, checksum }: RestoredDatabase,
+  engine: Engine,
+  hasher: Engine,
+): LocalDatabases {
+  engine.setPageMemory(PAGE_MEMORY_BYTES)
+  engine.setPageSource(createFileSource(fd, hasher))
+  const store = engine.createStore(name)
+  store.openRoot(ROOT, pageCount, checksum)
+  let isClosed = false
+  return {
+    connect() {
+      if (isClosed) throw new QuorumliteError('CLOSED', 'the database was closed')
+      return store.connect({ view: 'committed', profile: 'reader' })
+    },
+    pointRead: () => undefined,
+    close() {
+      if (isClosed) return
+      isClosed = true
+      for (const each of [engine, hasher]) each[Symbol.dispose]()
+      closeSync(fd)
+    },
+  }
+}
+
+function createFileSource(fd: number, hasher: Engine): PageSource {
+  const data = new Uint8Array(PAGE_BYTES)
+  return {
+    read(_root, pgno, hash, page) {
+      if (readSync(fd, data, 0, PAGE_BYTES, (pgno - 1) * PAGE_BYTES) < PAGE_BYTES) return false
+      if (pgno === 1) data.fill(WAL_MODE, ...MODE_RANGE)
+      hash.set(hasher.hashPage(pgno, data))
+      page?.set(data)
+      return true
+    },
+  }
+}

@@ -1,0 +1,87 @@
+import {
+  type ArchiverOptions,
+  type ArchiverStatus,
+  parseDuration,
+  runArchiver,
+} from '@quorumlite/archive'
+import { type Client, nodeRequestsOf } from '@quorumlite/client'
+import { systemClock, type Timer } from '@quorumlite/runtime'
+import { type ArchiveReport, type ArchiveStatus, QuorumliteError } from '@quorumlite/wire'
+
+const REPORT_MS = 1_000
+
+/** Runs an archiver, and sends its status to all members. `nodeId`: the node in this process, or 0. */
+export async function runReportingArchiver(
+  client: Client,
+  options: ArchiverOptions,
+  nodeId: number,
+): Promise<void> {
+  const clock = options.clock ?? systemClock
+  let latest: { readonly status: ArchiverStatus; readonly atMs: number } | undefined
+  let timer: Timer | undefined
+  const report = (): void => {
+    timer = clock.setTimer(REPORT_MS, report)
+    if (!latest || options.signal.aborted) return
+    const intervalMs = parseDuration(options.every ?? '1s')
+    // An archiver that hangs calls no listener.
+    const overdueMs = Math.max(0, clock.nowMs() - latest.atMs - intervalMs - REPORT_MS)
+    const status = toReport(latest.status, { nodeId, intervalMs, overdueMs })
+    for (const member of client.members)
+      if (!member.spare) void sendReport(client, member.nodeId, { status, check: undefined })
+  }
+  const onStatus = (status: ArchiverStatus): void => {
+    const isNews = latest?.status.state !== status.state || !latest.status.error !== !status.error
+    latest = { status, atMs: clock.nowMs() }
+    if (isNews) timer?.cancel()
+    if (isNews) report()
+    options.onStatus?.(status)
+  }
+  try {
+    await runArchiver(client, { ...options, onStatus })
+  } finally {
+    timer?.cancel()
+  }
+}
+
+/** Resolves with whether the node has received it. A node that does not answer gets the next one. */
+export function sendReport(client: Client, nodeId: number, value: ArchiveReport): Promise<boolean> {
+  return nodeRequestsOf(client)
+    .requestNode(nodeId, { kind: 'reportArchive', value }, 'done', { timeoutMs: 2 * REPORT_MS })
+    .then(
+      () => true,
+      () => false,
+    )
+}
+
+/** One line with what to do, for the status and the log. */
+export function describeFailure(error: unknown): string {
+  if (!(error instanceof QuorumliteError)) return String(error)
+  return `${error.message} (${error.code}). ${error.hint}`
+}
+
+function toReport(
+  { state, lagMs, range, error, lastError, retention, ...counts }: ArchiverStatus,
+  { nodeId, intervalMs, overdueMs }: Record<'nodeId' | 'intervalMs' | 'overdueMs', number>,
+): ArchiveStatus {
+  const whole = (number: number): number => Math.max(0, Math.round(number))
+  const [from, to] = [range?.from, range?.to].map(
+    (moment) => moment && { index: moment.index, timeMs: whole(moment.timeMs) },
+  )
+  return {
+    state,
+    nodeId,
+    lagMs: whole(lagMs + overdueMs),
+    intervalMs: whole(intervalMs),
+    from,
+    to,
+    error: error ? describeFailure(error) : '',
+    lastError: lastError ? describeFailure(lastError.error) : '',
+    lastErrorAtMs: whole(lastError?.timeMs ?? 0),
+    retention,
+    pendingBytes: counts.pendingBytes,
+    writtenBytes: counts.bytesWritten,
+    failures: counts.failures,
+    gaps: counts.gaps,
+    ageMs: 0,
+  }
+}

@@ -1,0 +1,109 @@
+import type { ArchivedCluster, ArchivedState, ReadClusterOptions } from '@quorumlite/archive'
+import type { Page, StoredDatabase } from '@quorumlite/client'
+import { type Seed, seedDirectory } from '@quorumlite/node'
+import { createEngine, type Engine } from '@quorumlite/sqlite'
+import {
+  checkOption,
+  PAGE_BYTES,
+  QuorumliteError,
+  rule,
+  type TokenDescription,
+} from '@quorumlite/wire'
+import { toWriteError } from '../write-error.ts'
+
+export interface RestoreClusterOptions extends ReadClusterOptions {
+  /** The data directory of the first node. It must not have the data of a node. */
+  readonly dataDir: string
+  /** The new cluster has no principals, and so no grants. */
+  readonly withoutPrincipals?: boolean | undefined
+  /**
+   * The tokens of that time are valid again, also those that were revoked later. By default the new
+   * cluster accepts no token of the original one.
+   */
+  readonly keepTokens?: boolean | undefined
+}
+
+/** `clusterId` and `timeline` are those of the original cluster. */
+export interface RestoredCluster extends ArchivedState {
+  /** Hexadecimal. */
+  readonly newClusterId: string
+  readonly databases: readonly StoredDatabase[]
+  /** The tokens of that time, whether they were kept or not. */
+  readonly tokens: readonly TokenDescription[]
+  /** Damaged objects that the restore has done without. The state is the requested one. */
+  readonly damaged: readonly string[]
+}
+
+/** Implements `Archive.restoreCluster`. */
+export async function restoreCluster(
+  read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
+  { dataDir, withoutPrincipals, keepTokens, ...options }: RestoreClusterOptions,
+): Promise<RestoredCluster> {
+  checkOption('dataDir', dataDir, rule.required(rule.text))
+  checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
+  checkOption('keepTokens', keepTokens, rule.boolean)
+  if (withoutPrincipals && keepTokens)
+    throw new QuorumliteError('INVALID_ARGUMENT', 'tokens cannot be kept without their principals')
+  // Each database is first rebuilt in a scratch file, and then stored. Each step counts half.
+  const done = { rebuilt: 0, stored: 0 }
+  let bytesTotal = 0
+  const advance = (step: keyof typeof done, ratio: number): void => {
+    done[step] = Math.max(done[step], Math.min(ratio || 0, 1))
+    const bytes = Math.floor((bytesTotal * (Math.max(done.rebuilt, done.stored) + done.stored)) / 2)
+    if (bytesTotal > 0) options.onProgress?.({ phase: 'restoring', bytes, bytesTotal })
+  }
+  await using source = await read({
+    ...options,
+    onProgress: (progress) => advance('rebuilt', progress.bytes / progress.bytesTotal),
+  })
+  const { index, timeMs, timeline, clusterId, timelineId, databases } = source
+  bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
+  using engine = await createEngine()
+  const seed: Seed = {
+    appliedIndex: index,
+    databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax }) => {
+      return { id, name, pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
+    }),
+    databasePagesMax: source.databasePagesMax,
+    policy: source.policy,
+    principals: withoutPrincipals ? [] : source.principals,
+    tokens: keepTokens ? source.tokens : [],
+    readPages: (id) => withUsableHeader(source.readPages(id), engine),
+  }
+  const newClusterId = await seedDirectory(dataDir, seed, {
+    signal: options.signal,
+    onProgress: ({ pages, pagesTotal }) => advance('stored', pages / pagesTotal),
+  }).catch((cause: unknown) => {
+    throw toWriteError(dataDir, cause)
+  })
+  const tokens = source.tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => {
+    return { id, principal, createdAtMs, expiresAtMs }
+  })
+  const state = { index, timeMs, timeline, clusterId, timelineId }
+  return { ...state, newClusterId, databases, tokens, damaged: source.damaged }
+}
+
+/** A node could not open a database whose first page the page store refuses. */
+async function* withUsableHeader(
+  batches: AsyncIterable<readonly Page[]>,
+  engine: Engine,
+): AsyncGenerator<readonly Page[]> {
+  let isFirst = true
+  for await (const pages of batches) {
+    if (isFirst) checkFirstPage(pages[0]!, engine)
+    isFirst = false
+    yield pages
+  }
+}
+
+function checkFirstPage({ pgno, data }: Page, engine: Engine): void {
+  try {
+    using store = engine.createStore('restore')
+    const writer = store.restore()
+    if (pgno === 1) writer.put(1, data)
+    writer.finish(1)
+  } catch (cause) {
+    const message = `a database to restore has no valid first page: ${(cause as Error).message}`
+    throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message, { cause })
+  }
+}

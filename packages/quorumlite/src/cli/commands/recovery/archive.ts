@@ -1,0 +1,154 @@
+import type { Command } from '@commander-js/extra-typings'
+import type { ArchivedTimeline, ArchiverStatus, RestorableRange } from '@quorumlite/archive'
+import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
+import { connect } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import { openArchive, runArchiver } from '../../../archive/archive.ts'
+import { describeFailure } from '../../../archive/reporting-archiver.ts'
+import {
+  EVERY_HELP,
+  KEEP_HELP,
+  LTX_EVERY_HELP,
+  showProgress,
+  URL_HELP,
+} from '../../archive-flags.ts'
+import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { connectOptions, withConnection } from '../../connection.ts'
+import { createLogger } from '../../create-logger.ts'
+import { counted, printable, toJson } from '../../output.ts'
+import { databaseName } from '../../parsers.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
+import { toMib } from '../../size.ts'
+
+const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'
+/** Of each timeline. Options show the rest. */
+const ROWS_MAX = 40
+
+export const define: DefineCommand = (command, io) => {
+  command.description(`Writes and inspects a continuous archive, from which 'quorumlite restore'
+and 'quorumlite sql --archive' read any database as of any second.
+
+${URL_HELP}`)
+  defineRun(command.command('run'), io)
+  command
+    .command('list')
+    .description('shows the databases, and the times that can be restored')
+    .argument('<URL>')
+    .option(
+      '--db <NAME>',
+      'only the databases of this name, with their URLs for Litestream',
+      databaseName,
+    )
+    .option('--timeline <ID>', TIMELINE_HELP)
+    .option('--json', JSON_HELP)
+    .action(async (url, { db, timeline, json }) => {
+      const all = await (await openArchive(url)).list({ timeline, signal: io.signal })
+      const timelines = all.map((each) => {
+        return { ...each, databases: each.databases.filter(({ name }) => name === (db ?? name)) }
+      })
+      if (json) return io.out(toJson({ timelines }))
+      const texts = timelines.map((each) => describeTimeline(each, db !== undefined))
+      io.out(texts.join('\n\n') || 'the archive is empty')
+    })
+  command
+    .command('verify')
+    .description(
+      'reads every object, and restores the latest state of each database to a temporary file',
+    )
+    .argument('<URL>')
+    .option('--timeline <ID>', TIMELINE_HELP)
+    .option('--json', JSON_HELP)
+    .action(async (url, { timeline, json }) => {
+      const result = await (await openArchive(url)).verify({ ...showProgress(io), timeline })
+      const { objects, bytes, databases } = result
+      const read = `${counted(objects, 'object')} (${toMib(bytes)} MiB) of ${counted(databases, 'database')}`
+      io.out(json ? toJson(result) : `No damage was found in ${read}.`)
+    })
+  command
+    .command('prune')
+    .description('deletes what is older than --keep; for archivers whose credentials cannot delete')
+    .argument('<URL>')
+    .option('--keep <DURATION>', 'any state of this long a past stays restorable, like 30d')
+    .option('--timeline <ID>', TIMELINE_HELP)
+    .option('--dry-run', 'only counts')
+    .option('--json', JSON_HELP)
+    .action(async (url, { keep, timeline, dryRun, json }) => {
+      if (keep === undefined) throw usage('--keep DURATION is missing')
+      const archive = await openArchive(url)
+      const result = await archive.prune({ keep, timeline, dryRun, signal: io.signal })
+      const verb = dryRun ? 'would delete' : 'deleted'
+      io.out(json ? toJson(result) : `${verb} ${counted(result.objects, 'object')}`)
+    })
+}
+
+function defineRun(command: Command, io: CommandIo): void {
+  withConnection(command)
+    .summary('archives a cluster until it is stopped')
+    .description(`Archives a cluster from this process, until it is stopped. It needs the secret, or
+a token with the role admin for all databases. It outlasts failovers, and outages of the cluster
+and of the store. 'quorumlite status' and the metrics of the nodes show its lag. It exits if the
+store refuses it at the start, or if the cluster does not accept it any more, as after a restore.`)
+    .argument('<URL>')
+    .option('--every <DURATION>', EVERY_HELP)
+    .option('--ltx-every <DURATION>', LTX_EVERY_HELP)
+    .option('--keep <DURATION>', KEEP_HELP)
+    .action(async (url, options) => {
+      const { every, ltxEvery, keep } = options
+      const { signal } = io
+      checkArchiveOptions({ url, every, ltxEvery, keep })
+      const settings = { ...connectOptions(options), waitForMajority: true, signal }
+      // A store that is down may come back, unlike one that refuses the credentials.
+      await checkArchive(url, { signal }).catch((error: unknown) => {
+        if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
+      })
+      await using client = await connect(settings)
+      const onStatus = logChanges(options.json, io)
+      await runArchiver(client, { url, every, ltxEvery, keep, signal, onStatus })
+    })
+}
+
+const STATES: Readonly<Record<ArchiverStatus['state'], string>> = {
+  starting: 'the archiver starts',
+  bridging: 'the nodes no longer have some commits: reading the changed pages instead',
+  following: 'every commit is archived from now on',
+}
+
+function logChanges(json: true | undefined, io: CommandIo): (status: ArchiverStatus) => void {
+  const logger = createLogger({ logLevel: 'info', ...(json && { json }) }, io)
+  let last: ArchiverStatus | undefined
+  return (status) => {
+    const { state, error, range } = status
+    if (error && error.code !== last?.error?.code)
+      logger.error({ event: 'archiveFailed', code: error.code }, printable(describeFailure(error)))
+    if (!error && last?.error) logger.info({ event: 'archiveRecovered' }, 'the archive works again')
+    if (state !== last?.state) logger.info({ event: 'archiveState', state, range }, STATES[state])
+    last = status
+  }
+}
+
+function describeTimeline({ id, ranges, databases }: ArchivedTimeline, withUrls: boolean): string {
+  const describeRange = ({ from, to }: RestorableRange): string =>
+    `  ${describeMoment(from)} to ${describeMoment(to)}`
+  const time = (timeMs: number | undefined): string =>
+    timeMs === undefined ? '' : new Date(timeMs).toISOString()
+  const rows = databases.map((database) => [
+    database.name,
+    database.id,
+    toMib(database.bytes),
+    time(database.ranges[0]?.from.timeMs),
+    time(database.ranges.at(-1)?.to.timeMs),
+    database.dropped ? 'dropped' : '',
+  ])
+  const more = (count: number, what: string): string[] =>
+    count > ROWS_MAX ? [`and ${count - ROWS_MAX} ${what}`] : []
+  const urls = withUrls ? databases.flatMap(({ litestreamUrl }) => litestreamUrl ?? []) : []
+  return [
+    `timeline ${printable(id)} can be restored`,
+    ...ranges.slice(-ROWS_MAX).map(describeRange),
+    ...more(ranges.length, 'earlier ranges: --json shows all'),
+    '',
+    table(['database', 'id', 'MiB', 'from', 'to', ''], rows.slice(0, ROWS_MAX)),
+    ...more(rows.length, 'more databases: --db shows one, --json all'),
+    ...urls.map((url) => `for Litestream: ${printable(url)}`),
+  ].join('\n')
+}

@@ -1,0 +1,38 @@
+// Time travel for `quorumlite sql`. The shell needs a driver, so a private node serves the restored
+// database, to a client that may only read.
+
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describeMoment } from '@quorumlite/archive'
+import type { ConnectOptions } from '@quorumlite/client'
+import { openArchive } from '../archive/archive.ts'
+import { open } from '../open.ts'
+import { type PointFlags, showProgress } from './archive-flags.ts'
+import type { CommandIo } from './command.ts'
+
+/** Errors of writes name it. */
+const PRINCIPAL = 'read-only-past'
+
+/** Calls `use` with the options of a client that sees the database as it was. */
+export async function withPastNode<T>(
+  url: string,
+  { db: name, at, timeline, databaseId }: PointFlags & { readonly db: string },
+  io: CommandIo,
+  use: (options: Pick<ConnectOptions, 'addresses' | 'token'>) => Promise<T>,
+): Promise<T> {
+  const archive = await openArchive(url)
+  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-past-'))
+  try {
+    const limits = { diskReserveBytes: 0, experimental: { commitHistoryMs: 0 } }
+    await using ql = await open({ dataDir, bootstrap: true, limits, metrics: false })
+    const point = { ...showProgress(io), at, timeline, databaseId }
+    const state = await archive.restoreInto(ql.client, name, { ...point, replace: true })
+    await ql.cluster.access.grant(PRINCIPAL, 'read', name)
+    const { token } = await ql.cluster.access.createToken(PRINCIPAL)
+    io.err(`'${name}' as of ${describeMoment(state)}, read-only`)
+    return await use({ addresses: ql.node.addresses, token })
+  } finally {
+    await rm(dataDir, { recursive: true, force: true })
+  }
+}

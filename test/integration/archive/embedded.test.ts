@@ -1,0 +1,147 @@
+// The option `archive` of `open`, with its thread.
+
+import * as fs from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import {
+  freeAddresses,
+  generateSecret,
+  type NodeEvent,
+  open,
+  openArchive,
+  type OpenOptions,
+  type Quorumlite,
+} from 'quorumlite'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { valuesOf } from '../disaster/support.ts'
+
+const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-embedded-archive-'))
+const at = (name: string): string => join(root, name)
+const secret = generateSecret()
+afterAll(() => fs.rmSync(root, { recursive: true, force: true }))
+
+function start(name: string, options: Partial<OpenOptions>): Promise<Quorumlite> {
+  const client = { timeoutMs: 120_000, waitForMajority: true }
+  return open({ dataDir: at(name), secret, client, bootstrap: !options.peers, ...options })
+}
+
+async function untilArchived({ cluster, client }: Quorumlite): Promise<void> {
+  const { index } = client.position!
+  await expect
+    .poll(async () => (await cluster.status()).archive?.to?.index)
+    .toBeGreaterThanOrEqual(index)
+}
+
+const problemsOf = async ({ cluster }: Quorumlite): Promise<string> =>
+  (await cluster.status()).problems.join('\n')
+
+test('a node archives up to its stop and after its restart, and any commit can be read again', async () => {
+  const archive = { url: at('single-archive'), every: '1h' }
+  const positions = []
+  for (const life of [0, 1]) {
+    await using ql = await start('single', { archive })
+    await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
+    await ql.db.execute('create table if not exists t (a)')
+    for (const a of [0, 1])
+      positions.push((await ql.db.execute('insert into t values (?)', [2 * life + a])).position)
+  }
+  const stored = await openArchive(archive.url)
+  for (const [i, position] of positions.entries()) {
+    using past = await stored.open('main', { at: position })
+    expect(past.query('select a from t').map(({ a }) => a)).toEqual([0, 1, 2, 3].slice(0, i + 1))
+    expect(() => past.query('delete from t')).toThrow(
+      expect.objectContaining({ code: 'STATEMENT_REFUSED' }),
+    )
+    past.close()
+    expect(() => past.query('select 1')).toThrow(expect.objectContaining({ code: 'CLOSED' }))
+  }
+  expect((await stored.list())[0]!.ranges).toHaveLength(1)
+})
+
+test('the archiver moves with the leader, and the status names nodes that would not continue', async () => {
+  const peers = await freeAddresses(3)
+  const urls = [at('shared'), at('shared'), at('not-shared')]
+  const startNode = (i: number, url: string | undefined): Promise<Quorumlite> => {
+    const archive = url === undefined ? undefined : { url, every: '50ms', ltxEvery: '500ms' }
+    return start(`node-${i}`, { peers, listen: [peers[i]!], threads: 'inline', archive })
+  }
+  const nodes = await Promise.all([
+    startNode(0, urls[0]),
+    startNode(1, urls[1]),
+    startNode(2, undefined),
+  ])
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))))
+  const [ql] = nodes
+  const leadBy = async (i: number): Promise<void> => {
+    const { nodeId } = nodes[i]!.node
+    await ql.cluster.transferLeadership(nodeId)
+    await expect
+      .poll(async () => (await ql.cluster.status()).archive)
+      .toMatchObject({ nodeId, state: 'following' })
+  }
+  await leadBy(0)
+  expect(await problemsOf(ql)).toContain(`node ${nodes[2].node.nodeId} has no option archive`)
+  await ql.db.execute('create table t as select 1 as a')
+  const moved = leadBy(1)
+  const { position } = await ql.db.execute('insert into t values (2)')
+  await moved
+  await ql.db.execute('insert into t values (3)')
+  await untilArchived(ql)
+  const archive = await openArchive(urls[0]!)
+  await archive.restoreInto(ql.client, 'main', { as: 'past', at: position })
+  expect(await valuesOf(ql.database('past'))).toEqual([1, 2])
+  expect(await nodes[2].metrics('prometheus')).toMatch(/^quorumlite_archive_lag_seconds [\d.]+$/m)
+
+  await nodes[2].close()
+  nodes[2] = await startNode(2, urls[2])
+  await expect.poll(() => problemsOf(ql)).toContain('ARCHIVE_NOT_SHARED')
+})
+
+test('wrong credentials are reported without themselves, and the node serves', async () => {
+  const keys: string[] = []
+  const store = createServer((request, response) => {
+    keys.push(/Credential=(\w+)/.exec(request.headers.authorization ?? '')?.[1] ?? '')
+    // As S3 does, the answer repeats the key.
+    const error = `<Code>InvalidAccessKeyId</Code><AWSAccessKeyId>${keys.at(-1)}</AWSAccessKeyId>`
+    request.resume().on('end', () => response.writeHead(403).end(`<Error>${error}</Error>`))
+  })
+  await new Promise<void>((resolve) => store.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void store.close())
+  const url = `s3://bucket/path?endpoint=http://127.0.0.1:${(store.address() as AddressInfo).port}`
+  const credentials = async () => ({
+    accessKeyId: 'hiddenId',
+    secretAccessKey: 'hiddenKey',
+    sessionToken: 'hiddenToken',
+  })
+  const events: NodeEvent[] = []
+  await using ql = await start('refused', {
+    archive: { url, credentials },
+    onEvent: (it) => events.push(it),
+  })
+  await ql.db.execute('create table t (a)')
+  await expect.poll(() => problemsOf(ql)).toMatch(/cannot write to the archive.*ARCHIVE_REFUSED/)
+  expect(events).toContainEqual({
+    kind: 'archiveFailed',
+    message: expect.stringContaining('InvalidAccessKeyId'),
+  })
+  expect(new Set(keys)).toEqual(new Set(['hiddenId']))
+  const metrics = await ql.metrics('prometheus')
+  expect(metrics).toContain('quorumlite_archive_failing 1')
+  expect(JSON.stringify([events, metrics, await ql.cluster.status()])).not.toContain('hidden')
+})
+
+test('a wrong URL is a warning of the process, and a wrong interval an error', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const url = 's3://id:hidden@bucket/path'
+  await expect(start('never', { archive: { url, every: 'often' } })).rejects.toMatchObject({
+    option: 'archive.every',
+  })
+  expect(fs.existsSync(at('never'))).toBe(false)
+  await using ql = await start('wrong-url', { archive: { url }, threads: 'inline' })
+  await ql.db.execute('create table t (a)')
+  await expect.poll(() => warn.mock.calls.join()).toContain('must not have credentials')
+  expect(warn.mock.calls.join() + (await problemsOf(ql))).not.toContain('hidden')
+})
