@@ -20,6 +20,7 @@ const QUICK_OTHER_TESTS = [
   'test/architecture*.test.ts',
   'test/docs/{errors,formats,limits,links}.test.ts',
   'test/integration/{concurrent-transactions,driver,killed-leader,power-loss,server,simulator,transactions}.test.ts',
+  'test/integration/http/{hrana,rqlite}.test.ts',
   'test/integration/tools/{drizzle,kysely}.test.ts',
 ]
 

@@ -24,6 +24,8 @@ export async function alterColumn(
   const [table, column] = [unquote(tokens[0]!.text), unquote(tokens[3]!.text)]
   const definition = tokens.slice(5)
   if (splitList(definition).length !== 1) throw refused('TO has to be followed by one column')
+  if (!isSameName(unquote(definition[0]!.text), column))
+    throw refused('ALTER COLUMN cannot rename a column: use RENAME COLUMN')
   await tx.execute('PRAGMA foreign_keys = OFF')
   try {
     await tx.transaction((tx) => rebuild(tx, table, column, definition, textOf(sql, definition)))
@@ -35,14 +37,11 @@ export async function alterColumn(
 async function rebuild(
   tx: Transaction,
   table: string,
-  oldName: string,
+  name: string,
   definition: readonly SqlToken[],
   definitionText: string,
 ): Promise<void> {
   const target = `main.${quote(table)}`
-  const name = unquote(definition[0]!.text)
-  if (!isSameName(name, oldName))
-    await tx.execute(`ALTER TABLE ${target} RENAME COLUMN ${quote(oldName)} TO ${quote(name)}`)
   const [info] = await tx.query<{ name: string; type: string; wr: number }>(
     "SELECT name, type, wr FROM pragma_table_list(?) WHERE schema = 'main'",
     [table],

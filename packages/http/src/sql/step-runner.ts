@@ -119,15 +119,15 @@ export class StepRunner {
     if (block.some(({ parsed }) => parsed.kind === 'alterColumn')) return beginAs('long')
     const fits =
       block.length <= BATCH_STATEMENTS_MAX - 2 &&
-      block.every(({ parsed, refusal }) => BLOCK_KINDS.has(parsed.kind) && !refusal)
+      block.every(({ parsed }) => BLOCK_KINDS.has(parsed.kind))
     return fits ? this.#runBlock(block) : this.#record(this.#session.run(begin, this.#scope))
   }
 
   /** The steps up to COMMIT, if each of them and the COMMIT run exactly when the one before has succeeded. */
   #blockAfter(index: number): Step[] | undefined {
     for (let i = index + 1; i < this.#steps.length; i++) {
-      const { parsed, condition } = this.#steps[i]!
-      const isChained = followsSuccess(condition, i - 1)
+      const { parsed, condition, refusal } = this.#steps[i]!
+      const isChained = !refusal && followsSuccess(condition, i - 1)
       if (!isChained || parsed.kind === 'rollback' || parsed.kind === 'begin') break
       if (parsed.kind === 'commit') return this.#steps.slice(index + 1, i)
     }

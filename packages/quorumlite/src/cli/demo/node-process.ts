@@ -9,6 +9,8 @@ export interface ReadyLine {
   readonly peerId: string
   readonly addresses: readonly string[]
   readonly clusterId: string
+  /** With --http: the URL of its gateway. */
+  readonly http?: string
   readonly pid: number
 }
 

@@ -1,0 +1,110 @@
+// Runs unmodified clients of libSQL and rqlite, and drizzle-kit, against the gateways of three nodes.
+// They are installed in a temporary directory, because they are large. Needs a build, curl, Python
+// with pip, Go, and their registries.
+//
+// Usage: node test/http-clients/run.mjs [CHECK...]. Default: all checks.
+// QUORUMLITE_CLIENTS_DIR names a directory in which the clients stay installed.
+
+import { spawn, spawnSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { clusterOf } from '@quorumlite/cluster'
+import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
+
+const NOT_RUN = 77
+const kept = process.env.QUORUMLITE_CLIENTS_DIR
+const project = kept ?? mkdtempSync(join(tmpdir(), 'quorumlite-clients-'))
+const env = {
+  ...process.env,
+  QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),
+  PYTHONPATH: join(project, 'python_modules'),
+  PIP_ROOT_USER_ACTION: 'ignore',
+  // Optimization and the C compiler take most of the time of a first build.
+  GOFLAGS: '-gcflags=all=-N -buildvcs=false',
+  CGO_ENABLED: '0',
+}
+
+const INSTALLERS = {
+  npm: 'install --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error',
+  python3: '-m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
+  go: 'build -C go -o clients',
+}
+
+const nodeTest = (name) => [['npm'], () => run(process.execPath, '--test-reporter=spec', `${name}.test.js`)]
+
+/** For each check: the installers that it needs, and its function. It gets a database of its name. */
+const CHECKS = {
+  libsql: nodeTest('libsql'),
+  serverless: nodeTest('serverless'),
+  rqlite: nodeTest('rqlite'),
+  differential: nodeTest('differential'),
+  'drizzle-kit': nodeTest('drizzle-kit'),
+  python: [['python3'], () => run('python3', 'clients.py', '-v')],
+  go: [['go'], () => run('go/clients')],
+  docs: [['npm', 'python3', 'go'], runExamples],
+}
+
+const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS)
+const installers = new Set(chosen.flatMap((name) => CHECKS[name][0]))
+const missing = [...installers].filter((program) => spawnSync(program, ['help']).error)
+try {
+  if (missing.length > 0) {
+    console.error(`not run: ${missing.join(' and ')} is not installed`)
+    process.exitCode = NOT_RUN
+  } else await main()
+} finally {
+  if (!kept) rmSync(project, { recursive: true, force: true })
+}
+
+async function main() {
+  cpSync(join(import.meta.dirname, 'project'), project, { recursive: true })
+  await Promise.all([...installers].map((name) => run(name, ...INSTALLERS[name].split(' '))))
+  console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
+  const cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
+  try {
+    const client = await cluster.connect()
+    const { access } = clusterOf(client)
+    await access.grant('clients', 'admin', '*')
+    env.QUORUMLITE_TOKEN = (await access.createToken('clients')).token
+    // The gateway of a follower, which has to find the leader.
+    env.GATEWAY = cluster.nodes.at((await cluster.leader(client)) - 1).ready.http
+    for (const name of chosen) {
+      console.log(`-- ${name}`)
+      await client.createDatabase((env.DATABASE = name))
+      await CHECKS[name][1]().catch((error) => {
+        console.error(`-- ${name} has failed: ${error.message}`)
+        process.exitCode = 1
+      })
+    }
+    if (new Set(await cluster.checksums(client)).size !== 1) throw new Error('the nodes differ')
+  } finally {
+    await cluster[Symbol.asyncDispose]()
+  }
+}
+
+/** The examples with which docs/http.md begins. Each has to print what its last comment says. */
+async function runExamples() {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/http.md'), 'utf8')
+  mkdirSync(join(project, 'go/example'), { recursive: true })
+  for (const [language, file, ...command] of [
+    ['sh', 'example.sh', 'bash', '-e', 'example.sh'],
+    ['js', 'example.js', process.execPath, 'example.js'],
+    ['python', 'example.py', 'python3', 'example.py'],
+    ['go', 'go/example/main.go', 'go', 'run', '-C', 'go', './example'],
+  ]) {
+    const [, code] = new RegExp(`\`\`\`${language} http\n([^]*?)\`\`\``).exec(page)
+    writeFileSync(join(project, file), code.replaceAll('http://127.0.0.1:4180', env.GATEWAY))
+    const { stdout, stderr } = spawnSync(command[0], command.slice(1), { cwd: project, env, encoding: 'utf8' })
+    const shown = [...code.matchAll(/(?:#|\s\/\/) (.*)$/gm)].at(-1)[1]
+    if (!stdout.trim().endsWith(shown)) throw new Error(`${file} has printed ${stdout}${stderr}`)
+    console.log(`ok ${file}`)
+  }
+}
+
+async function run(command, ...args) {
+  const [code] = await once(spawn(command, args, { cwd: project, env, stdio: 'inherit' }), 'exit')
+  if (code !== 0) throw new Error(`${command} ${args.join(' ')} has ended with ${code}`)
+}

@@ -1,0 +1,179 @@
+// What the clients of test/http-clients do not reach.
+
+import { createGateway } from 'quorumlite/http'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { CLOSE, type GatewayFixture, HranaStream, send, startGateway, transactionOf } from './gateway-fixture.ts'
+
+let fixture: GatewayFixture
+let token: string
+const stream = (): HranaStream => new HranaStream(fixture.url, token)
+const count = async (table: string): Promise<unknown> =>
+  (await fixture.ql.db.query(`select count(*) as n from ${table}`))[0]!['n']
+const sequence = (sql: string): object => ({ type: 'sequence', sql })
+
+beforeAll(async () => {
+  fixture = await startGateway({ url: 'https://gateway-1.example.com' })
+  token = await fixture.tokenFor('write', 'main')
+})
+afterAll(() => fixture.close())
+beforeEach(async () => {
+  await fixture.ql.db.execute(`
+    drop table if exists child; drop table if exists parent;
+    create table parent (id integer primary key, name text);
+    create table child (parent references parent on delete cascade deferrable initially deferred);
+    insert into parent values (1, null); insert into child values (1)`)
+})
+
+describe('settings', () => {
+  test('belong to their stream, and its baton takes them to any gateway', async () => {
+    const [own, other] = [stream(), stream()]
+    await own.run('pragma foreign_keys = off')
+    expect(await other.run('pragma foreign_keys', 'insert into child values (7)')).toEqual(['1', 'SQLITE_CONSTRAINT'])
+    await using second = createGateway({ addresses: fixture.ql.node.addresses })
+    const requests = [{ type: 'execute', stmt: { sql: 'drop table parent' } }]
+    const body = JSON.stringify({ baton: own.baton, requests })
+    const headers = { authorization: `Bearer ${token}` }
+    const response = await second.fetch(new Request('http://any/v2/pipeline', { method: 'POST', headers, body }))
+    expect(await response.json()).toMatchObject({ results: [{ type: 'ok' }] })
+    expect(await count('child')).toBe(1)
+  })
+
+  test.each([
+    ['alone', ['PRAGMA foreign_keys=OFF;']],
+    ['before a query', ['pragma main.foreign_keys = 0', 'select 1']],
+    ['before another setting', ['pragma foreign_keys(no)', 'pragma legacy_alter_table = on']],
+    ['at the end of a script', [sequence('update parent set name = 1; pragma foreign_keys = off')]],
+  ])('foreign_keys = OFF is refused %s, if the stream closes', async (_, requests) => {
+    const [first] = await stream().send(...requests, CLOSE)
+    expect(first!.error).toMatchObject({ code: 'STATEMENT_REFUSED', message: expect.stringContaining("'turso'") })
+  })
+
+  test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
+    const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'drop table parent']
+    expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual(['ok', 'ok', '1', 'ok', 'ok', 'ok'])
+    expect(await count('child')).toBe(1)
+  })
+})
+
+describe('transactions', () => {
+  test('one that is sent as a whole needs no writer between its statements, and is one commit', async () => {
+    const { sequence: before } = (await fixture.ql.client.databases())[0]!
+    const inserts = Array.from({ length: 100 }, () => 'insert into child values (1)')
+    await stream().send(transactionOf(...inserts), CLOSE)
+    expect((await fixture.ql.client.databases())[0]!.sequence).toBe(before + 1)
+    expect(await count('child')).toBe(101)
+  })
+
+  test('a deferred constraint fails at COMMIT, after the results of the statements', async () => {
+    const [batch] = await stream().send(transactionOf('insert into child values (7) returning parent'))
+    const { step_results: results, step_errors: errors } = batch!.response!.result!
+    expect(results.map((result) => result && result.rows)).toEqual([[], [[{ type: 'integer', value: '7' }]], null, []])
+    expect(errors.map((error) => error?.code)).toEqual([undefined, undefined, 'SQLITE_CONSTRAINT', undefined])
+  })
+
+  test('after a failed COMMIT, statements fail until ROLLBACK', async () => {
+    const own = stream()
+    await own.run('begin', 'insert into child values (7)')
+    expect(await own.run('commit')).toEqual(['SQLITE_CONSTRAINT'])
+    expect(await own.run('insert into parent values (7, 7)', 'rollback', 'select count(*) from parent')).toEqual([
+      'TRANSACTION_ROLLED_BACK', 'ok', '1',
+    ])
+  })
+
+  test('after a failed BEGIN, the rest of its request does not run', async () => {
+    await fixture.ql.client.createDatabase('other')
+    const own = new HranaStream(`${fixture.url}/d/other`, await fixture.tokenFor('read', 'other'))
+    expect(await own.run('begin immediate', 'select 1')).toEqual(['PERMISSION_DENIED', 'TRANSACTION_ROLLED_BACK'])
+    expect(await own.run('select 1', 'begin', 'select 2', 'commit')).toEqual(['1', 'ok', '2', 'ok'])
+  })
+
+  test('SAVEPOINT begins one, and its RELEASE commits', async () => {
+    const own = stream()
+    await own.run('savepoint "A"', 'delete from child', 'savepoint b', 'delete from parent', 'rollback to b', 'release b')
+    expect(await count('child')).toBe(1)
+    await own.run('release savepoint a')
+    expect([await count('child'), await count('parent'), own.baseUrl]).toEqual([0, 1, null])
+  })
+
+  test('a baton is valid once, and names its gateway', async () => {
+    const own = stream()
+    await own.run('begin', 'delete from child')
+    expect(own.baseUrl).toBe('https://gateway-1.example.com/d/main/')
+    const replay = Object.assign(stream(), { baton: own.baton })
+    await own.run('select 1')
+    for (const sql of ['delete from parent', 'commit', 'delete from parent', 'rollback'])
+      expect(await replay.run(sql)).toEqual(['STREAM_EXPIRED'])
+    expect(await replay.run('select count(*) from child')).toEqual(['1'])
+    await own.run('commit')
+    expect([await count('child'), await count('parent')]).toEqual([0, 1])
+  })
+})
+
+describe('ALTER COLUMN', () => {
+  test('changes nothing if a row does not fit, and leaves foreign keys on', async () => {
+    const alter = 'alter table parent alter column name to name text not null on conflict ignore'
+    const results = await stream().run('begin', alter, 'select count(*) from parent', 'pragma foreign_keys', 'commit', alter)
+    expect(results).toEqual(['ok', 'SQLITE_CONSTRAINT', '1', '1', 'ok', 'SQLITE_CONSTRAINT'])
+    expect([await count('parent'), await count('child')]).toEqual([1, 1])
+  })
+
+  test.each(['name text, more text', 'name text) strict', 'name ('])('refuses %s', async (definition) => {
+    expect(await stream().run(`alter table parent alter column name to ${definition}`)).toEqual(['SQLITE_ERROR'])
+    expect(await count('parent')).toBe(1)
+  })
+})
+
+test('stored SQL lasts for its stream', async () => {
+  const own = stream()
+  const stored = { type: 'execute', stmt: { sql_id: 1 } }
+  const store = { type: 'store_sql', sql_id: 1, sql: 'select 5' }
+  expect(await own.run(store, store, stored)).toEqual(['ok', 'SQL_STORE_EXISTS', '5'])
+  expect(await stream().run(stored)).toEqual(['SQL_NOT_FOUND'])
+  expect(await own.run(stored, { type: 'close_sql', sql_id: 1 }, stored)).toEqual(['5', 'ok', 'SQL_NOT_FOUND'])
+})
+
+test('describe has parameters and columns', async () => {
+  const [described] = await stream().send({ type: 'describe', sql: 'delete from parent where id in (?, :b) returning name' })
+  expect(described!.response!.result).toEqual({
+    params: [{ name: null }, { name: ':b' }],
+    cols: [{ name: 'name', decltype: 'TEXT' }],
+    is_explain: false,
+    is_readonly: false,
+  })
+})
+
+describe('a cursor', () => {
+  const cursor = (...steps: object[]): Promise<Response> => send(`${fixture.url}/v3/cursor`, token, { batch: { steps } })
+
+  test('has the entries of each step that runs', async () => {
+    const response = await cursor(
+      { stmt: { sql: 'insert into parent values (2, null)' } },
+      { stmt: { sql: 'select missing' } },
+      { stmt: { sql: 'select 0' }, condition: { type: 'ok', step: 1 } },
+      { stmt: { sql: 'select id from parent' }, condition: { type: 'error', step: 1 } },
+    )
+    const lines = (await response.text()).trimEnd().split('\n')
+    expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
+      { baton: expect.any(String) },
+      { type: 'step_begin', step: 0 },
+      { type: 'step_end', affected_row_count: 1, last_insert_rowid: '2' },
+      { type: 'step_error', step: 1, error: { code: 'SQLITE_ERROR' } },
+      { type: 'step_begin', step: 3, cols: [{ name: 'id', decltype: 'INTEGER' }] },
+      { type: 'row', row: [{ value: '1' }] },
+      { type: 'row', row: [{ value: '2' }] },
+      { type: 'step_end' },
+      { type: 'replication_index' },
+    ])
+  })
+
+  test('streams an endless query, which ends with its client', async () => {
+    const sql = 'with recursive n(i) as (values (1) union all select i + 1 from n) select i from n'
+    const reader = (await cursor({ stmt: { sql } })).body!.getReader()
+    const running = async (): Promise<number> =>
+      (await fixture.ql.cluster.activity()).activities.filter((each) => each.sql?.includes('recursive')).length
+    await reader.read()
+    expect(await running()).toBe(1)
+    await reader.cancel()
+    await expect.poll(running, { timeout: 30_000 }).toBe(0)
+  })
+})

@@ -1,0 +1,95 @@
+// What the clients of test/http-clients do not reach. The texts are those that rqlite sends.
+
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
+
+let fixture: GatewayFixture
+let token: string
+const text = async (path: string, body?: unknown): Promise<string> => (await send(fixture.url + path, token, body)).text()
+const json = async (path: string, body?: unknown): Promise<unknown> => JSON.parse(await text(path, body))
+const count = async (table: string): Promise<unknown> =>
+  (await fixture.ql.db.query(`select count(*) as n from ${table}`))[0]!['n']
+
+beforeAll(async () => {
+  fixture = await startGateway()
+  token = await fixture.tokenFor('admin', 'main')
+})
+afterAll(() => fixture.close())
+beforeEach(async () => {
+  await fixture.ql.db.execute(`
+    drop table if exists child; drop table if exists parent;
+    create table parent (id integer primary key, done boolean, at datetime);
+    create table child (parent references parent on delete cascade deferrable initially deferred);
+    insert into parent values (1, 1, '2026-01-02 03:04:05'); insert into child values (1)`)
+})
+
+test('numbers keep their type and all digits', async () => {
+  const body = String.raw`[["select ? a, 7 / ? b, 7 / ? c, ? d, ? e, ? f", 9223372036854775807, 2.0, 2, "\"1.5\\", "x'00ff'", 1e19]]`
+  expect(await text('/db/query?blob_array', body)).toBe(
+    String.raw`{"results":[{"columns":["a","b","c","d","e","f"],"types":["integer","real","integer","text","blob","real"],"values":[[9223372036854775807,3.5,3,"\"1.5\\",[0,255],10000000000000000000]]}]}`,
+  )
+})
+
+test('a request has writes and queries, also with rows as objects', async () => {
+  const body = ['insert into child values (1)', 'select * from parent', 'select id from parent where 0', '']
+  const types = { id: 'integer', done: 'boolean', at: 'datetime' }
+  const results = [
+    { last_insert_id: 2, rows_affected: 1, rows: null },
+    { types, rows: [{ id: 1, done: true, at: '2026-01-02T03:04:05Z' }] },
+    { types: { id: 'integer' }, rows: [] },
+  ]
+  expect(await text('/db/request?associative&pretty', body)).toBe(`${JSON.stringify({ results }, null, 4)}\n`)
+  expect(await json('/db/query?q=select+id+from+parent+where+0&level=none&freshness=1m30s&timings')).toEqual({
+    results: [{ columns: ['id'], types: ['integer'] }],
+    time: expect.any(Number),
+  })
+})
+
+test.each([
+  'delete from child',
+  'select 1; delete from child',
+  'with a as (select 1) delete from child',
+  'pragma user_version = 1',
+])('a query cannot write: %s', async (sql) => {
+  expect(await json(`/db/query?q=${encodeURIComponent(sql)}`)).toEqual({ results: [{ error: expect.any(String) }] })
+  expect(await count('child')).toBe(1)
+})
+
+test.each([
+  ['a deferred constraint', '?transaction', ['delete from child', 'insert into child values (7)']],
+  ['a COMMIT of its own', '?transaction', ['delete from child', 'commit', 'delete from parent']],
+  ['BEGIN without COMMIT', '', ['begin', 'delete from child']],
+])('a request that is rolled back for %s has an error in its last result', async (_, flags, body) => {
+  const { results } = (await json(`/db/execute${flags}`, body)) as { results: object[] }
+  expect(results.at(-1)).toEqual({ error: expect.any(String) })
+  expect(await count('child')).toBe(1)
+})
+
+test('settings last for their request only', async () => {
+  for (const off of ['pragma foreign_keys = off', 'select 1; pragma foreign_keys = off; pragma recursive_triggers = on'])
+    for (const flags of ['', '?transaction'])
+      expect(await text(`/db/execute${flags}`, [off])).toContain('would have no effect')
+  await text('/db/execute', ['pragma foreign_keys = off; select 1', 'delete from parent'])
+  expect([await count('parent'), await count('child')]).toEqual([0, 1])
+  expect(await text('/db/execute', ['insert into child values (7)'])).toContain('FOREIGN KEY')
+})
+
+test('a backup is loaded, also in WAL mode', async () => {
+  const file = Buffer.from(await (await send(`${fixture.url}/db/backup`, token)).arrayBuffer())
+  await text('/db/execute', ['delete from child'])
+  expect((await send(`${fixture.url}/db/load`, token, file.subarray(0, 5000))).status).toBe(400)
+  expect(await json('/db/load', file.fill(2, 18, 20))).toEqual({ results: [] })
+  expect(await count('child')).toBe(1)
+})
+
+test('errors of the database and the token have their status', async () => {
+  const root = await fixture.tokenFor('read', '*')
+  expect((await send(`${fixture.url}/d/missing/db/query?q=select+1`, root)).status).toBe(404)
+  expect((await send(`${fixture.url}/db/execute?transaction`, root, ['delete from child'])).status).toBe(403)
+})
+
+test('the nodes name this gateway as the leader', async () => {
+  expect(await json('/nodes?ver=2')).toMatchObject({ nodes: [{ api_addr: fixture.url, leader: true, reachable: true }] })
+  expect(await text('/readyz')).toContain('[+]leader ok')
+  expect(await (await fetch(`${fixture.url}/readyz`)).text()).toBe('[+]node ok\n')
+})
