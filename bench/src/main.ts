@@ -22,6 +22,7 @@ import { failover } from './suites/failover.ts'
 import { fork } from './suites/fork.ts'
 import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
+import { http } from './suites/http.ts'
 import { join } from './suites/join.ts'
 import { large } from './suites/large.ts'
 import { largeFaults } from './suites/large-faults.ts'
@@ -77,6 +78,7 @@ const SUITES: readonly Suite[] = [
   join,
   rejoin,
   access,
+  http,
   hostile,
 ]
 

@@ -154,7 +154,7 @@ test('ALTER COLUMN gives the same table as in libSQL', async () => {
   const results = []
   for (const db of [createClient(CONFIG), createClient({ url: `file:${directory}/oracle.db` })]) {
     await db.executeMultiple(`
-      create table "a b" (id integer primary key autoincrement, "x,y" text default 'a,(', u unique,
+      create table "a b" (id integer primary key autoincrement, "x,y" text default (lower('A')), u unique,
         n integer check ("a b".n > 0), twice as (n * 2), up integer references "a b");
       create table note (owner references "a b" on delete cascade, text text);
       create index by_n on "a b" (n) where n > 1;

@@ -19,7 +19,7 @@ afterAll(() => fixture.close())
 beforeEach(async () => {
   await fixture.ql.db.execute(`
     drop table if exists child; drop table if exists parent;
-    create table parent (id integer primary key, name text);
+    create table parent (id integer primary key, name text default ',(');
     create table child (parent references parent on delete cascade deferrable initially deferred);
     insert into parent values (1, null); insert into child values (1)`)
 })
