@@ -70,7 +70,7 @@ const TEMPLATES = [
   'insert into missing values (#)',
   'selec #',
   'create index if not exists by_amount on child (amount)',
-  'drop index by_amount',
+  'create table tight (again)',
   ...TABLES.map((table) => `select * from ${table} order by 1`),
 ]
 
