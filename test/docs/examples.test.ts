@@ -14,7 +14,8 @@ const code = [
   // The example for Prisma needs a generated client: test/adapters/run.mjs runs it.
   // Those with `http` need other clients: test/http-clients/run.mjs runs them.
   ...fences.filter(
-    ({ language, info }) => (language === 'ts' || language === 'js') && !['prisma', 'http'].includes(info),
+    ({ language, info }) =>
+      (language === 'ts' || language === 'js') && !['prisma', 'http'].includes(info),
   ),
   // Fragments use the result of `open()`; programs with imports can run on their own.
   ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),

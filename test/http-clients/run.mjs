@@ -29,11 +29,15 @@ const env = {
 
 const INSTALLERS = {
   npm: 'install --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error',
-  python3: '-m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
+  python3:
+    '-m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
   go: 'build -C go -o clients',
 }
 
-const nodeTest = (name) => [['npm'], () => run(process.execPath, '--test-reporter=spec', `${name}.test.js`)]
+const nodeTest = (name) => [
+  ['npm'],
+  () => run(process.execPath, '--test-reporter=spec', `${name}.test.js`),
+]
 
 /** For each check: the installers that it needs, and its function. It gets a database of its name. */
 const CHECKS = {
@@ -97,7 +101,11 @@ async function runExamples() {
   ]) {
     const [, code] = new RegExp(`\`\`\`${language} http\n([^]*?)\`\`\``).exec(page)
     writeFileSync(join(project, file), code.replaceAll('http://127.0.0.1:4180', env.GATEWAY))
-    const { stdout, stderr } = spawnSync(command[0], command.slice(1), { cwd: project, env, encoding: 'utf8' })
+    const { stdout, stderr } = spawnSync(command[0], command.slice(1), {
+      cwd: project,
+      env,
+      encoding: 'utf8',
+    })
     const shown = [...code.matchAll(/(?:#|\s\/\/) (.*)$/gm)].at(-1)[1]
     if (!stdout.trim().endsWith(shown)) throw new Error(`${file} has printed ${stdout}${stderr}`)
     console.log(`ok ${file}`)

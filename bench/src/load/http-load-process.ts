@@ -18,7 +18,10 @@ export interface HttpLoadSettings {
 
 const BLOBS = Array.from({ length: 1024 }, () => randomBytes(100).toString('base64'))
 
-function callerOf({ url, token, callers, firstKey }: HttpLoadSettings, caller: number): () => Promise<void> {
+function callerOf(
+  { url, token, callers, firstKey }: HttpLoadSettings,
+  caller: number,
+): () => Promise<void> {
   const { hostname: host, port } = new URL(url)
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
@@ -34,7 +37,9 @@ function callerOf({ url, token, callers, firstKey }: HttpLoadSettings, caller: n
       const sent = request(options, (response) => {
         let text = ''
         response.on('data', (chunk: Buffer) => (text += chunk.toString()))
-        response.on('end', () => (text.includes('"affected_row_count":1') ? resolve() : reject(new Error(text))))
+        response.on('end', () =>
+          text.includes('"affected_row_count":1') ? resolve() : reject(new Error(text)),
+        )
       })
       sent.on('error', reject)
       sent.end(JSON.stringify({ requests: [{ type: 'execute', stmt }, { type: 'close' }] }))

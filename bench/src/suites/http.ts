@@ -44,7 +44,13 @@ export const http: Suite = {
         {
           label: labelOf({ name: 'driver', ...load }),
           async once() {
-            const result = await measureLoad(cluster, client, load, (lastKey += KEYS_PER_RUN), options)
+            const result = await measureLoad(
+              cluster,
+              client,
+              load,
+              (lastKey += KEYS_PER_RUN),
+              options,
+            )
             const { followerBytesPerOp: _bytes, ...extra } = result.extra!
             return { ...result, name: 'driver', extra }
           },
@@ -55,18 +61,31 @@ export const http: Suite = {
       const native = measured.find(({ name }) => name === 'driver')
       for (const result of measured) {
         const ratio = native && result !== native && result.opsPerSecond! / native.opsPerSecond!
-        results.push(ratio ? { ...result, reference: `${ratio.toFixed(2)}x the driver; goal ${goal}x` } : result)
+        results.push(
+          ratio
+            ? { ...result, reference: `${ratio.toFixed(2)}x the driver; goal ${goal}x` }
+            : result,
+        )
       }
     }
     return results
   },
 }
 
-async function measureHttp(cluster: ProcessCluster, settings: HttpLoadSettings): Promise<Omit<Result, 'name'>> {
-  const spent = (): number => cluster.nodes.reduce((sum, { ready }) => sum + cpuSeconds(ready.pid), 0)
+async function measureHttp(
+  cluster: ProcessCluster,
+  settings: HttpLoadSettings,
+): Promise<Omit<Result, 'name'>> {
+  const spent = (): number =>
+    cluster.nodes.reduce((sum, { ready }) => sum + cpuSeconds(ready.pid), 0)
   let before = 0
   const summary = await runForked<ProcessSummary>(LOAD, settings, () => (before = spent()))
   const { operations, opsPerSecond, p50Ms, p99Ms, cpuMicrosPerOp } = summary
   const nodesCpuMicrosPerOp = ((spent() - before) * 1e6) / operations
-  return { opsPerSecond, p50Ms, p99Ms, extra: { nodesCpuMicrosPerOp, clientCpuMicrosPerOp: cpuMicrosPerOp } }
+  return {
+    opsPerSecond,
+    p50Ms,
+    p99Ms,
+    extra: { nodesCpuMicrosPerOp, clientCpuMicrosPerOp: cpuMicrosPerOp },
+  }
 }

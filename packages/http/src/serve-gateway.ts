@@ -75,7 +75,7 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
   }
   const host = ip6 ?? (name ? (await lookup(name).catch(failed)).address : undefined)
   if (!tls && !insecure && !/^(127\.|::1$|::ffff:127\.)/.test(host ?? '')) {
-    const problem = `is ${listen}, where tokens would cross the network in plain text: give tls, or listen on 127.0.0.1, or set insecure if a proxy ends TLS`
+    const problem = `is ${listen}, where tokens would cross the network in plain text: give tls (--tls-cert), or listen on 127.0.0.1, or set insecure (--insecure) if a proxy ends TLS`
     throw new OptionError('listen', problem)
   }
   const certificate = tls && (await Certificate.load(tls, options.logger))

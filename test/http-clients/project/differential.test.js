@@ -32,7 +32,9 @@ const value = fc.oneof(
   fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
   fc.integer({ min: -3, max: 9 }),
   // The older SQLite of libSQL converts a real to a text of 15 digits, and ours to one of up to 17.
-  fc.tuple(fc.integer({ min: -999, max: 999 }), fc.integer({ min: -6, max: 18 })).map(([n, e]) => n * 2 ** e),
+  fc
+    .tuple(fc.integer({ min: -999, max: 999 }), fc.integer({ min: -6, max: 18 }))
+    .map(([n, e]) => n * 2 ** e),
   fc.constantFrom(0.1, 1e19, -1e300),
   fc.string({ unit: 'grapheme', maxLength: 4 }),
   fc.constantFrom('1', '2.5', "';--", '"\\\n'),
@@ -45,7 +47,7 @@ const TEMPLATES = [
   'insert into parent (name, score) values ($, $) returning id, name, score, typeof(score)',
   'insert or replace into parent (id, extra) values (#, $)',
   'insert into parent (id, extra) values (#, $) on conflict do update set extra = excluded.extra returning extra',
-  'insert into parent (id) values ($ || \'x\')',
+  "insert into parent (id) values ($ || 'x')",
   'insert into child (parent, amount) values (#, $)',
   'insert into child (amount, late) values (#, #);',
   'insert into tight values (#, #, #)',
@@ -63,7 +65,7 @@ const TEMPLATES = [
   'select p.name, count(c.id) as n from parent p left join child c on c.parent = p.id group by p.id order by p.id',
   'values (#, $), ($, #)',
   'select abs(-9223372036854775807 - # - (# > 8)) as a',
-  'select json($ || \'{\') as j',
+  "select json($ || '{') as j",
   'pragma table_info(child)',
   'pragma foreign_key_check',
   'select nothing_like_this from parent',
@@ -74,27 +76,44 @@ const TEMPLATES = [
   ...TABLES.map((table) => `select * from ${table} order by 1`),
 ]
 
-const statement = fc.tuple(fc.constantFrom(...TEMPLATES), fc.constantFrom('', '', ':', '@')).chain(([template, prefix]) => {
-  const marks = template.match(/[$#]/g) ?? []
-  let next = 0
-  const sql = template.replaceAll(/[$#]/g, () => (prefix ? `${prefix}p${next++}` : '?'))
-  return fc.tuple(...marks.map((mark) => (mark === '#' ? small : value))).map((values) => ({
-    sql,
-    args: prefix ? Object.fromEntries(values.map((each, i) => [`p${i}`, each])) : values,
-  }))
-})
+const statement = fc
+  .tuple(fc.constantFrom(...TEMPLATES), fc.constantFrom('', '', ':', '@'))
+  .chain(([template, prefix]) => {
+    const marks = template.match(/[$#]/g) ?? []
+    let next = 0
+    const sql = template.replaceAll(/[$#]/g, () => (prefix ? `${prefix}p${next++}` : '?'))
+    return fc.tuple(...marks.map((mark) => (mark === '#' ? small : value))).map((values) => ({
+      sql,
+      args: prefix ? Object.fromEntries(values.map((each, i) => [`p${i}`, each])) : values,
+    }))
+  })
 const statements = fc.array(statement, { minLength: 1, maxLength: 4 })
-const savepoint = fc.constantFrom('savepoint s', 'rollback to s', 'release s').map((sql) => ({ sql, args: [] }))
+const savepoint = fc
+  .constantFrom('savepoint s', 'rollback to s', 'release s')
+  .map((sql) => ({ sql, args: [] }))
 const script = fc
   .array(fc.tuple(fc.constantFrom(...TEMPLATES), small), { minLength: 1, maxLength: 3 })
   .map((parts) => parts.map(([template, n]) => `${template.replaceAll(/[$#]/g, n)};`).join('\n'))
 
 const CALL = fc.oneof(
   { arbitrary: fc.tuple(fc.constant('execute'), statement), weight: 5 },
-  { arbitrary: fc.tuple(fc.constant('batch'), statements, fc.constantFrom('write', 'deferred')), weight: 2 },
+  {
+    arbitrary: fc.tuple(fc.constant('batch'), statements, fc.constantFrom('write', 'deferred')),
+    weight: 2,
+  },
   fc.tuple(fc.constant('migrate'), statements),
-  fc.tuple(fc.constant('executeMultiple'), fc.oneof(script, script.map((sql) => `begin; ${sql} commit`))),
-  fc.tuple(fc.constant('transaction'), fc.array(fc.oneof(statement, statement, savepoint), { maxLength: 5 }), fc.constantFrom('commit', 'commit', 'rollback')),
+  fc.tuple(
+    fc.constant('executeMultiple'),
+    fc.oneof(
+      script,
+      script.map((sql) => `begin; ${sql} commit`),
+    ),
+  ),
+  fc.tuple(
+    fc.constant('transaction'),
+    fc.array(fc.oneof(statement, statement, savepoint), { maxLength: 5 }),
+    fc.constantFrom('commit', 'commit', 'rollback'),
+  ),
 )
 
 /** The errors that the runs have compared. */
@@ -125,9 +144,12 @@ function shapeOf({ columns, columnTypes, rows, rowsAffected, lastInsertRowid }, 
 }
 
 async function call(db, [method, given, mode]) {
-  if (method === 'execute' || method === 'executeMultiple') return outcomeOf(db[method](given), given.sql)
+  if (method === 'execute' || method === 'executeMultiple')
+    return outcomeOf(db[method](given), given.sql)
   if (method !== 'transaction')
-    return outcomeOf(db[method](given, mode).then((all) => all.map((result, i) => shapeOf(result, given[i].sql))))
+    return outcomeOf(
+      db[method](given, mode).then((all) => all.map((result, i) => shapeOf(result, given[i].sql))),
+    )
   const tx = await db.transaction('write')
   const outcomes = []
   for (const each of given) outcomes.push(await outcomeOf(tx.execute(each), each.sql))
@@ -140,13 +162,26 @@ test(`${CALLS} random calls have the same rows, types and error codes as in libS
   const remote = createClient({ ...CONFIG, intMode: 'bigint' })
   const local = createClient({ url: ':memory:', intMode: 'bigint' })
   for (const db of [remote, local]) await db.executeMultiple(SCHEMA)
-  const check = ['batch', TABLES.map((table) => ({ sql: `select * from ${table} order by 1`, args: [] })), 'read']
-  const calls = fc.sample(CALL, { seed: Number(process.env.QUORUMLITE_SEED), numRuns: CALLS, unbiased: true })
+  const check = [
+    'batch',
+    TABLES.map((table) => ({ sql: `select * from ${table} order by 1`, args: [] })),
+    'read',
+  ]
+  const calls = fc.sample(CALL, {
+    seed: Number(process.env.QUORUMLITE_SEED),
+    numRuns: CALLS,
+    unbiased: true,
+  })
   for (const [i, each] of [...calls, check].entries()) {
     const [actual, expected] = [await call(remote, each), await call(local, each)]
-    assert.deepEqual(actual, expected, inspect({ i, each, actual, expected }, { depth: 9, breakLength: 200 }))
+    assert.deepEqual(
+      actual,
+      expected,
+      inspect({ i, each, actual, expected }, { depth: 9, breakLength: 200 }),
+    )
   }
-  for (const code of ['SQLITE_CONSTRAINT', 'SQLITE_ERROR', 'SQLITE_MISMATCH']) assert.ok(codes.has(code), code)
+  for (const code of ['SQLITE_CONSTRAINT', 'SQLITE_ERROR', 'SQLITE_MISMATCH'])
+    assert.ok(codes.has(code), code)
 })
 
 test('ALTER COLUMN gives the same table as in libSQL', async () => {
@@ -185,5 +220,10 @@ test('ALTER COLUMN gives the same table as in libSQL', async () => {
     results.push(outcomes)
   }
   rmSync(directory, { recursive: true })
-  for (const [i, outcome] of results[0].entries()) assert.deepEqual(outcome, results[1][i], inspect([outcome, results[1][i]], { depth: 9, breakLength: 200 }))
+  for (const [i, outcome] of results[0].entries())
+    assert.deepEqual(
+      outcome,
+      results[1][i],
+      inspect([outcome, results[1][i]], { depth: 9, breakLength: 200 }),
+    )
 })

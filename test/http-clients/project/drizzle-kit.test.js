@@ -23,23 +23,40 @@ function push(dialect, { name = "text('name')", constraints = '' }) {
      })`,
   )
   // The dialect `sqlite` has no field for a token.
-  const credentials = dialect === 'turso' ? CONFIG : { url: `${CONFIG.url}?authToken=${CONFIG.authToken}` }
-  writeFileSync('drizzle.config.json', JSON.stringify({ dialect, schema: 'schema.js', dbCredentials: credentials }))
-  const { status, stdout, stderr } = spawnSync('node_modules/.bin/drizzle-kit', ['push', '--force'], { encoding: 'utf8' })
+  const credentials =
+    dialect === 'turso' ? CONFIG : { url: `${CONFIG.url}?authToken=${CONFIG.authToken}` }
+  writeFileSync(
+    'drizzle.config.json',
+    JSON.stringify({ dialect, schema: 'schema.js', dbCredentials: credentials }),
+  )
+  const { status, stdout, stderr } = spawnSync(
+    'node_modules/.bin/drizzle-kit',
+    ['push', '--force'],
+    { encoding: 'utf8' },
+  )
   return { status, output: stdout + stderr }
 }
 
 async function assertRowsKept() {
-  const rows = await rowsOf('select book.id, name from book join author on author.id = author order by 1')
-  assert.deepEqual(rows, [[1, 'ann'], [2, 'ann'], [3, 'bob']])
+  const rows = await rowsOf(
+    'select book.id, name from book join author on author.id = author order by 1',
+  )
+  assert.deepEqual(rows, [
+    [1, 'ann'],
+    [2, 'ann'],
+    [3, 'bob'],
+  ])
 }
 
 const NOT_NULL = "text('name').notNull().default('nobody')"
-const nameColumn = () => rowsOf(`select "notnull", dflt_value from pragma_table_info('author') where name = 'name'`)
+const nameColumn = () =>
+  rowsOf(`select "notnull", dflt_value from pragma_table_info('author') where name = 'name'`)
 
 test('the dialect sqlite creates tables, and its rebuild is refused with a hint', async () => {
   assert.match(push('sqlite', {}).output, /Changes applied/)
-  await db.executeMultiple("insert into author values (1, 'ann'), (2, 'bob'); insert into book values (1, 1), (2, 1), (3, 2)")
+  await db.executeMultiple(
+    "insert into author values (1, 'ann'), (2, 'bob'); insert into book values (1, 1), (2, 1), (3, 2)",
+  )
   const { status, output } = push('sqlite', { name: NOT_NULL })
   await assertRowsKept()
   assert.equal(status, 1)

@@ -6,12 +6,15 @@ import { DATABASE, GATEWAY, TOKEN } from './gateway.js'
 
 const options = { authentication: { username: DATABASE, password: TOKEN } }
 const db = new rqlite.DataApiClient(GATEWAY, options)
-const column = async (sql, how) => (await db.query(sql, how)).toArray().map((row) => Object.values(row)[0])
+const column = async (sql, how) =>
+  (await db.query(sql, how)).toArray().map((row) => Object.values(row)[0])
 
 test('all types of values', async () => {
   await db.execute('create table v (id integer primary key, value)')
   const values = [null, 0, -Number.MAX_SAFE_INTEGER, -0.5, 1e300, '', 'ü"\\😀', [0, 255]]
-  const results = await db.execute(values.map((value) => ['insert into v (value) values (?)', value]))
+  const results = await db.execute(
+    values.map((value) => ['insert into v (value) values (?)', value]),
+  )
   assert.deepEqual([results.get(7).getLastInsertId(), results.get(7).getRowsAffected()], [8, 1])
   assert.deepEqual(await column('select value from v order by id'), values.with(-1, 'AP8='))
   assert.deepEqual(await column([['select :a + :b', { a: 1, b: 2 }]], { level: 'none' }), [3])
@@ -25,17 +28,29 @@ test('statements are independent, unless they are a transaction', async () => {
   assert.deepEqual(await column('select count(*) from b'), [0])
   assert.equal((await db.execute(inserts)).hasError(), true)
   assert.deepEqual(await column('select n from b'), [1, 2])
-  assert.equal((await db.execute(['delete from b', ...inserts.slice(1)], { transaction: true })).hasError(), false)
+  assert.equal(
+    (await db.execute(['delete from b', ...inserts.slice(1)], { transaction: true })).hasError(),
+    false,
+  )
 })
 
 test('errors', async () => {
-  assert.equal((await db.query('select * from missing')).getFirstError().message, 'no such table: missing')
-  assert.match((await db.query('delete from b')).getFirstError().message, /attempt to change database/)
+  assert.equal(
+    (await db.query('select * from missing')).getFirstError().message,
+    'no such table: missing',
+  )
+  assert.match(
+    (await db.query('delete from b')).getFirstError().message,
+    /attempt to change database/,
+  )
   await assert.rejects(new rqlite.DataApiClient(GATEWAY).query('select 1'), /401/)
 })
 
 test('status, backup and load', async () => {
-  assert.equal((await new rqlite.StatusApiClient(GATEWAY, options).status()).body.store.nodes.length, 3)
+  assert.equal(
+    (await new rqlite.StatusApiClient(GATEWAY, options).status()).body.store.nodes.length,
+    3,
+  )
   const files = new rqlite.BackupApiClient(GATEWAY, options)
   const file = await buffer(await files.backup())
   await buffer(await files.load('begin; insert into b values (3); commit;'))

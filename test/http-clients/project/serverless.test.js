@@ -28,9 +28,16 @@ test('a cursor returns more than one response may have', async () => {
 
 test('a batch with a mode is atomic, and has the results before its error', async () => {
   await db.batch(['create table b (n unique)', 'insert into b values (1)'], 'immediate')
-  const statements = ['insert into b values (2)', 'select sum(n) as sum from b', 'insert into b values (1)']
+  const statements = [
+    'insert into b values (2)',
+    'select sum(n) as sum from b',
+    'insert into b values (1)',
+  ]
   const error = await db.batch(statements, 'immediate').catch((thrown) => thrown)
-  assert.deepEqual([error.code, error.batchIndex, error.rollbackError], ['SQLITE_CONSTRAINT', 2, undefined])
+  assert.deepEqual(
+    [error.code, error.batchIndex, error.rollbackError],
+    ['SQLITE_CONSTRAINT', 2, undefined],
+  )
   assert.deepEqual(error.batchResults[1].rows, [{ sum: 3n }])
   assert.deepEqual([db.inTransaction, await column('select n from b')], [false, [1n]])
   await assert.rejects(db.batch(statements), { batchIndex: 2 })
@@ -38,7 +45,10 @@ test('a batch with a mode is atomic, and has the results before its error', asyn
 })
 
 test('errors have the codes and messages of SQLite', async () => {
-  await assert.rejects(db.all('select * from missing'), { code: 'SQLITE_ERROR', message: 'no such table: missing' })
+  await assert.rejects(db.all('select * from missing'), {
+    code: 'SQLITE_ERROR',
+    message: 'no such table: missing',
+  })
   await assert.rejects(db.prepare('selec 1'), /syntax error/)
   await assert.rejects(connect({ url: CONFIG.url }).all('select 1'), /has no token/)
 })
@@ -47,7 +57,10 @@ test('transactions are isolated, and commit or roll back', async () => {
   await db.exec('create table t (n)')
   const insert = db.transactionAsync(async (tx, n) => {
     await tx.run('insert into t values (?)', n)
-    assert.deepEqual([await column('select n from t', tx), await column('select n from t')], [[n], []])
+    assert.deepEqual(
+      [await column('select n from t', tx), await column('select n from t')],
+      [[n], []],
+    )
     if (n === 1n) throw new Error('changed its mind')
   })
   await assert.rejects(insert(1n), /changed its mind/)

@@ -10,7 +10,14 @@ import { generateToken } from '@quorumlite/transport'
 import { createGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SEED } from '../../support/seed.ts'
-import { CLOSE, type GatewayFixture, HranaStream, send, startGateway, transactionOf } from './gateway-fixture.ts'
+import {
+  CLOSE,
+  type GatewayFixture,
+  HranaStream,
+  send,
+  startGateway,
+  transactionOf,
+} from './gateway-fixture.ts'
 
 const MALFORMED_REQUESTS = Number(process.env['QUORUMLITE_HTTP_REQUESTS'] ?? 5000)
 /** The content of the database `shop`, which is also the default one. */
@@ -42,7 +49,11 @@ beforeAll(async () => {
   fixture = await startGateway({ database: 'shop', limits: { failedLoginsMax: 1000 } })
   const { client, cluster } = fixture.ql
   for (const name of ['shop', 'other']) await client.createDatabase(name)
-  await client.database('shop').execute(`create table customer (${CONFIDENTIAL}_name); insert into customer values ('${CONFIDENTIAL}')`)
+  await client
+    .database('shop')
+    .execute(
+      `create table customer (${CONFIDENTIAL}_name); insert into customer values ('${CONFIDENTIAL}')`,
+    )
   tokens = {
     root: await fixture.tokenFor('admin', '*'),
     writer: await fixture.tokenFor('write', 'shop'),
@@ -52,9 +63,16 @@ beforeAll(async () => {
   }
   await cluster.access.grant('victim', 'read', 'shop')
   const { id } = await cluster.access.createToken('victim')
-  const file = Buffer.from(await (await send(`${fixture.url}/d/main/db/backup`, tokens.root)).arrayBuffer())
+  const file = Buffer.from(
+    await (await send(`${fixture.url}/d/main/db/backup`, tokens.root)).arrayBuffer(),
+  )
   await using gateway = createGateway({ addresses: fixture.ql.node.addresses })
-  const values: Record<string, string> = { database: 'shop', principal: 'victim', id, file: 'index.html' }
+  const values: Record<string, string> = {
+    database: 'shop',
+    principal: 'victim',
+    id,
+    file: 'index.html',
+  }
   samples = gateway.routes.flatMap(({ method, path }) => {
     const route = `${method} ${path}`
     const query = route.endsWith('/query') ? `?q=${encodeURIComponent(READ)}` : ''
@@ -70,25 +88,45 @@ afterAll(async () => {
 
 /** Valid ones. The last test shows that. */
 function bodiesOf(route: string, file: Buffer): unknown[] {
-  const args = [{ type: 'integer', value: '1' }, { type: 'blob', base64: 'AA' }, { type: 'float', value: 0.5 }]
+  const args = [
+    { type: 'integer', value: '1' },
+    { type: 'blob', base64: 'AA' },
+    { type: 'float', value: 0.5 },
+  ]
   const bound = { sql: `${READ} where ? or ? or ?`, args, named_args: [], want_rows: true }
   const execute = (stmt: object): object => ({ type: 'execute', stmt })
   if (route.endsWith('/pipeline')) {
-    const stored = [{ type: 'store_sql', sql_id: 1, sql: WRITE }, execute({ sql_id: 1 }), { type: 'close_sql', sql_id: 1 }]
+    const stored = [
+      { type: 'store_sql', sql_id: 1, sql: WRITE },
+      execute({ sql_id: 1 }),
+      { type: 'close_sql', sql_id: 1 },
+    ]
     return [
       [execute(bound), { type: 'describe', sql: READ }, { type: 'get_autocommit' }],
       [...stored, transactionOf(WRITE, READ)],
       [{ type: 'sequence', sql: 'begin; alter table customer add extra; commit' }],
-      [execute({ sql: `alter table customer alter column ${CONFIDENTIAL.toUpperCase()}_name to ${CONFIDENTIAL.toUpperCase()}_name text` })],
+      [
+        execute({
+          sql: `alter table customer alter column ${CONFIDENTIAL.toUpperCase()}_name to ${CONFIDENTIAL.toUpperCase()}_name text`,
+        }),
+      ],
     ].map((requests) => ({ baton: null, requests: [...requests, CLOSE] }))
   }
-  if (route.endsWith('/cursor')) return [{ batch: { steps: [{ stmt: { sql: WRITE } }, { stmt: bound }] } }]
+  if (route.endsWith('/cursor'))
+    return [{ batch: { steps: [{ stmt: { sql: WRITE } }, { stmt: bound }] } }]
   if (route.endsWith('/load')) return [WRITE, file]
-  if (/^POST .*\/db\//.test(route)) return [[WRITE], [[`${READ} where ? or ? or ?`, 1.5, [0], 'a'], [`${READ} where :a`, { a: 1 }]]]
+  if (/^POST .*\/db\//.test(route))
+    return [
+      [WRITE],
+      [
+        [`${READ} where ? or ? or ?`, 1.5, [0], 'a'],
+        [`${READ} where :a`, { a: 1 }],
+      ],
+    ]
   const others: Record<string, unknown[]> = {
     'PUT /api/principals/:principal/grants/:database': [{ role: 'admin' }],
     'POST /api/tokens': [{ principal: 'victim' }],
-    'POST /api/archive/restores': [{ database: 'shop', as: 'other' }],
+    'POST /api/archive/restores': [{ id: 'any', as: 'stolen' }],
     'PUT /api/cluster/leader': [{}],
     'POST /api/databases': [{ name: 'stolen', copyOf: 'shop' }],
     'PUT /api/databases/:database/file': [file],
@@ -101,7 +139,10 @@ function toBytes(body: unknown): Buffer {
   return Buffer.from(typeof body === 'string' ? body : (JSON.stringify(body) ?? ''))
 }
 
-function call({ method, path, body }: Omit<Sample, 'route'>, authorization?: string): Promise<{ status: number; text: string }> {
+function call(
+  { method, path, body }: Omit<Sample, 'route'>,
+  authorization?: string,
+): Promise<{ status: number; text: string }> {
   const bytes = toBytes(body)
   const headers = { 'content-length': bytes.length, ...(authorization && { authorization }) }
   const { hostname: host, port } = new URL(fixture.url)
@@ -126,15 +167,26 @@ test('without a valid token, each route but the public ones answers 401', async 
   // The gateway has a client for it.
   expect((await send(`${fixture.url}/db/query?q=select+1`, tokens.revoked)).status).toBe(200)
   await fixture.ql.cluster.access.revokeToken(tokens.revoked)
-  await expect.poll(async () => (await send(`${fixture.url}/db/query?q=select+1`, tokens.revoked)).status).toBe(401)
+  await expect
+    .poll(async () => (await send(`${fixture.url}/db/query?q=select+1`, tokens.revoked)).status)
+    .toBe(401)
   const before = await state()
   const secret = readFileSync(join(fixture.directory, 'node/cluster.secret'), 'utf8').trim()
   const basic = (pair: string): string => `Basic ${Buffer.from(pair).toString('base64')}`
-  const credentials = [undefined, 'Bearer ', `Bearer ${secret}`, `Bearer ${tokens.root.slice(0, -2)}`, basic('shop:'), tokens.root]
+  const credentials = [
+    undefined,
+    'Bearer ',
+    `Bearer ${secret}`,
+    `Bearer ${tokens.root.slice(0, -2)}`,
+    basic('shop:'),
+    tokens.root,
+  ]
   const seen = new Set<string>()
   for (const sample of samples.filter(({ route }) => !PUBLIC.test(route))) {
     // These cost a handshake, so each route gets them once.
-    const unknown = seen.has(sample.route) ? [] : [basic(`shop:${generateToken()}`), `Bearer ${tokens.revoked}`]
+    const unknown = seen.has(sample.route)
+      ? []
+      : [basic(`shop:${generateToken()}`), `Bearer ${tokens.revoked}`]
     seen.add(sample.route)
     for (const credential of [...credentials, ...unknown])
       expect((await call(sample, credential)).status, sample.route).toBe(401)
@@ -143,36 +195,57 @@ test('without a valid token, each route but the public ones answers 401', async 
   expect(await state()).toEqual(before)
 })
 
-test.each(['tenant', 'reader', 'writer'] as const)('the token of a %s gains nothing', async (role) => {
-  const before = await state()
-  for (const sample of samples) {
-    const isSql = FOR_SQL.test(sample.route) && !Buffer.isBuffer(sample.body)
-    if (isSql && role === 'writer') continue
-    const { status, text } = await call(sample, `Bearer ${tokens[role]}`)
-    const isOpen = PUBLIC.test(sample.route) || FOR_ANY_TOKEN.test(sample.route)
-    const allowed = isOpen ? [200, 302] : isSql ? [200, 403] : [403]
-    // For the activity of others, the nodes answer as if it did not exist.
-    if (sample.route === 'DELETE /api/activity/:id') expect(status).toBeOneOf([400, 404])
-    else expect(allowed, `${sample.route}: ${text}`).toContain(status)
-    if (role === 'tenant' && !PUBLIC.test(sample.route)) expect(text, sample.route).not.toMatch(/confidential|victim|"shop"/)
-  }
-  expect(await state()).toEqual(before)
-})
+test.each(['tenant', 'reader', 'writer'] as const)(
+  'the token of a %s gains nothing',
+  async (role) => {
+    const before = await state()
+    for (const sample of samples) {
+      const isSql = FOR_SQL.test(sample.route) && !Buffer.isBuffer(sample.body)
+      if (isSql && role === 'writer') continue
+      const { status, text } = await call(sample, `Bearer ${tokens[role]}`)
+      const isOpen = PUBLIC.test(sample.route) || FOR_ANY_TOKEN.test(sample.route)
+      const allowed = isOpen ? [200, 302] : isSql ? [200, 403] : [403]
+      // For the activity of others, the nodes answer as if it did not exist.
+      if (sample.route === 'DELETE /api/activity/:id') expect(status).toBeOneOf([400, 404])
+      else expect(allowed, `${sample.route}: ${text}`).toContain(status)
+      if (role === 'tenant' && !PUBLIC.test(sample.route))
+        expect(text, sample.route).not.toMatch(/confidential|victim|"shop"/)
+    }
+    expect(await state()).toEqual(before)
+  },
+)
 
 test("a baton is of no use with another token or database, and its owner's stream continues", async () => {
   const before = await state()
   const owner = new HranaStream(`${fixture.url}/d/shop`, tokens.writer)
   await owner.run({ type: 'store_sql', sql_id: 1, sql: READ }, 'begin', WRITE)
-  const thieves = [[tokens.tenant, 'shop'], [tokens.tenant, 'other'], [tokens.root, 'shop'], [tokens.writer, 'other']]
+  const thieves = [
+    [tokens.tenant, 'shop'],
+    [tokens.tenant, 'other'],
+    [tokens.root, 'shop'],
+    [tokens.writer, 'other'],
+  ]
   for (const [token, database] of thieves) {
     const thief = new HranaStream(`${fixture.url}/d/${database}`, token!)
     thief.baton = owner.baton
-    const outcomes = await thief.run({ type: 'execute', stmt: { sql_id: 1 } }, READ, 'commit', 'rollback', CLOSE)
+    const outcomes = await thief.run(
+      { type: 'execute', stmt: { sql_id: 1 } },
+      READ,
+      'commit',
+      'rollback',
+      CLOSE,
+    )
     expect(outcomes).toEqual([...Array<string>(4).fill('STREAM_EXPIRED'), 'ok'])
     const body = { baton: owner.baton, batch: { steps: [{ stmt: { sql: READ } }] } }
-    expect(await (await send(`${thief.url}/v3/cursor`, token!, body)).text()).toContain('STREAM_EXPIRED')
+    expect(await (await send(`${thief.url}/v3/cursor`, token!, body)).text()).toContain(
+      'STREAM_EXPIRED',
+    )
   }
-  expect(await owner.run('select count(*) from customer', 'rollback', CLOSE)).toEqual(['2', 'ok', 'ok'])
+  expect(await owner.run('select count(*) from customer', 'rollback', CLOSE)).toEqual([
+    '2',
+    'ok',
+    'ok',
+  ])
   expect(await state()).toEqual(before)
 })
 
@@ -180,11 +253,62 @@ const random = createSeededRandom(SEED)
 const below = (count: number): number => randomInteger(random, 0, count - 1)
 const pick = <T>(items: readonly T[]): T => items[below(items.length)]!
 const ODD_VALUES: readonly unknown[] = [
-  ...[null, true, -1, 0.5, 2 ** 31, 1e308, [], {}, [[]], [null, 'x'], { type: 'not' }, { type: 'ok', step: 9 }],
-  ...['', ' ', '\0', '\ud800', '__proto__', '*', '../..', '9'.repeat(40), 'x'.repeat(5000), 'idle.f', 'transaction.0', 'close'],
-  ...[';', "'", 'begin', 'commit', 'savepoint', 'release a', 'rollback to', 'pragma foreign_keys=off', 'alter table a alter column b to ('],
+  ...[
+    null,
+    true,
+    -1,
+    0.5,
+    2 ** 31,
+    1e308,
+    [],
+    {},
+    [[]],
+    [null, 'x'],
+    { type: 'not' },
+    { type: 'ok', step: 9 },
+  ],
+  ...[
+    '',
+    ' ',
+    '\0',
+    '\ud800',
+    '__proto__',
+    '*',
+    '../..',
+    '9'.repeat(40),
+    'x'.repeat(5000),
+    'idle.f',
+    'transaction.0',
+    'close',
+  ],
+  ...[
+    ';',
+    "'",
+    'begin',
+    'commit',
+    'savepoint',
+    'release a',
+    'rollback to',
+    'pragma foreign_keys=off',
+    'alter table a alter column b to (',
+  ],
 ]
-const ODD_PARTS = ['%', '%00', '%ff', '..', '%2e%2e%2f', '*', 'x'.repeat(100), '__proto__', '?level=x', '?level=none&freshness=9e9h', '?q=', '?transaction&pretty&associative&queue', '?fmt=sql', '?create=2']
+const ODD_PARTS = [
+  '%',
+  '%00',
+  '%ff',
+  '..',
+  '%2e%2e%2f',
+  '*',
+  'x'.repeat(100),
+  '__proto__',
+  '?level=x',
+  '?level=none&freshness=9e9h',
+  '?q=',
+  '?transaction&pretty&associative&queue',
+  '?fmt=sql',
+  '?create=2',
+]
 
 /** Replaces or removes one part, at any depth. */
 function mutate(value: unknown): unknown {
@@ -192,14 +316,24 @@ function mutate(value: unknown): unknown {
   const entries: [string, unknown][] = Object.entries(value)
   const at = below(entries.length || 1)
   const [key = '0', inner] = entries[at] ?? []
-  const changed = below(6) === 0 ? entries.toSpliced(at, 1) : entries.toSpliced(at, 1, [key, mutate(inner)])
+  const changed =
+    below(6) === 0 ? entries.toSpliced(at, 1) : entries.toSpliced(at, 1, [key, mutate(inner)])
   return Array.isArray(value) ? changed.map(([, each]) => each) : Object.fromEntries(changed)
 }
 
 function damage(bytes: Buffer): Buffer {
   const at = below(bytes.length + 1)
-  const inserted = pick([Buffer.from(random.bytes(3)), Buffer.from('['.repeat(20_000)), Buffer.from('\r\n'), Buffer.alloc(0)])
-  return Buffer.concat([bytes.subarray(0, at), inserted, bytes.subarray(below(2) ? at + 1 : bytes.length)])
+  const inserted = pick([
+    Buffer.from(random.bytes(3)),
+    Buffer.from('['.repeat(20_000)),
+    Buffer.from('\r\n'),
+    Buffer.alloc(0),
+  ])
+  return Buffer.concat([
+    bytes.subarray(0, at),
+    inserted,
+    bytes.subarray(below(2) ? at + 1 : bytes.length),
+  ])
 }
 
 /** Returns the status, or 0 if the server has only closed the connection. */
@@ -211,15 +345,27 @@ async function sendMalformed(sample: Sample, authorization: string): Promise<num
     const head = `${method} ${path} HTTP/1.1\r\nhost: a\r\nauthorization: ${authorization}\r\ncontent-length: ${bytes.length}\r\n\r\n`
     const socket = connect(Number(new URL(fixture.url).port), '127.0.0.1')
     let answer = ''
-    socket.on('data', (chunk: Buffer) => (answer += chunk.toString())).end(Buffer.concat([damage(Buffer.from(head)), bytes]))
+    socket
+      .on('data', (chunk: Buffer) => (answer += chunk.toString()))
+      .end(Buffer.concat([damage(Buffer.from(head)), bytes]))
     await once(socket, 'close').catch(() => undefined)
     return Number(answer.slice(9, 12))
   }
   const parts = path.split('/')
   const changed =
     kind <= 2 || body === undefined
-      ? { method: below(4) ? method : pick(['HEAD', 'PUT', 'PATCH', 'OPTIONS']), path: below(2) ? path + pick(ODD_PARTS) : parts.with(1 + below(parts.length - 1), pick(ODD_PARTS)).join('/') }
-      : { body: kind <= 4 || Buffer.isBuffer(body) ? damage(toBytes(body)) : JSON.stringify(mutate(body)) }
+      ? {
+          method: below(4) ? method : pick(['HEAD', 'PUT', 'PATCH', 'OPTIONS']),
+          path: below(2)
+            ? path + pick(ODD_PARTS)
+            : parts.with(1 + below(parts.length - 1), pick(ODD_PARTS)).join('/'),
+        }
+      : {
+          body:
+            kind <= 4 || Buffer.isBuffer(body)
+              ? damage(toBytes(body))
+              : JSON.stringify(mutate(body)),
+        }
   return (await call({ ...sample, ...changed }, authorization)).status
 }
 
@@ -231,7 +377,10 @@ test(`${MALFORMED_REQUESTS} malformed requests get no status 500, and change not
     while (left-- > 0) {
       // The reader's statements reach SQLite, and the last token is the only one that may call some routes.
       const sample = pick(samples)
-      const token = sample.method === 'GET' ? pick([tokens.tenant, tokens.root]) : pick([tokens.reader, tokens.tenant])
+      const token =
+        sample.method === 'GET'
+          ? pick([tokens.tenant, tokens.root])
+          : pick([tokens.reader, tokens.tenant])
       const status = await sendMalformed(sample, `Bearer ${token}`)
       statuses.set(status, (statuses.get(status) ?? 0) + 1)
     }
@@ -245,11 +394,13 @@ test(`${MALFORMED_REQUESTS} malformed requests get no status 500, and change not
 })
 
 test('with all rights, the requests of these tests are accepted', async () => {
-  const isLate = ({ method, body }: Sample): number => (method === 'DELETE' ? 2 : Buffer.isBuffer(body) ? 1 : 0)
+  const isLate = ({ method, body }: Sample): number =>
+    method === 'DELETE' ? 2 : Buffer.isBuffer(body) ? 1 : 0
   const outcomes = []
   for (const sample of samples.toSorted((a, b) => isLate(a) - isLate(b))) {
     const { status, text } = await call(sample, `Bearer ${tokens.root}`)
-    if (sample.route !== 'DELETE /api/activity/:id') expect([200, 302, 404], `${sample.route}: ${text}`).toContain(status)
+    if (sample.route !== 'DELETE /api/activity/:id')
+      expect([200, 302, 404], `${sample.route}: ${text}`).toContain(status)
     outcomes.push(text)
   }
   expect(outcomes.join()).toContain(CONFIDENTIAL)

@@ -44,10 +44,16 @@ class Bank {
       const id = this.verdicts.push('unknown') - 1
       const amount = 1 + this.#pick(9)
       const note = `insert into note values (${id})`
-      const move = (by: number): string => `update account set balance = balance + ${by} where id = ${this.#pick(ACCOUNTS)}`
+      const move = (by: number): string =>
+        `update account set balance = balance + ${by} where id = ${this.#pick(ACCOUNTS)}`
       const statements = [note, move(-amount), note, move(amount), note]
       const kind = this.#pick(4)
-      const transfer = kind === 0 ? this.#batch(statements) : kind === 1 ? this.#rqlite(statements) : this.#interactive(statements)
+      const transfer =
+        kind === 0
+          ? this.#batch(statements)
+          : kind === 1
+            ? this.#rqlite(statements)
+            : this.#interactive(statements)
       this.verdicts[id] = await transfer.catch(() => 'unknown' as const)
       await this.#read().catch(() => undefined)
     }
@@ -58,7 +64,9 @@ class Bank {
     const id = this.verdicts.push('unknown') - 1
     const stream = new HranaStream(this.urls[gateway]!, this.#token)
     const note = `insert into note values (${id})`
-    expect(await stream.run('begin', note, 'update account set balance = balance - 5 where id = 0')).toEqual(['ok', 'ok', 'ok'])
+    expect(
+      await stream.run('begin', note, 'update account set balance = balance - 5 where id = 0'),
+    ).toEqual(['ok', 'ok', 'ok'])
     return async () => {
       const rest = [note, 'update account set balance = balance + 5 where id = 1', note]
       this.verdicts[id] = await this.#finish(stream, rest)
@@ -93,7 +101,10 @@ class Bank {
   }
 
   async #batch(statements: readonly string[]): Promise<Verdict> {
-    const [batch] = await new HranaStream(this.#anyUrl(), this.#token).send(transactionOf(...statements), CLOSE)
+    const [batch] = await new HranaStream(this.#anyUrl(), this.#token).send(
+      transactionOf(...statements),
+      CLOSE,
+    )
     if (batch!.error) return batch!.error.code === 'OUTCOME_UNKNOWN' ? 'unknown' : 'failed'
     return batch!.response!.result!.step_results.at(-2) ? 'committed' : 'failed'
   }
@@ -105,7 +116,10 @@ class Bank {
   }
 
   async #read(): Promise<void> {
-    const response = await send(`${this.#anyUrl()}/db/query?q=select+balance+from+account`, this.#token)
+    const response = await send(
+      `${this.#anyUrl()}/db/query?q=select+balance+from+account`,
+      this.#token,
+    )
     const { results } = (await response.json()) as { results?: { values?: number[][] }[] }
     const balances = results?.[0]?.values?.flat()
     if (balances) this.reads.push({ at: this.verdicts.length, balances })
@@ -120,7 +134,9 @@ class Bank {
   }
 }
 
-async function startLoneGateway(addresses: string[]): Promise<{ child: ChildProcess; url: string }> {
+async function startLoneGateway(
+  addresses: string[],
+): Promise<{ child: ChildProcess; url: string }> {
   const args = [BUILT_MAIN, 'gateway', '--connect', addresses.join(), '--listen', '127.0.0.1:0']
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   onTestFinished(() => void child.kill('SIGKILL'))
@@ -131,8 +147,13 @@ async function startLoneGateway(addresses: string[]): Promise<{ child: ChildProc
 test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are killed`, async () => {
   await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
   const client = await cluster.connect()
-  await client.execute('create table account (id integer primary key, balance); create table note (transfer)')
-  await client.executeMany('insert into account values (?, ?)', Array.from({ length: ACCOUNTS }, (_, id) => [id, BALANCE]))
+  await client.execute(
+    'create table account (id integer primary key, balance); create table note (transfer)',
+  )
+  await client.executeMany(
+    'insert into account values (?, ?)',
+    Array.from({ length: ACCOUNTS }, (_, id) => [id, BALANCE]),
+  )
   await clusterOf(client).access.grant('bank', 'write', 'main')
   const bank = new Bank((await clusterOf(client).access.createToken('bank')).token)
   onTestFinished(() => void (bank.isOpen = false))
@@ -164,14 +185,24 @@ test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are kil
   bank.isOpen = false
   await Promise.all(workers)
 
-  const balances = (await client.query<{ balance: number }>('select balance from account')).map((row) => row.balance)
+  const balances = (await client.query<{ balance: number }>('select balance from account')).map(
+    (row) => row.balance,
+  )
   expect(checkBank([...bank.reads, { at: Infinity, balances }], ACCOUNTS * BALANCE)).toEqual([])
-  const counted = await client.query('select transfer, count(*) from note group by 1', [], { values: true })
+  const counted = await client.query('select transfer, count(*) from note group by 1', [], {
+    values: true,
+  })
   const notes = new Map(counted as [number, number][])
   const allowed = { committed: [3], failed: [0], unknown: [0, 3] }
-  expect([...bank.verdicts.entries()].filter(([id, verdict]) => !allowed[verdict].includes(notes.get(id) ?? 0))).toEqual([])
+  expect(
+    [...bank.verdicts.entries()].filter(
+      ([id, verdict]) => !allowed[verdict].includes(notes.get(id) ?? 0),
+    ),
+  ).toEqual([])
   expect(bank.lostStatements).toBeGreaterThanOrEqual(6)
   lone.child.kill('SIGTERM')
   expect(await once(lone.child, 'exit')).toEqual([0, null])
-  console.log(`${bank.committed} transfers, ${bank.reads.length} reads, ${bank.lostStatements} statements of lost transactions`)
+  console.log(
+    `${bank.committed} transfers, ${bank.reads.length} reads, ${bank.lostStatements} statements of lost transactions`,
+  )
 })

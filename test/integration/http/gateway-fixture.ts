@@ -85,8 +85,13 @@ export class HranaStream {
 
   /** @throws an Error with the status and code of a refusal */
   async send(...given: readonly Request[]): Promise<StreamResult[]> {
-    const requests = given.map((sql) => (typeof sql === 'string' ? { type: 'execute', stmt: { sql } } : sql))
-    const response = await send(`${this.url}/v3/pipeline`, this.token, { baton: this.baton, requests })
+    const requests = given.map((sql) =>
+      typeof sql === 'string' ? { type: 'execute', stmt: { sql } } : sql,
+    )
+    const response = await send(`${this.url}/v3/pipeline`, this.token, {
+      baton: this.baton,
+      requests,
+    })
     const body = (await response.json()) as {
       baton: string | null
       base_url: string | null
@@ -102,14 +107,19 @@ export class HranaStream {
   /** For each request: the code of its error, the first value of its rows, or `ok`. */
   async run(...requests: readonly Request[]): Promise<unknown[]> {
     const results = await this.send(...requests)
-    return results.map(({ error, response }) => error?.code ?? response?.result?.rows?.[0]?.[0]?.value ?? 'ok')
+    return results.map(
+      ({ error, response }) => error?.code ?? response?.result?.rows?.[0]?.[0]?.value ?? 'ok',
+    )
   }
 }
 
 /** A batch as `@libsql/client` sends it. */
 export function transactionOf(...statements: readonly string[]): object {
   const chain = ['BEGIN IMMEDIATE', ...statements, 'COMMIT']
-  const steps = chain.map((sql, i) => ({ stmt: { sql }, condition: i > 0 ? { type: 'ok', step: i - 1 } : null }))
+  const steps = chain.map((sql, i) => ({
+    stmt: { sql },
+    condition: i > 0 ? { type: 'ok', step: i - 1 } : null,
+  }))
   const condition = { type: 'not', cond: { type: 'ok', step: chain.length - 1 } }
   return { type: 'batch', batch: { steps: [...steps, { stmt: { sql: 'ROLLBACK' }, condition }] } }
 }

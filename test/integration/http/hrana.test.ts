@@ -2,7 +2,14 @@
 
 import { createGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { CLOSE, type GatewayFixture, HranaStream, send, startGateway, transactionOf } from './gateway-fixture.ts'
+import {
+  CLOSE,
+  type GatewayFixture,
+  HranaStream,
+  send,
+  startGateway,
+  transactionOf,
+} from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
 let token: string
@@ -28,12 +35,17 @@ describe('settings', () => {
   test('belong to their stream, and its baton takes them to any gateway', async () => {
     const [own, other] = [stream(), stream()]
     await own.run('pragma foreign_keys = off')
-    expect(await other.run('pragma foreign_keys', 'insert into child values (7)')).toEqual(['1', 'SQLITE_CONSTRAINT'])
+    expect(await other.run('pragma foreign_keys', 'insert into child values (7)')).toEqual([
+      '1',
+      'SQLITE_CONSTRAINT',
+    ])
     await using second = createGateway({ addresses: fixture.ql.node.addresses })
     const requests = [{ type: 'execute', stmt: { sql: 'drop table parent' } }]
     const body = JSON.stringify({ baton: own.baton, requests })
     const headers = { authorization: `Bearer ${token}` }
-    const response = await second.fetch(new Request('http://any/v2/pipeline', { method: 'POST', headers, body }))
+    const response = await second.fetch(
+      new Request('http://any/v2/pipeline', { method: 'POST', headers, body }),
+    )
     expect(await response.json()).toMatchObject({ results: [{ type: 'ok' }] })
     expect(await count('child')).toBe(1)
   })
@@ -45,12 +57,22 @@ describe('settings', () => {
     ['at the end of a script', [sequence('update parent set name = 1; pragma foreign_keys = off')]],
   ])('foreign_keys = OFF is refused %s, if the stream closes', async (_, requests) => {
     const [first] = await stream().send(...requests, CLOSE)
-    expect(first!.error).toMatchObject({ code: 'STATEMENT_REFUSED', message: expect.stringContaining("'turso'") })
+    expect(first!.error).toMatchObject({
+      code: 'STATEMENT_REFUSED',
+      message: expect.stringContaining("'turso'"),
+    })
   })
 
   test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
     const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'drop table parent']
-    expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual(['ok', 'ok', '1', 'ok', 'ok', 'ok'])
+    expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual([
+      'ok',
+      'ok',
+      '1',
+      'ok',
+      'ok',
+      'ok',
+    ])
     expect(await count('child')).toBe(1)
   })
 })
@@ -65,31 +87,53 @@ describe('transactions', () => {
   })
 
   test('a deferred constraint fails at COMMIT, after the results of the statements', async () => {
-    const [batch] = await stream().send(transactionOf('insert into child values (7) returning parent'))
+    const [batch] = await stream().send(
+      transactionOf('insert into child values (7) returning parent'),
+    )
     const { step_results: results, step_errors: errors } = batch!.response!.result!
-    expect(results.map((result) => result && result.rows)).toEqual([[], [[{ type: 'integer', value: '7' }]], null, []])
-    expect(errors.map((error) => error?.code)).toEqual([undefined, undefined, 'SQLITE_CONSTRAINT', undefined])
+    expect(results.map((result) => result && result.rows)).toEqual([
+      [],
+      [[{ type: 'integer', value: '7' }]],
+      null,
+      [],
+    ])
+    expect(errors.map((error) => error?.code)).toEqual([
+      undefined,
+      undefined,
+      'SQLITE_CONSTRAINT',
+      undefined,
+    ])
   })
 
   test('after a failed COMMIT, statements fail until ROLLBACK', async () => {
     const own = stream()
     await own.run('begin', 'insert into child values (7)')
     expect(await own.run('commit')).toEqual(['SQLITE_CONSTRAINT'])
-    expect(await own.run('insert into parent values (7, 7)', 'rollback', 'select count(*) from parent')).toEqual([
-      'TRANSACTION_ROLLED_BACK', 'ok', '1',
-    ])
+    expect(
+      await own.run('insert into parent values (7, 7)', 'rollback', 'select count(*) from parent'),
+    ).toEqual(['TRANSACTION_ROLLED_BACK', 'ok', '1'])
   })
 
   test('after a failed BEGIN, the rest of its request does not run', async () => {
     await fixture.ql.client.createDatabase('other')
     const own = new HranaStream(`${fixture.url}/d/other`, await fixture.tokenFor('read', 'other'))
-    expect(await own.run('begin immediate', 'select 1')).toEqual(['PERMISSION_DENIED', 'TRANSACTION_ROLLED_BACK'])
+    expect(await own.run('begin immediate', 'select 1')).toEqual([
+      'PERMISSION_DENIED',
+      'TRANSACTION_ROLLED_BACK',
+    ])
     expect(await own.run('select 1', 'begin', 'select 2', 'commit')).toEqual(['1', 'ok', '2', 'ok'])
   })
 
   test('SAVEPOINT begins one, and its RELEASE commits', async () => {
     const own = stream()
-    await own.run('savepoint "A"', 'delete from child', 'savepoint b', 'delete from parent', 'rollback to b', 'release b')
+    await own.run(
+      'savepoint "A"',
+      'delete from child',
+      'savepoint b',
+      'delete from parent',
+      'rollback to b',
+      'release b',
+    )
     expect(await count('child')).toBe(1)
     await own.run('release savepoint a')
     expect([await count('child'), await count('parent'), own.baseUrl]).toEqual([0, 1, null])
@@ -112,15 +156,27 @@ describe('transactions', () => {
 describe('ALTER COLUMN', () => {
   test('changes nothing if a row does not fit, and leaves foreign keys on', async () => {
     const alter = 'alter table parent alter column name to name text not null on conflict ignore'
-    const results = await stream().run('begin', alter, 'select count(*) from parent', 'pragma foreign_keys', 'commit', alter)
+    const results = await stream().run(
+      'begin',
+      alter,
+      'select count(*) from parent',
+      'pragma foreign_keys',
+      'commit',
+      alter,
+    )
     expect(results).toEqual(['ok', 'SQLITE_CONSTRAINT', '1', '1', 'ok', 'SQLITE_CONSTRAINT'])
     expect([await count('parent'), await count('child')]).toEqual([1, 1])
   })
 
-  test.each(['name text, more text', 'name text) strict', 'name ('])('refuses %s', async (definition) => {
-    expect(await stream().run(`alter table parent alter column name to ${definition}`)).toEqual(['SQLITE_ERROR'])
-    expect(await count('parent')).toBe(1)
-  })
+  test.each(['name text, more text', 'name text) strict', 'name ('])(
+    'refuses %s',
+    async (definition) => {
+      expect(await stream().run(`alter table parent alter column name to ${definition}`)).toEqual([
+        'SQLITE_ERROR',
+      ])
+      expect(await count('parent')).toBe(1)
+    },
+  )
 })
 
 test('stored SQL lasts for its stream', async () => {
@@ -129,11 +185,18 @@ test('stored SQL lasts for its stream', async () => {
   const store = { type: 'store_sql', sql_id: 1, sql: 'select 5' }
   expect(await own.run(store, store, stored)).toEqual(['ok', 'SQL_STORE_EXISTS', '5'])
   expect(await stream().run(stored)).toEqual(['SQL_NOT_FOUND'])
-  expect(await own.run(stored, { type: 'close_sql', sql_id: 1 }, stored)).toEqual(['5', 'ok', 'SQL_NOT_FOUND'])
+  expect(await own.run(stored, { type: 'close_sql', sql_id: 1 }, stored)).toEqual([
+    '5',
+    'ok',
+    'SQL_NOT_FOUND',
+  ])
 })
 
 test('describe has parameters and columns', async () => {
-  const [described] = await stream().send({ type: 'describe', sql: 'delete from parent where id in (?, :b) returning name' })
+  const [described] = await stream().send({
+    type: 'describe',
+    sql: 'delete from parent where id in (?, :b) returning name',
+  })
   expect(described!.response!.result).toEqual({
     params: [{ name: null }, { name: ':b' }],
     cols: [{ name: 'name', decltype: 'TEXT' }],
@@ -143,7 +206,8 @@ test('describe has parameters and columns', async () => {
 })
 
 describe('a cursor', () => {
-  const cursor = (...steps: object[]): Promise<Response> => send(`${fixture.url}/v3/cursor`, token, { batch: { steps } })
+  const cursor = (...steps: object[]): Promise<Response> =>
+    send(`${fixture.url}/v3/cursor`, token, { batch: { steps } })
 
   test('has the entries of each step that runs', async () => {
     const response = await cursor(
@@ -170,7 +234,9 @@ describe('a cursor', () => {
     const sql = 'with recursive n(i) as (values (1) union all select i + 1 from n) select i from n'
     const reader = (await cursor({ stmt: { sql } })).body!.getReader()
     const running = async (): Promise<number> =>
-      (await fixture.ql.cluster.activity()).activities.filter((each) => each.sql?.includes('recursive')).length
+      (await fixture.ql.cluster.activity()).activities.filter((each) =>
+        each.sql?.includes('recursive'),
+      ).length
     await reader.read()
     expect(await running()).toBe(1)
     await reader.cancel()

@@ -5,8 +5,10 @@ import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
 let token: string
-const text = async (path: string, body?: unknown): Promise<string> => (await send(fixture.url + path, token, body)).text()
-const json = async (path: string, body?: unknown): Promise<unknown> => JSON.parse(await text(path, body))
+const text = async (path: string, body?: unknown): Promise<string> =>
+  (await send(fixture.url + path, token, body)).text()
+const json = async (path: string, body?: unknown): Promise<unknown> =>
+  JSON.parse(await text(path, body))
 const count = async (table: string): Promise<unknown> =>
   (await fixture.ql.db.query(`select count(*) as n from ${table}`))[0]!['n']
 
@@ -31,15 +33,24 @@ test('numbers keep their type and all digits', async () => {
 })
 
 test('a request has writes and queries, also with rows as objects', async () => {
-  const body = ['insert into child values (1)', 'select * from parent', 'select id from parent where 0', '']
+  const body = [
+    'insert into child values (1)',
+    'select * from parent',
+    'select id from parent where 0',
+    '',
+  ]
   const types = { id: 'integer', done: 'boolean', at: 'datetime' }
   const results = [
     { last_insert_id: 2, rows_affected: 1, rows: null },
     { types, rows: [{ id: 1, done: true, at: '2026-01-02T03:04:05Z' }] },
     { types: { id: 'integer' }, rows: [] },
   ]
-  expect(await text('/db/request?associative&pretty', body)).toBe(`${JSON.stringify({ results }, null, 4)}\n`)
-  expect(await json('/db/query?q=select+id+from+parent+where+0&level=none&freshness=1m30s&timings')).toEqual({
+  expect(await text('/db/request?associative&pretty', body)).toBe(
+    `${JSON.stringify({ results }, null, 4)}\n`,
+  )
+  expect(
+    await json('/db/query?q=select+id+from+parent+where+0&level=none&freshness=1m30s&timings'),
+  ).toEqual({
     results: [{ columns: ['id'], types: ['integer'] }],
     time: expect.any(Number),
   })
@@ -51,22 +62,30 @@ test.each([
   'with a as (select 1) delete from child',
   'pragma user_version = 1',
 ])('a query cannot write: %s', async (sql) => {
-  expect(await json(`/db/query?q=${encodeURIComponent(sql)}`)).toEqual({ results: [{ error: expect.any(String) }] })
+  expect(await json(`/db/query?q=${encodeURIComponent(sql)}`)).toEqual({
+    results: [{ error: expect.any(String) }],
+  })
   expect(await count('child')).toBe(1)
 })
 
 test.each([
   ['a deferred constraint', '?transaction', ['delete from child', 'insert into child values (7)']],
   ['a COMMIT of its own', '?transaction', ['delete from child', 'commit', 'delete from parent']],
-  ['BEGIN without COMMIT', '', ['begin', 'delete from child']],
-])('a request that is rolled back for %s has an error in its last result', async (_, flags, body) => {
-  const { results } = (await json(`/db/execute${flags}`, body)) as { results: object[] }
-  expect(results.at(-1)).toEqual({ error: expect.any(String) })
-  expect(await count('child')).toBe(1)
-})
+  ['BEGIN without COMMIT', '', ['begin', 'wrong', 'delete from child']],
+])(
+  'a request that is rolled back for %s has an error in its last result',
+  async (_, flags, body) => {
+    const { results } = (await json(`/db/execute${flags}`, body)) as { results: object[] }
+    expect(results.at(-1)).toEqual({ error: expect.any(String) })
+    expect(await count('child')).toBe(1)
+  },
+)
 
 test('settings last for their request only', async () => {
-  for (const off of ['pragma foreign_keys = off', 'select 1; pragma foreign_keys = off; pragma recursive_triggers = on'])
+  for (const off of [
+    'pragma foreign_keys = off',
+    'select 1; pragma foreign_keys = off; pragma recursive_triggers = on',
+  ])
     for (const flags of ['', '?transaction'])
       expect(await text(`/db/execute${flags}`, [off])).toContain('would have no effect')
   await text('/db/execute', ['pragma foreign_keys = off; select 1', 'delete from parent'])
@@ -85,11 +104,15 @@ test('a backup is loaded, also in WAL mode', async () => {
 test('errors of the database and the token have their status', async () => {
   const root = await fixture.tokenFor('read', '*')
   expect((await send(`${fixture.url}/d/missing/db/query?q=select+1`, root)).status).toBe(404)
-  expect((await send(`${fixture.url}/db/execute?transaction`, root, ['delete from child'])).status).toBe(403)
+  expect(
+    (await send(`${fixture.url}/db/execute?transaction`, root, ['delete from child'])).status,
+  ).toBe(403)
 })
 
 test('the nodes name this gateway as the leader', async () => {
-  expect(await json('/nodes?ver=2')).toMatchObject({ nodes: [{ api_addr: fixture.url, leader: true, reachable: true }] })
+  expect(await json('/nodes?ver=2')).toMatchObject({
+    nodes: [{ api_addr: fixture.url, leader: true, reachable: true }],
+  })
   expect(await text('/readyz')).toContain('[+]leader ok')
   expect(await (await fetch(`${fixture.url}/readyz`)).text()).toBe('[+]node ok\n')
 })

@@ -11,7 +11,14 @@ import { open } from 'quorumlite'
 import { type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
-import { CLOSE, type GatewayFixture, HranaStream, send, startGateway, transactionOf } from './gateway-fixture.ts'
+import {
+  CLOSE,
+  type GatewayFixture,
+  HranaStream,
+  send,
+  startGateway,
+  transactionOf,
+} from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
 let token: string
@@ -24,11 +31,17 @@ beforeAll(async () => {
   token = await fixture.tokenFor('write', '*')
 })
 afterAll(() => fixture.close())
-beforeEach(async () => void (await fixture.ql.db.execute('drop table if exists t; create table t (n)')))
+beforeEach(
+  async () => void (await fixture.ql.db.execute('drop table if exists t; create table t (n)')),
+)
 
 /** Another gateway of the node. Returns its URL. */
 async function serve(options: Partial<ServeGatewayOptions>): Promise<string> {
-  const server = await serveGateway({ addresses: fixture.ql.node.addresses, listen: '127.0.0.1:0', ...options })
+  const server = await serveGateway({
+    addresses: fixture.ql.node.addresses,
+    listen: '127.0.0.1:0',
+    ...options,
+  })
   onTestFinished(() => server.close({ drainMs: 0 }))
   return server.url
 }
@@ -44,23 +57,27 @@ const head = (path: string, more: string): string =>
   `POST ${path} HTTP/1.1\r\nhost: a\r\nauthorization: Bearer ${token}\r\n${more}\r\n\r\n`
 
 describe('limits', () => {
-  test.each(['/v2/pipeline', '/db/execute', '/db/load'])('%s refuses large and slow bodies', async (path) => {
-    const url = await serve({ limits: { bodyBytesMax: 1000, bodyTimeoutMs: 300 } })
-    const chunk = `400\r\n${' '.repeat(1024)}\r\n`
-    const answers = await Promise.all([
-      exchange(url, head(path, 'content-length: 99999999999') + ' '.repeat(1024)),
-      exchange(url, head(path, 'transfer-encoding: chunked') + chunk),
-      exchange(url, `${head(path, 'content-length: 100')}[`),
-      exchange(url, `POST ${path} HTTP/1.1\r\nhost`),
-    ])
-    expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['413', '413', '408', '408'])
-    expect(answers[0]).toContain('limit bodyBytesMax')
-  })
+  test.each(['/v2/pipeline', '/db/execute', '/db/load'])(
+    '%s refuses large and slow bodies',
+    async (path) => {
+      const url = await serve({ limits: { bodyBytesMax: 1000, bodyTimeoutMs: 300 } })
+      const chunk = `400\r\n${' '.repeat(1024)}\r\n`
+      const answers = await Promise.all([
+        exchange(url, head(path, 'content-length: 99999999999') + ' '.repeat(1024)),
+        exchange(url, head(path, 'transfer-encoding: chunked') + chunk),
+        exchange(url, `${head(path, 'content-length: 100')}[`),
+        exchange(url, `POST ${path} HTTP/1.1\r\nhost`),
+      ])
+      expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['413', '413', '408', '408'])
+      expect(answers[0]).toContain('limit bodyBytesMax')
+    },
+  )
 
   test('bodies of one token leave memory for others, and release it', async () => {
     const url = await serve({ limits: { bodyBytesMax: 100_000, bodiesBytesMax: 200_000 } })
     const body = JSON.stringify(['select 1']).padEnd(60_000)
-    const statusOf = async (own: string): Promise<number> => (await send(`${url}/db/query`, own, body)).status
+    const statusOf = async (own: string): Promise<number> =>
+      (await send(`${url}/db/query`, own, body)).status
     const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
     expect(await statusOf(token)).toBe(200)
     socket.write(head('/db/query', 'content-length: 70000') + body)
@@ -72,7 +89,10 @@ describe('limits', () => {
 
   test('the results of a request share one limit, and a write beyond it is not committed', async () => {
     const stream = new HranaStream(await serve({ limits: { responseBytesMax: 100_000 } }), token)
-    const results = await stream.run('select zeroblob(60000)', 'insert into t values (1) returning zeroblob(60000)')
+    const results = await stream.run(
+      'select zeroblob(60000)',
+      'insert into t values (1) returning zeroblob(60000)',
+    )
     expect([results, await count()]).toEqual([['ok', 'RESPONSE_TOO_LARGE'], 0])
   })
 
@@ -80,7 +100,10 @@ describe('limits', () => {
     const stream = new HranaStream(await serve({ limits: { bodyBytesMax: 100_000 } }), token)
     const store = { type: 'store_sql', sql_id: 1, sql: 'select 1'.padEnd(50_000) }
     const steps = Array.from({ length: 100 }, () => ({ stmt: { sql_id: 1 } }))
-    expect(await stream.run(store, { type: 'batch', batch: { steps } })).toEqual(['ok', 'FRAME_TOO_LARGE'])
+    expect(await stream.run(store, { type: 'batch', batch: { steps } })).toEqual([
+      'ok',
+      'FRAME_TOO_LARGE',
+    ])
   })
 
   test('an idle transaction frees the writer, and its later statements fail', async () => {
@@ -88,7 +111,10 @@ describe('limits', () => {
     await stream.run('begin', 'insert into t values (1)')
     await fixture.ql.db.execute('insert into t values (2)')
     const timeouts = ['TRANSACTION_TIMEOUT', 'TRANSACTION_TIMEOUT']
-    expect([await stream.run('insert into t values (3)', 'commit'), await count()]).toEqual([timeouts, 1])
+    expect([await stream.run('insert into t values (3)', 'commit'), await count()]).toEqual([
+      timeouts,
+      1,
+    ])
   })
 
   test('streams are counted by token until they close', async () => {
@@ -99,8 +125,14 @@ describe('limits', () => {
     expect(await second.run('select 1')).toEqual(['1'])
     // Each replaces the one before it, and not the token with the transaction.
     for (let i = 0; i < 3; i++)
-      expect(await new HranaStream(url, await fixture.tokenFor('read', 'main')).run('select 1')).toEqual(['1'])
-    expect([await first.run('commit'), await second.run('begin readonly'), await count()]).toEqual([['ok'], ['ok'], 1])
+      expect(
+        await new HranaStream(url, await fixture.tokenFor('read', 'main')).run('select 1'),
+      ).toEqual(['1'])
+    expect([await first.run('commit'), await second.run('begin readonly'), await count()]).toEqual([
+      ['ok'],
+      ['ok'],
+      1,
+    ])
   })
 
   test('failed logins are limited, and tokens in use continue', async () => {
@@ -121,7 +153,8 @@ test('a write without an answer is reported as unknown, never as failed or rolle
       async open(...args) {
         const channel = await transport.open(...args)
         const onFrame = channel.onFrame.bind(channel)
-        channel.onFrame = (listener) => onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
+        channel.onFrame = (listener) =>
+          onFrame(listener && ((frame) => void (isDeaf || listener(frame))))
         return channel
       },
     }
@@ -143,32 +176,53 @@ test('a write without an answer is reported as unknown, never as failed or rolle
     }),
   ])
   const unknown = 'OUTCOME_UNKNOWN'
-  const ofRqlite = [409, { results: [], code: unknown, error: expect.stringContaining('may have been committed') }]
-  expect(answers).toEqual([[unknown, 'ok'], [unknown, 'ok'], [unknown, unknown, unknown], ofRqlite, ofRqlite])
+  const ofRqlite = [
+    409,
+    { results: [], code: unknown, error: expect.stringContaining('may have been committed') },
+  ]
+  expect(answers).toEqual([
+    [unknown, 'ok'],
+    [unknown, 'ok'],
+    [unknown, unknown, unknown],
+    ofRqlite,
+    ofRqlite,
+  ])
   expect([await count(), await count('second')]).toEqual([6, 1])
   isDeaf = false
 })
 
 describe('listening', () => {
-  test.each(['0.0.0.0:0', ':0', '[::]:0', '192.0.2.1:0'])('plain HTTP on %s is refused before a directory exists', async (listen) => {
-    const dataDir = join(fixture.directory, 'never')
-    await expect(open({ dataDir, bootstrap: true, http: { listen } })).rejects.toThrow(/plain text: give tls/)
-    expect(existsSync(dataDir)).toBe(false)
-  })
+  test.each(['0.0.0.0:0', ':0', '[::]:0', '192.0.2.1:0'])(
+    'plain HTTP on %s is refused before a directory exists',
+    async (listen) => {
+      const dataDir = join(fixture.directory, 'never')
+      await expect(open({ dataDir, bootstrap: true, http: { listen } })).rejects.toThrow(
+        /plain text: give tls/,
+      )
+      expect(existsSync(dataDir)).toBe(false)
+    },
+  )
 
   test('wrong options and a port in use are reported', async () => {
-    const start = (...args: string[]) => quorumlite('start', '--data', join(fixture.directory, 'never'), '-b', ...args)
+    const start = (...args: string[]) =>
+      quorumlite('start', '--data', join(fixture.directory, 'never'), '-b', ...args)
     expect((await start('--http', new URL(fixture.url).host)).err).toContain('LISTEN_FAILED')
-    expect((await start('--http', '127.0.0.1:0', '--http-limit', 'bodyBytes=1')).err).toContain('http.limits.bodyBytesMax')
+    expect((await start('--http', '127.0.0.1:0', '--http-limit', 'bodyBytes=1')).err).toContain(
+      'http.limits.bodyBytesMax',
+    )
     expect((await start('--insecure')).err).toContain('need --http')
     expect((await quorumlite('gateway')).err).toContain('--connect ADDRESS is missing')
   })
 
-  test('a renewed certificate is used without a restart, and a broken one is not', async ({ skip }) => {
+  test('a renewed certificate is used without a restart, and a broken one is not', async ({
+    skip,
+  }) => {
     const path = (name: string): string => join(fixture.directory, name)
     const generate = (name: string): void => {
       const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
-      const args = `req -x509 ${key} -subj /CN=${name} -keyout ${name}.key -out ${name}.pem`.split(' ')
+      const args = `req -x509 ${key} -subj /CN=${name} -keyout ${name}.key -out ${name}.pem`.split(
+        ' ',
+      )
       execFileSync('openssl', args, { cwd: fixture.directory, stdio: 'ignore' })
     }
     try {
@@ -177,10 +231,18 @@ describe('listening', () => {
       skip('openssl is not installed')
     }
     const errors: string[] = []
-    const logger = { info: () => undefined, error: (_: object, message: string) => void errors.push(message) }
-    const url = await serve({ tls: { cert: { file: path('old.pem') }, key: { file: path('old.key') } }, logger })
+    const logger = {
+      info: () => undefined,
+      error: (_: object, message: string) => void errors.push(message),
+    }
+    const url = await serve({
+      tls: { cert: { file: path('old.pem') }, key: { file: path('old.key') } },
+      logger,
+    })
     const subject = async (): Promise<unknown> => {
-      const socket = connectTls(Number(new URL(url).port), '127.0.0.1', { rejectUnauthorized: false })
+      const socket = connectTls(Number(new URL(url).port), '127.0.0.1', {
+        rejectUnauthorized: false,
+      })
       await once(socket, 'secureConnect')
       const name = socket.getPeerCertificate().subject.CN
       socket.write(`${head('/db/query', 'connection: close\r\ncontent-length: 12')}["select 7"]`)
@@ -202,8 +264,14 @@ describe('listening', () => {
       const response = await fetch(`${base}/db/query?q=select+1`, { method, headers })
       return response.ok && response.headers.get('access-control-allow-origin')
     }
-    expect([await allowed(url, origin), await allowed(url, origin, 'OPTIONS')]).toEqual([origin, origin])
-    expect([await allowed(url, 'https://other.example.com'), await allowed(fixture.url, origin)]).toEqual([null, null])
+    expect([await allowed(url, origin), await allowed(url, origin, 'OPTIONS')]).toEqual([
+      origin,
+      origin,
+    ])
+    expect([
+      await allowed(url, 'https://other.example.com'),
+      await allowed(fixture.url, origin),
+    ]).toEqual([null, null])
     expect(await (await send(`${url}/db/query?q=select+1`, token)).text()).toContain('[[1]]')
   })
 
@@ -212,20 +280,27 @@ describe('listening', () => {
   })
 })
 
-test.each([false, true])('a service loads the gateway only if it has one: %s', async (hasGateway) => {
-  const hooks = `import { writeSync } from 'node:fs'
+test.each([false, true])(
+  'a service loads the gateway only if it has one: %s',
+  async (hasGateway) => {
+    const hooks = `import { writeSync } from 'node:fs'
     export const load = (url, context, next) => (writeSync(1, url + '\\n'), next(url, context))`
-  const options = {
-    dataDir: join(fixture.directory, `service-${hasGateway}`),
-    bootstrap: true,
-    threads: 'inline',
-    ...(hasGateway && { http: { listen: '127.0.0.1:0' } }),
-  }
-  const program = `import { register } from 'node:module'
+    const options = {
+      dataDir: join(fixture.directory, `service-${hasGateway}`),
+      bootstrap: true,
+      threads: 'inline',
+      ...(hasGateway && { http: { listen: '127.0.0.1:0' } }),
+    }
+    const program = `import { register } from 'node:module'
     register(${JSON.stringify(`data:text/javascript,${encodeURIComponent(hooks)}`)})
     const { open } = await import('quorumlite')
     await (await open(${JSON.stringify(options)})).close()`
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])
-  expect(stdout).toContain('/packages/client/')
-  expect(/\/packages\/http\/|\/hono\/|\/valibot\//.test(stdout)).toBe(hasGateway)
-})
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      '--input-type=module',
+      '--eval',
+      program,
+    ])
+    expect(stdout).toContain('/packages/client/')
+    expect(/\/packages\/http\/|\/hono\/|\/valibot\//.test(stdout)).toBe(hasGateway)
+  },
+)

@@ -91,7 +91,7 @@ export async function runSteps(
   const { outcomes } = runner
   try {
     await runner.run()
-    if (session.isAutocommit || outcomes.some((outcome) => outcome?.error))
+    if (session.isAutocommit || outcomes.findLast(Boolean)?.error)
       return { outcomes, error: undefined }
     const message = 'the request has begun a transaction without a COMMIT, so it was rolled back'
     return failLast(
