@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { PRODUCT_VERSION } from '@quorumlite/node'
 import { importProduct } from '../cluster/base-build.ts'
 import { describeMachine } from '../machine.ts'
 import { drawChart } from '../peers/chart.ts'
@@ -27,7 +26,7 @@ export const peers: Suite = {
     const loads = LOADS.filter(({ name }) => options.selects(name))
     if (loads.length === 0) return []
     if (process.platform !== 'linux') throw new Error('peers needs Linux: it reads /proc')
-    const versions = new Map([['quorumlite', PRODUCT_VERSION]])
+    const versions = new Map<string, string>()
     const addVersion = (what: string, version: string): void => {
       versions.set(what, version)
       options.addVersion(what, version)

@@ -2,6 +2,7 @@
 // the result. https://etcd.io/docs/v3.4/dev-guide/api_reference_v3/
 
 import { connect, type ClientHttp2Session } from 'node:http2'
+import { setImmediate } from 'node:timers/promises'
 import protobuf from 'protobufjs'
 import type { KeyValueClient } from './client.ts'
 
@@ -49,6 +50,8 @@ export class EtcdClient implements KeyValueClient {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // Node 20 uses freed memory if a session with open streams is destroyed while it reads a response.
+    await setImmediate()
     this.#session.destroy()
   }
 
