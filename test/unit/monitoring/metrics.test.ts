@@ -6,7 +6,7 @@ import {
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { MetricRegistry, SERIES_MAX } from '../../../packages/node/src/monitoring/metrics.ts'
-import { toFigures } from '../../../packages/quorumlite/src/cli/top/node-figures.ts'
+import { toFigures } from '../../../packages/cluster/src/node-figures.ts'
 
 test('the text for Prometheus has cumulative buckets in seconds, and escaped labels', () => {
   const metrics = new MetricRegistry()

@@ -1,6 +1,6 @@
 import { printable } from '../output.ts'
 import { displayWidth, fit, pad } from '../shell/rendering/display-width.ts'
-import type { Figures, NodeFigures } from './node-figures.ts'
+import type { Figures, NodeFigures } from '@quorumlite/cluster'
 
 export interface ViewLine {
   readonly text: string

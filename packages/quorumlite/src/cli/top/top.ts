@@ -1,10 +1,9 @@
 import { setTimeout } from 'node:timers/promises'
-import { clusterOf, type MemberMetrics } from '@quorumlite/cluster'
+import { clusterOf, type MemberMetrics, toFigures } from '@quorumlite/cluster'
 import type { DefineCommand } from '../command.ts'
 import { connectBy, withConnection } from '../connection.ts'
 import { integer } from '../parsers.ts'
 import { toJson } from '../output.ts'
-import { toFigures } from './node-figures.ts'
 import { Screen } from './screen.ts'
 import { renderView } from './top-view.ts'
 

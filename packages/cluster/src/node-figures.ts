@@ -1,5 +1,5 @@
-import type { MemberMetrics } from '@quorumlite/cluster'
 import type { Metrics, MetricSample, SlowStatement } from '@quorumlite/wire'
+import type { MemberMetrics } from './metrics.ts'
 
 type Figure =
   | 'term'
@@ -27,7 +27,7 @@ type Figure =
 /** Undefined: not known, or nothing has happened in the interval. */
 export type Figures = Readonly<Record<Figure, number | undefined>>
 
-/** What `top` shows of one node. Rates and percentiles are those of the last interval. */
+/** What `top` and the console show of one node. Rates and percentiles are those of the last interval. */
 export interface NodeFigures extends Figures {
   readonly nodeId: number
   readonly name: string
