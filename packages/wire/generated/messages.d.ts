@@ -985,6 +985,11 @@ export interface NodeStatus {
   /** What an archiver has told this node last, and the check of its own option `archive`. */
   readonly archive?: ArchiveStatus | undefined
   readonly archiveCheck?: ArchiveCheck | undefined
+  /**
+   * The principal of the token that has asked. Absent for the cluster secret, with
+   * `withoutDatabases`, and in release 0.2.
+   */
+  readonly caller?: PrincipalState | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>

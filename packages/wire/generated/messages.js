@@ -6791,6 +6791,7 @@ export const NodeStatus = {
     integrity: IntegrityStatus.create(),
     voterTarget: 0,
     limits: [],
+    caller: undefined,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -6912,6 +6913,7 @@ export const NodeStatus = {
     if (m.archive != null) ArchiveStatus.encode(m.archive, w.uint32(2722).fork(), q + 1).ldelim()
     if (m.archiveCheck != null)
       ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
+    if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7151,6 +7153,12 @@ export const NodeStatus = {
         case 341: {
           if (u !== 2) break
           m.archiveCheck = ArchiveCheck.decode(r, r.size(), undefined, q + 1, m.archiveCheck)
+          continue
+        }
+        case 350: {
+          if (u !== 2) break
+          m.caller = PrincipalState.decode(r, r.size(), undefined, q + 1, m.caller)
+
           continue
         }
       }

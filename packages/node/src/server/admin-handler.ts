@@ -1,6 +1,8 @@
 import type { ClientRequest } from '@quorumlite/wire'
 import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { Replica } from '../replica/replica.ts'
+import { encodePrincipal } from '../replica/state-machine/access-table.ts'
+import type { Login } from './access/login.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Responder } from './responder.ts'
 
@@ -14,20 +16,23 @@ export function handleAdminRequest(
   replica: Replica,
   quotas: ClientQuotas,
   archive: ArchiveMonitor,
-  remotePeer: string,
+  login: Login,
   body: Body,
   responder: Responder,
 ): void {
   if (body.kind !== 'status') {
-    changeCluster(replica, remotePeer, body, responder).catch((cause: unknown) =>
+    changeCluster(replica, login.peer, body, responder).catch((cause: unknown) =>
       responder.fail(cause),
     )
     return
   }
   const respond = (): void =>
     responder.sendInTurn(() => {
-      const limits = body.value.withoutDatabases ? [] : quotas.usage()
-      return { kind: 'status', value: { ...replica.status(body.value), ...archive.status, limits } }
+      const isBrief = body.value.withoutDatabases
+      const limits = isBrief ? [] : quotas.usage()
+      const caller = !isBrief && login.tokenId && { caller: encodePrincipal(login.principal) }
+      const value = { ...replica.status(body.value), ...archive.status, limits, ...caller }
+      return { kind: 'status', value }
     })
   // Many clients send this request at the same time when the leader is lost: it must be cheap.
   if (body.value.withoutDatabases) replica.leadership.waiters.wait(body.value, respond)

@@ -357,7 +357,7 @@ export class ClientConnection implements ActiveClient {
           this.#replica,
           this.#quotas,
           this.#archive,
-          this.#channel.remotePeer,
+          this.#login,
           body,
           responder,
         )

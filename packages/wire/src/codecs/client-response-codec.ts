@@ -68,11 +68,12 @@ function readBody(body: Body): ClientResponseBody {
   }
 }
 
-function readNodeStatus(status: pb.NodeStatus): NodeStatus {
+function readNodeStatus({ caller, ...status }: pb.NodeStatus): NodeStatus {
   checkRoleRecords(status)
   const { current, supported, accepted } = status.clusterVersion
   return {
     ...status,
+    ...(caller && { caller: readPrincipalState(caller) }),
     databases: status.databases.map(readDatabaseState),
     clusterVersion: {
       current: current || FIRST_CLUSTER_VERSION,

@@ -1,6 +1,7 @@
 // What a node reports about itself.
 
 import type * as pb from '../../generated/messages.js'
+import type { PrincipalState } from './access.ts'
 import type { DatabaseState } from './replicated-state.ts'
 import type { RoleRecords } from './roles.ts'
 
@@ -19,7 +20,9 @@ export type {
 } from '../../generated/messages.js'
 
 export interface NodeStatus
-  extends Omit<pb.NodeStatus, 'databases' | keyof RoleRecords>, RoleRecords {
+  extends Omit<pb.NodeStatus, 'databases' | 'caller' | keyof RoleRecords>, RoleRecords {
   /** At `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
+  /** The principal of the token that has asked. Absent for the cluster secret, and in release 0.2. */
+  readonly caller?: PrincipalState
 }

@@ -6,6 +6,7 @@ import {
   type AccessChanges,
   type AccessList,
   type AccessRole,
+  type PrincipalState,
   type ReplicatedState,
   type TokenState,
   JOIN_PRINCIPAL,
@@ -112,11 +113,7 @@ export class AccessTable {
   }
 
   encode(): AccessState {
-    const principals = [...this.#principals.values()].map(({ id, name, grants }) => ({
-      id,
-      name,
-      grants: [...grants].map(([database, role]) => ({ database, role })),
-    }))
+    const principals = [...this.#principals.values()].map(encodePrincipal)
     return { principals, tokens: [...this.#tokens.values()] }
   }
 
@@ -184,6 +181,10 @@ export class AccessTable {
     const message = `the cluster has ${count} principals, grants and tokens (limit accessRecordsMax)`
     return new QuorumliteError('TOO_MANY_ACCESS_RECORDS', message)
   }
+}
+
+export function encodePrincipal({ id, name, grants }: Principal): PrincipalState {
+  return { id, name, grants: [...grants].map(([database, role]) => ({ database, role })) }
 }
 
 const EXPIRED_RETENTION_MS = 24 * 3_600_000
