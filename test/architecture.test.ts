@@ -10,7 +10,7 @@ import {
 import { findDeepImports, findImportCycle, findUpwardImports } from './architecture/structure.ts'
 
 const folderOf = (name: string): string => `packages/${name.replace('@quorumlite/', '')}`
-const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`, '.ts')
+const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`, '.ts', '.tsx')
 
 interface Manifest {
   readonly name: string
@@ -85,10 +85,11 @@ describe.each([...table])('%s', (name, allowed) => {
 
   test('imports only its dependencies and modules of Node', () => {
     const declared = [name, ...declaredBy(name)]
-    // Users do not install these: only what src/vendor imports is copied into the package.
+    // Users do not install these: only what src/vendor or the console imports is copied into the package.
     const vendored = Object.keys(manifestOf(name).devDependencies ?? {})
     const isVendored = (path: string, { from, typeOnly }: Import): boolean =>
-      (typeOnly || path.includes('/src/vendor/')) && vendored.includes(packageOf(from) ?? '')
+      (typeOnly || /\/src\/vendor\/|^packages\/console\//.test(path)) &&
+      vendored.includes(packageOf(from) ?? '')
     const strangers = sourcesOf(name).flatMap((path) =>
       importsOf(path)
         .filter((each) => !isVendored(path, each))
@@ -104,7 +105,7 @@ describe.each([...table])('%s', (name, allowed) => {
   test('imports its own files with their extension', () => {
     const wrong = sourcesOf(name).flatMap((path) =>
       importsOf(path)
-        .filter(({ from }) => from.startsWith('.') && !/\.(ts|js)$/.test(from))
+        .filter(({ from }) => from.startsWith('.') && !/\.(tsx?|js)$/.test(from))
         .map(({ from }) => `${path} imports ${from}`),
     )
     expect(wrong).toEqual([])
@@ -201,7 +202,7 @@ test.each([
   [
     'instanceof Uint8Array',
     'fails for arrays of another context: use isUint8Array',
-    /\/(cli|libp2p)\//,
+    /\/(cli|libp2p)\/|^packages\/console\//,
   ],
   ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
   ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],

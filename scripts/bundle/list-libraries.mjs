@@ -4,12 +4,14 @@ import { join } from 'node:path'
 /**
  * A plugin that lists the libraries in a bundle, which no lockfile of a user shows: their licences
  * in LICENSES.txt, and a software bill of materials in sbom.cdx.json.
+ *
+ * @param copied files of libraries that are in the bundle without being modules
  */
-export function listLibraries() {
+export function listLibraries(copied = []) {
   return {
     name: 'list-libraries',
     generateBundle() {
-      const folders = [...this.getModuleIds()].flatMap(
+      const folders = [...this.getModuleIds(), ...copied].flatMap(
         (id) => /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/.exec(id)?.[0] ?? [],
       )
       // npm may install the same version in several folders.

@@ -47,7 +47,9 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-const SOURCES = filesBelow('packages', '.ts').filter((path) => /^packages\/[^/]+\/src\//.test(path))
+const SOURCES = filesBelow('packages', '.ts', '.tsx').filter((path) =>
+  /^packages\/[^/]+\/src\//.test(path),
+)
 
 function sourcesOf(name: string): string[] {
   return SOURCES.filter((path) => path.startsWith(`packages/${name}/src/`))

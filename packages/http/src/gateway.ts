@@ -71,7 +71,7 @@ function createApp(context: GatewayContext): Hono<GatewayEnv> {
   for (const routes of [createHranaRoutes(context), createRqliteRoutes(context)])
     app.route('/', routes).route('/d/:database', routes)
   app.route('/api', createApiRoutes(context))
-  if (hasConsole) app.route('/console', createConsoleRoutes(context))
+  if (hasConsole) app.route('/', createConsoleRoutes())
   app.notFound((c) => {
     const message = `there is no endpoint for ${c.req.method} at this path`
     // `@libsql/client` drops the last part of a URL that does not end with a slash.

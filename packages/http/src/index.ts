@@ -3,6 +3,7 @@
 // First, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
+export type { GatewayArchive } from './api/gateway-archive.ts'
 export type { TlsOptions } from './certificate.ts'
 export { createGateway, type Gateway } from './gateway.ts'
 export type { GatewayLimits, GatewayLogger, GatewayOptions, GatewaySettings } from './options.ts'

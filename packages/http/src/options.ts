@@ -1,5 +1,6 @@
 import { ADDRESS_RULE, type Dialer } from '@quorumlite/transport'
 import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@quorumlite/wire'
+import type { GatewayArchive } from './api/gateway-archive.ts'
 
 /** Sizes are in bytes, times in milliseconds. docs/http.md says what happens beyond each. */
 export interface GatewayLimits {
@@ -60,6 +61,11 @@ export interface GatewaySettings {
    * transaction there. Set it if several gateways are behind one load balancer. Default: none.
    */
   readonly url?: string | undefined
+  /**
+   * The archive of this cluster, from `openArchive`. Tokens with the role `admin` for all databases
+   * can then list it, and restore from it. Default: none, or that of the node's option `archive`.
+   */
+  readonly archive?: GatewayArchive | undefined
   readonly limits?: Partial<GatewayLimits> | undefined
   /** Gets unexpected errors and changes of the certificate; never SQL or tokens. Default: none. */
   readonly logger?: GatewayLogger | undefined
@@ -90,6 +96,7 @@ export const SETTINGS_RULES: OptionRules<GatewaySettings> = {
       Object.keys(DEFAULT_LIMITS).map((name) => [name, rule.integer(1, 2 ** 31 - 1)]),
     ),
   ),
+  archive: rule.withMethods('list', 'restoreInto'),
   logger: rule.withMethods('info', 'error'),
 }
 

@@ -1,9 +1,27 @@
 import { Hono } from 'hono'
 import type { GatewayContext, GatewayEnv } from '../context.ts'
+import { ACCESS_ENDPOINTS } from './access.ts'
+import { ACTIVITY_ENDPOINTS } from './activity.ts'
+import { ARCHIVE_ENDPOINTS } from './archive.ts'
+import { CLUSTER_ENDPOINTS } from './cluster.ts'
+import { DATABASE_ENDPOINTS } from './databases.ts'
 
-/** The endpoints under `/api`. */
-export function createApiRoutes({ authenticate }: GatewayContext): Hono<GatewayEnv> {
-  return new Hono<GatewayEnv>().get('/databases', authenticate, async (c) =>
-    c.json(await c.var.client.databases()),
-  )
+const ENDPOINTS = {
+  cluster: CLUSTER_ENDPOINTS,
+  activity: ACTIVITY_ENDPOINTS,
+  databases: DATABASE_ENDPOINTS,
+  archive: ARCHIVE_ENDPOINTS,
+  access: ACCESS_ENDPOINTS,
+}
+
+/** The endpoints under `/api`. Only their description needs no token. */
+export function createApiRoutes(context: GatewayContext): Hono<GatewayEnv> {
+  const routes = new Hono<GatewayEnv>()
+  for (const each of Object.values(ENDPOINTS).flat())
+    routes.on(each.method, each.path, context.authenticate, (c) => each.answer(c, context))
+  let description: Promise<object> | undefined
+  return routes.get('/openapi.json', async (c) => {
+    description ??= import('./openapi.ts').then(({ toOpenApi }) => toOpenApi(ENDPOINTS))
+    return c.json(await description)
+  })
 }

@@ -1,7 +1,77 @@
+import { createHash } from 'node:crypto'
+import { readdir, readFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+import { dirname, extname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { gzip } from 'node:zlib'
 import { Hono } from 'hono'
-import type { GatewayContext, GatewayEnv } from '../context.ts'
+import type { GatewayEnv } from '../context.ts'
 
-/** The files under `/console`. */
-export function createConsoleRoutes(_context: GatewayContext): Hono<GatewayEnv> {
-  return new Hono<GatewayEnv>()
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.txt': 'text/plain; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.woff2': 'font/woff2',
+}
+
+/** The page holds a token, and shows what tenants have stored: it can run only its own script, and reach only this gateway. */
+const POLICY = [
+  "default-src 'none'",
+  ...['script', 'style', 'img', 'font', 'connect'].map((kind) => `${kind}-src 'self'`),
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join('; ')
+
+interface StaticFile {
+  readonly type: string
+  readonly etag: string
+  readonly plain: Uint8Array<ArrayBuffer>
+  readonly compressed: Uint8Array<ArrayBuffer>
+}
+
+/** The files of @quorumlite/console under `/console/`. They are read at the first request, and contain no data. */
+export function createConsoleRoutes(): Hono<GatewayEnv> {
+  let loading: Promise<Map<string, StaticFile>> | undefined
+  const routes = new Hono<GatewayEnv>()
+  // Relative, so that they also work where a server has mounted the gateway under a prefix.
+  routes.on('GET', ['/', '/console'], (c) => c.redirect('console/'))
+  return routes.on('GET', ['/console/', '/console/:file'], async (c) => {
+    loading ??= loadFiles().catch((error: unknown) => {
+      loading = undefined
+      throw error
+    })
+    const file = (await loading).get(c.req.param('file') ?? 'index.html')
+    if (!file) return c.notFound()
+    const headers = {
+      'content-type': file.type,
+      'content-security-policy': POLICY,
+      'x-content-type-options': 'nosniff',
+      'referrer-policy': 'no-referrer',
+      'cross-origin-opener-policy': 'same-origin',
+      'cache-control': 'no-cache',
+      vary: 'accept-encoding',
+      etag: file.etag,
+    }
+    if (c.req.header('if-none-match') === file.etag) return c.body(null, 304, headers)
+    return c.req.header('accept-encoding')?.includes('gzip')
+      ? c.body(file.compressed, 200, { ...headers, 'content-encoding': 'gzip' })
+      : c.body(file.plain, 200, headers)
+  })
+}
+
+async function loadFiles(): Promise<Map<string, StaticFile>> {
+  const folder = dirname(createRequire(import.meta.url).resolve('@quorumlite/console/index.html'))
+  const files = new Map<string, StaticFile>()
+  for (const name of await readdir(folder)) {
+    const type = TYPES[extname(name)]
+    if (!type) continue
+    const plain = await readFile(join(folder, name))
+    const etag = `W/"${createHash('sha256').update(plain).digest('base64url')}"`
+    files.set(name, { type, etag, plain, compressed: await promisify(gzip)(plain) })
+  }
+  return files
 }

@@ -1,0 +1,65 @@
+import { type Gateway, noResponse } from './gateway.ts'
+
+/** From 0 to 1. */
+type OnProgress = (share: number) => void
+
+export async function exportDatabase(
+  gateway: Gateway,
+  name: string,
+  onProgress: OnProgress,
+): Promise<Blob> {
+  const response = await gateway.fetch('GET', ['api', 'databases', name, 'file'])
+  const total = Number(response.headers.get('content-length'))
+  let received = 0
+  const counter = new TransformStream<Uint8Array, Uint8Array>({
+    transform(chunk, controller) {
+      onProgress((received += chunk.length) / total)
+      controller.enqueue(chunk)
+    },
+  })
+  // A browser keeps a large blob on disk.
+  return new Response(response.body!.pipeThrough(counter)).blob().catch(() => {
+    throw noResponse('GET')
+  })
+}
+
+/** Uses XMLHttpRequest, because `fetch` does not report the progress of an upload. */
+export async function importDatabase(
+  gateway: Gateway,
+  { name, file, replace }: { name: string; file: Blob; replace: boolean },
+  onProgress: OnProgress,
+): Promise<void> {
+  const url = gateway.urlOf(['api', 'databases', name, 'file'])
+  url.searchParams.set('replace', String(replace))
+  const request = new XMLHttpRequest()
+  request.open('PUT', url)
+  request.setRequestHeader('authorization', gateway.authorization.authorization)
+  request.upload.onprogress = ({ loaded, total }) => onProgress(loaded / total)
+  const ended = new Promise((resolve) => (request.onloadend = resolve))
+  request.send((await isInWalMode(file)) ? inRollbackMode(file) : file)
+  await ended
+  if (request.status === 0) throw noResponse('PUT')
+  if (request.status !== 200) throw gateway.toError(request.status, request.responseText)
+}
+
+/** The two bytes at this offset are 1 for a rollback journal, 2 for WAL. https://sqlite.org/fileformat.html */
+const VERSIONS_OFFSET = 18
+
+export async function isInWalMode(file: Blob): Promise<boolean> {
+  const versions = await file.slice(VERSIONS_OFFSET, VERSIONS_OFFSET + 2).arrayBuffer()
+  return new Uint8Array(versions).join() === '2,2'
+}
+
+function inRollbackMode(file: Blob): Blob {
+  const [before, after] = [file.slice(0, VERSIONS_OFFSET), file.slice(VERSIONS_OFFSET + 2)]
+  return new Blob([before, Uint8Array.of(1, 1), after])
+}
+
+export function saveFile(name: string, content: Blob): void {
+  const link = document.createElement('a')
+  link.href = URL.createObjectURL(content)
+  link.download = name
+  link.click()
+  // The download starts after this task.
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
+}

@@ -1,0 +1,90 @@
+import type { Resources } from './types.ts'
+
+/** An error that the gateway has reported, or the lack of a response. */
+export class GatewayError extends Error {
+  readonly code: string
+  readonly hint: string | undefined
+
+  constructor({ code, message, hint }: ErrorBody) {
+    super(message)
+    this.code = code ?? 'ERROR'
+    this.hint = hint
+  }
+}
+
+export interface ErrorBody {
+  readonly code?: string | null | undefined
+  readonly message: string
+  readonly hint?: string | undefined
+}
+
+type Signal = AbortSignal | undefined
+
+/** The HTTP API, with the token of the user. */
+export class Gateway {
+  readonly #root: URL
+  readonly #token: string
+  readonly #onRefused: () => void
+
+  /** @param onRefused is called when the token is not, or no longer, valid */
+  constructor(root: URL, token: string, onRefused: () => void) {
+    this.#root = root
+    this.#token = token
+    this.#onRefused = onRefused
+  }
+
+  async get<Path extends keyof Resources>(path: Path, signal?: Signal): Promise<Resources[Path]> {
+    const response = await this.fetch('GET', ['api', ...path.split('/')], undefined, signal)
+    return (await response.json()) as Resources[Path]
+  }
+
+  /** @param path the segments below `api/` */
+  async send<T>(method: string, path: string[], body?: object): Promise<T> {
+    const response = await this.fetch(method, ['api', ...path], body)
+    return (await response.json()) as T
+  }
+
+  /** Resolves only with a successful response. @throws GatewayError */
+  async fetch(method: string, path: string[], body?: object, signal?: Signal): Promise<Response> {
+    const response = await fetch(this.urlOf(path), {
+      method,
+      headers: { ...this.authorization, ...(body && { 'content-type': 'application/json' }) },
+      body: body ? JSON.stringify(body) : null,
+      signal: signal ?? null,
+    }).catch((cause: unknown) => {
+      throw signal?.aborted ? cause : noResponse(method)
+    })
+    if (response.ok) return response
+    throw this.toError(response.status, await response.text())
+  }
+
+  urlOf(path: string[]): URL {
+    return new URL(path.map(encodeURIComponent).join('/'), this.#root)
+  }
+
+  get authorization(): { authorization: string } {
+    return { authorization: `Bearer ${this.#token}` }
+  }
+
+  toError(status: number, text: string): GatewayError {
+    if (status === 401) this.#onRefused()
+    try {
+      // The endpoints of libSQL have no envelope.
+      const body = JSON.parse(text) as ErrorBody & { error?: ErrorBody }
+      const error = body.error?.message ? body.error : body
+      if (error.message) return new GatewayError(error)
+    } catch {
+      // A proxy answers in HTML.
+    }
+    return new GatewayError({ message: `The gateway has answered with status ${status}.` })
+  }
+}
+
+export function noResponse(method: string): GatewayError {
+  const hint = 'Check that it runs, and the network.'
+  return new GatewayError({
+    code: 'NO_RESPONSE',
+    message: 'The gateway does not answer.',
+    hint: method === 'GET' ? hint : `${hint} If this was a change, it may have been made.`,
+  })
+}

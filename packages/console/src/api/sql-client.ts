@@ -1,0 +1,165 @@
+// SQL over libSQL's protocol, Hrana 3:
+// https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
+
+import { fromBase64, toBase64, type Value } from '../sql/values.ts'
+import { type ErrorBody, type Gateway, GatewayError, noResponse } from './gateway.ts'
+
+export interface Statement {
+  readonly sql: string
+  readonly args?: readonly Value[]
+}
+
+/** A statement has failed. `index` is its place in the script or transaction. */
+export class StatementError extends GatewayError {
+  readonly index: number
+
+  constructor(body: ErrorBody, index: number) {
+    super(body)
+    this.index = index
+  }
+}
+
+export type ScriptEvent =
+  | { readonly kind: 'begin'; readonly index: number; readonly columns: readonly string[] }
+  | { readonly kind: 'row'; readonly values: Value[] }
+  | { readonly kind: 'end'; readonly changes: number }
+  /** The script has left a transaction open. */
+  | { readonly kind: 'rolled back' }
+
+type WireValue =
+  | { type: 'null' }
+  | { type: 'integer' | 'text'; value: string }
+  | { type: 'float'; value: number }
+  | { type: 'blob'; base64: string }
+
+type PipelineResult<T> = { type: 'ok'; response: T } | { type: 'error'; error: ErrorBody }
+
+type CursorEntry =
+  | { type?: undefined; baton: string | null }
+  | { type: 'step_begin'; step: number; cols: { name: string | null }[] }
+  | { type: 'row'; row: WireValue[] }
+  | { type: 'step_end'; affected_row_count: number }
+  | { type: 'replication_index' }
+  | { type: 'step_error' | 'error'; step?: number; error: ErrorBody }
+
+/** One database. No call leaves a stream open on the gateway. */
+export class SqlClient {
+  readonly #gateway: Gateway
+  readonly #database: string
+
+  constructor(gateway: Gateway, database: string) {
+    this.#gateway = gateway
+    this.#database = database
+  }
+
+  async query(statement: Statement, signal?: AbortSignal): Promise<Value[][]> {
+    const request = { type: 'execute', stmt: toWire(statement) }
+    const { result } = await this.#request<{ result: { rows: WireValue[][] } }>(request, signal)
+    return result.rows.map((row) => row.map(decode))
+  }
+
+  /** Runs all statements or none, in one request. @throws StatementError */
+  async transaction(statements: readonly Statement[]): Promise<void> {
+    const steps = inSequence([{ sql: 'BEGIN' }, ...statements, { sql: 'COMMIT' }])
+    const failed = { type: 'not', cond: { type: 'ok', step: steps.length - 1 } }
+    const rollback = { condition: failed, stmt: { sql: 'ROLLBACK' } }
+    const { result } = await this.#request<{ result: { step_errors: (ErrorBody | null)[] } }>({
+      type: 'batch',
+      batch: { steps: [...steps, rollback] },
+    })
+    const step = result.step_errors.findIndex(Boolean)
+    if (step >= 0) throw new StatementError(result.step_errors[step]!, step - 1)
+  }
+
+  /**
+   * Runs statements until one fails, and yields their rows while they arrive. Leaving the loop
+   * ends the request.
+   *
+   * @throws StatementError
+   */
+  async *script(statements: readonly Statement[], signal: AbortSignal): AsyncIterable<ScriptEvent> {
+    const body = { baton: null, batch: { steps: inSequence(statements) } }
+    const response = await this.#gateway.fetch('POST', this.#path('cursor'), body, signal)
+    let baton: string | null = null
+    let failure: StatementError | undefined
+    for await (const entry of readLines<CursorEntry>(response, signal)) {
+      if (entry.type === undefined) baton = entry.baton
+      else if (entry.type === 'row') yield { kind: 'row', values: entry.row.map(decode) }
+      else if (entry.type === 'step_end') yield { kind: 'end', changes: entry.affected_row_count }
+      else if (entry.type === 'step_begin')
+        yield {
+          kind: 'begin',
+          index: entry.step,
+          columns: entry.cols.map(({ name }) => name ?? ''),
+        }
+      else if (entry.type !== 'replication_index')
+        failure ??= new StatementError(entry.error, entry.step ?? -1)
+    }
+    if (baton !== null) {
+      const request = { type: 'get_autocommit' }
+      const closing = this.#request<{ is_autocommit: boolean }>(request, undefined, baton)
+      // Another gateway behind the same address does not know the stream, which then times out.
+      const state = await closing.catch(() => undefined)
+      if (state?.is_autocommit === false) yield { kind: 'rolled back' }
+    }
+    if (failure) throw failure
+  }
+
+  async #request<T>(request: object, signal?: AbortSignal, baton?: string): Promise<T> {
+    const body = { baton: baton ?? null, requests: [request, { type: 'close' }] }
+    const response = await this.#gateway.fetch('POST', this.#path('pipeline'), body, signal)
+    const [result] = ((await response.json()) as { results: [PipelineResult<T>] }).results
+    if (result.type === 'error') throw new GatewayError(result.error)
+    return result.response
+  }
+
+  #path(endpoint: string): string[] {
+    return ['d', this.#database, 'v3', endpoint]
+  }
+}
+
+/** Each step runs only if the one before it has succeeded. */
+function inSequence(statements: readonly Statement[]): object[] {
+  return statements.map((statement, i) => ({
+    ...(i > 0 && { condition: { type: 'ok', step: i - 1 } }),
+    stmt: toWire(statement),
+  }))
+}
+
+async function* readLines<T>(response: Response, signal: AbortSignal): AsyncIterable<T> {
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
+  let rest = ''
+  try {
+    for (;;) {
+      const { value } = await reader.read().catch((cause: unknown) => {
+        throw signal.aborted ? cause : noResponse('POST')
+      })
+      if (value === undefined) break
+      const lines = value.split('\n')
+      lines[0] = rest + lines[0]
+      rest = lines.pop()!
+      for (const line of lines) if (line !== '') yield JSON.parse(line) as T
+    }
+    if (rest !== '') yield JSON.parse(rest) as T
+  } finally {
+    await reader.cancel().catch(() => undefined)
+  }
+}
+
+function toWire({ sql, args = [] }: Statement): object {
+  return { sql, args: args.map(encode), want_rows: true }
+}
+
+function encode(value: Value): WireValue {
+  if (value === null) return { type: 'null' }
+  if (typeof value === 'bigint') return { type: 'integer', value: String(value) }
+  if (typeof value === 'number') return { type: 'float', value }
+  if (typeof value === 'string') return { type: 'text', value }
+  return { type: 'blob', base64: toBase64(value) }
+}
+
+function decode(value: WireValue): Value {
+  if (value.type === 'null') return null
+  if (value.type === 'integer') return BigInt(value.value)
+  return value.type === 'blob' ? fromBase64(value.base64) : value.value
+}

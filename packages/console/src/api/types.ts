@@ -1,0 +1,121 @@
+// What the console reads of the gateway's responses. test/unit/console/types.test.ts compares it
+// with the schemas of the gateway. Times are in ISO 8601.
+
+export type AccessRole = 'read' | 'write' | 'admin'
+
+export interface Grant {
+  readonly database: string
+  readonly role: AccessRole
+}
+
+export interface Principal {
+  readonly name: string
+  readonly grants: readonly Grant[]
+}
+
+export interface Me extends Principal {
+  readonly hasArchive: boolean
+}
+
+export interface Member {
+  readonly id: number
+  readonly name: string
+  readonly address: string
+  readonly failureDomain: string
+  readonly role: 'voter' | 'standby' | 'spare'
+  readonly state: 'leader' | 'follower' | 'electing' | 'stalled' | 'failed' | 'unreachable'
+  readonly problem: string | null
+  readonly version: string | null
+  readonly uptimeMs: number | null
+  readonly lagEntries: number | null
+  readonly snapshotProgress: number | null
+}
+
+export interface Cluster {
+  readonly healthy: boolean
+  readonly problems: readonly string[]
+  readonly leaderId: number | null
+  readonly term: number
+  readonly toleratedFailures: number
+  readonly members: readonly Member[]
+}
+
+export type Figure =
+  | 'writesPerSecond'
+  | 'readsPerSecond'
+  | 'errorsPerSecond'
+  | 'writeP99Ms'
+  | 'readP99Ms'
+  | 'fsyncP99Ms'
+  | 'lagEntries'
+  | 'residentBytes'
+  | 'logBytesPerSecond'
+
+export type NodeFigures = { readonly nodeId: number } & Readonly<Record<Figure, number | null>>
+
+export interface Activity {
+  readonly id: string
+  readonly nodeId: number
+  readonly kind: string
+  readonly state: string
+  readonly waitsFor: string | null
+  readonly blockedBy: string | null
+  readonly database: string | null
+  readonly principal: string
+  readonly address: string
+  readonly ageMs: number
+  readonly sql: string | null
+  readonly progress: number | null
+}
+
+export interface ActivityList {
+  readonly activities: readonly Activity[]
+  readonly omitted: number
+  readonly unanswered: readonly number[]
+}
+
+export interface SlowStatement {
+  readonly nodeId: number
+  readonly database: string
+  readonly sql: string
+  readonly plan: readonly string[]
+  readonly count: number
+  readonly totalMs: number
+  readonly maxMs: number
+  readonly lastAt: string
+}
+
+export interface Database {
+  readonly name: string
+  readonly bytes: number
+  readonly bytesMax: number
+  readonly commits: number
+}
+
+export interface Token {
+  readonly id: string
+  readonly principal: string
+  readonly createdAt: string
+  readonly expiresAt: string | null
+  readonly lastUse: { readonly at: string; readonly address: string } | null
+}
+
+export interface ArchivedDatabase {
+  readonly id: string
+  readonly name: string
+  readonly state: 'current' | 'dropped' | 'earlier timeline'
+  readonly ranges: readonly { readonly from: string; readonly to: string }[]
+}
+
+/** The response of each `GET`, by its path below `api/`. */
+export interface Resources {
+  readonly me: Me
+  readonly cluster: Cluster
+  readonly 'cluster/figures': { readonly nodes: readonly NodeFigures[] }
+  readonly activity: ActivityList
+  readonly 'slow-statements': { readonly statements: readonly SlowStatement[] }
+  readonly databases: { readonly databases: readonly Database[] }
+  readonly principals: { readonly principals: readonly Principal[] }
+  readonly tokens: { readonly tokens: readonly Token[] }
+  readonly archive: { readonly databases: readonly ArchivedDatabase[] }
+}

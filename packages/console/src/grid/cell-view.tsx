@@ -1,0 +1,22 @@
+import { type Cell, Excerpt, toText, typeOf } from '../sql/values.ts'
+import { formatBytes } from '../ui/format.ts'
+
+const CHARS_MAX = 200
+
+/** One line that stands for a value. */
+export function summarize(cell: Cell): string {
+  if (cell === null) return 'NULL'
+  const value = cell instanceof Excerpt ? cell.start : cell
+  if (typeof value === 'object') {
+    const bytes = cell instanceof Excerpt ? cell.bytes : value.length
+    return `x'${toText(value.subarray(0, 8))}${bytes > 8 ? '…' : ''}' ${formatBytes(bytes)}`
+  }
+  const text = toText(value)
+  const isCut = cell instanceof Excerpt || text.length > CHARS_MAX
+  return text.slice(0, CHARS_MAX).replace(/\r?\n/g, '↵') + (isCut ? '…' : '')
+}
+
+/** The type decides the style, so that NULL and 1 differ from the texts 'NULL' and '1'. */
+export function CellView({ cell }: { cell: Cell }) {
+  return <span class={`value ${typeOf(cell)}`}>{summarize(cell)}</span>
+}

@@ -1,0 +1,251 @@
+import { ArrowDown, ArrowUp, KeyRound } from 'lucide'
+import type { ComponentChildren } from 'preact'
+import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { Order } from '../sql/table-query.ts'
+import { type Cell, Excerpt, toText, typeOf } from '../sql/values.ts'
+import { Icon } from '../ui/controls.tsx'
+import { formatCount } from '../ui/format.ts'
+import { CellView, summarize } from './cell-view.tsx'
+import { HEADER_HEIGHT, ROW_HEIGHT, useViewport } from './use-viewport.ts'
+
+export interface GridColumn {
+  readonly name: string
+  readonly type?: string
+  readonly keyPosition?: number
+}
+
+export interface GridRow {
+  /** Its number, or a word. */
+  readonly label: string
+  /** Undefined: a new row has no value for this column. */
+  readonly cells: readonly (Cell | undefined)[]
+  readonly state?: 'new' | 'deleted' | undefined
+  readonly isEdited?: (column: number) => boolean
+}
+
+/** Row -1 is the header. */
+export interface Position {
+  readonly row: number
+  readonly column: number
+}
+
+interface GridProps {
+  readonly label: string
+  readonly columns: readonly GridColumn[]
+  readonly rowCount: number
+  /** Undefined while the row is loaded. */
+  readonly rowAt: (index: number) => GridRow | undefined
+  readonly active: Position
+  readonly onMove: (to: Position) => void
+  /** Enter, or a double click. `whole` with Shift: in a dialog. */
+  readonly onOpen: (whole: boolean) => void
+  readonly onDelete?: (() => void) | undefined
+  /** Replaces the active cell. */
+  readonly editor?: ComponentChildren
+  readonly order?: Order | undefined
+  readonly onSort?: (column: number) => void
+  readonly onVisible?: (first: number, last: number) => void
+}
+
+/** Renders only the visible cells. It is one tab stop: https://www.w3.org/WAI/ARIA/apg/patterns/grid/ */
+export function Grid(props: GridProps) {
+  const { columns, rowCount, rowAt, active, onMove, onOpen, order, onSort } = props
+  const scroller = useRef<HTMLDivElement>(null)
+  const view = useViewport(scroller, rowCount)
+  const id = useId()
+  const gutter = 24 + 7 * formatCount(Math.max(100, rowCount)).length
+  const { edges, resize } = useColumnEdges(props, gutter)
+  const first = Math.floor(view.top / ROW_HEIGHT)
+  const last = Math.min(rowCount, Math.ceil((view.top + view.height) / ROW_HEIGHT)) - 1
+  useEffect(() => props.onVisible?.(first, last), [first, last, props.onVisible])
+
+  useLayoutEffect(() => {
+    const y = Math.max(0, active.row) * ROW_HEIGHT
+    const top = within(view.top, y + ROW_HEIGHT - view.height, y)
+    const [from = 0, to = 0] = edges.slice(active.column)
+    if (view.height > 0) view.scrollTo(top, within(view.left, to - view.width, from - gutter))
+  }, [active])
+
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.target !== scroller.current) return
+    const pageRows = Math.max(1, last - first - 1)
+    const target = moveBy(event, active, pageRows, rowCount - 1, columns.length - 1)
+    if (target) onMove(target)
+    else if (event.key === 'Enter' && active.row < 0) onSort?.(active.column)
+    else if (event.key === 'Enter' || event.key === 'F2') onOpen(event.shiftKey)
+    else if (event.key === 'Delete' || event.key === 'Backspace') props.onDelete?.()
+    else return
+    event.preventDefault()
+  }
+
+  const onCopy = (event: ClipboardEvent): void => {
+    const cell = rowAt(active.row)?.cells[active.column]
+    if (document.activeElement !== scroller.current || cell === undefined) return
+    event.preventDefault()
+    // An excerpt is not the value.
+    if (cell instanceof Excerpt) onOpen(true)
+    else event.clipboardData?.setData('text/plain', toText(cell))
+  }
+  useEffect(() => {
+    document.addEventListener('copy', onCopy)
+    return () => document.removeEventListener('copy', onCopy)
+  })
+
+  const shownColumns = [...columns.keys()].filter(
+    (i) => i === active.column || (edges[i + 1]! > view.left && edges[i]! < view.left + view.width),
+  )
+  // The active row stays, because it has the focus, and perhaps an open editor.
+  const shownRows = new Set(Array.from({ length: last - first + 1 }, (_, i) => first + i))
+  if (active.row >= 0 && active.row < rowCount) shownRows.add(active.row)
+  const cellProps = (row: number, column: number) => ({
+    id: row === active.row && column === active.column ? id : undefined,
+    'aria-colindex': column + 2,
+    'aria-selected': row === active.row && column === active.column,
+    style: { left: `${edges[column]}px`, width: `${edges[column + 1]! - edges[column]!}px` },
+  })
+
+  const header = (i: number) => (
+    <div
+      key={i}
+      {...cellProps(-1, i)}
+      class={`cell ${onSort ? 'sortable' : ''}`}
+      role="columnheader"
+      title={columns[i]!.name}
+      aria-sort={order?.column !== i ? undefined : order.descending ? 'descending' : 'ascending'}
+      onClick={() => onSort?.(i)}
+    >
+      {!!columns[i]!.keyPosition && <Icon of={KeyRound} size={12} />}
+      <b>{columns[i]!.name}</b>
+      <small>{columns[i]!.type?.toLowerCase()}</small>
+      {order?.column === i && <Icon of={order.descending ? ArrowDown : ArrowUp} size={14} />}
+      <ResizeHandle onDrag={(pixels) => resize(i, pixels)} />
+    </div>
+  )
+
+  const cellOf = (row: GridRow | undefined, index: number, column: number) => {
+    const cell = row?.cells[column]
+    const isActive = index === active.row && column === active.column
+    const absent = <span class={row ? 'value null' : 'placeholder'}>{row && 'DEFAULT'}</span>
+    return (
+      <div
+        key={column}
+        {...cellProps(index, column)}
+        class={`cell ${row?.isEdited?.(column) ? 'edited' : ''}`}
+        role="gridcell"
+        onClick={() => isActive || onMove({ row: index, column })}
+        onDblClick={() => props.editor || onOpen(false)}
+      >
+        {(isActive && props.editor) || (cell === undefined ? absent : <CellView cell={cell} />)}
+      </div>
+    )
+  }
+
+  return (
+    <div
+      ref={scroller}
+      class="grid"
+      role="grid"
+      tabIndex={0}
+      aria-label={props.label}
+      aria-rowcount={rowCount + 1}
+      aria-colcount={columns.length + 1}
+      aria-activedescendant={active.row < rowCount ? id : undefined}
+      onKeyDown={onKeyDown}
+      style={{ '--gutter': `${gutter}px` }}
+    >
+      <div class="extent" style={{ width: `${edges.at(-1)}px`, height: `${view.scrollHeight}px` }}>
+        <div class="window" style={{ height: `${view.height + HEADER_HEIGHT}px` }}>
+          <div class="row head" role="row" aria-rowindex={1}>
+            <div class="gutter" role="columnheader" aria-colindex={1}>
+              <span class="unseen">Row</span>
+            </div>
+            {shownColumns.map(header)}
+          </div>
+          {[...shownRows]
+            .toSorted((a, b) => a - b)
+            .map((index) => {
+              const row = rowAt(index)
+              const y = within(index * ROW_HEIGHT - view.top, -2 * ROW_HEIGHT, view.height)
+              return (
+                <div
+                  key={index}
+                  class={`row ${row?.state ?? ''} ${index === active.row ? 'active' : ''}`}
+                  role="row"
+                  aria-rowindex={index + 2}
+                  aria-busy={!row}
+                  style={{ top: `${y + HEADER_HEIGHT}px` }}
+                >
+                  <div class="gutter" role="rowheader" aria-colindex={1}>
+                    {row?.label ?? '…'}
+                  </div>
+                  {shownColumns.map((column) => cellOf(row, index, column))}
+                </div>
+              )
+            })}
+        </div>
+      </div>
+    </div>
+  )
+}
+
+/** If the limits contradict each other, `most` holds. */
+function within(value: number, least: number, most: number): number {
+  return Math.min(most, Math.max(least, value))
+}
+
+function moveBy(
+  event: KeyboardEvent,
+  { row, column }: Position,
+  pageRows: number,
+  lastRow: number,
+  lastColumn: number,
+): Position | undefined {
+  const isFar = event.ctrlKey || event.metaKey
+  const targets: Record<string, [number, number]> = {
+    ArrowUp: [isFar ? 0 : row - 1, column],
+    ArrowDown: [isFar ? lastRow : row + 1, column],
+    ArrowLeft: [row, column - 1],
+    ArrowRight: [row, column + 1],
+    PageUp: [Math.max(0, row - pageRows), column],
+    PageDown: [row + pageRows, column],
+    Home: [isFar ? 0 : row, 0],
+    End: [isFar ? lastRow : row, lastColumn],
+  }
+  const target = event.altKey ? undefined : targets[event.key]
+  return target && { row: within(target[0], -1, lastRow), column: within(target[1], 0, lastColumn) }
+}
+
+/** The left edge of each column, and the right one of the last. Widths fit the first rows, until the user changes them. */
+function useColumnEdges({ columns, rowAt, rowCount }: GridProps, gutter: number) {
+  const [changes, setChanges] = useState<Record<number, number>>({})
+  const hasSeenRows = useRef(false)
+  hasSeenRows.current ||= rowCount > 0 && rowAt(0) !== undefined
+  const fitting = useMemo(() => {
+    const rows = Array.from({ length: Math.min(100, rowCount) }, (_, i) => rowAt(i)?.cells ?? [])
+    return columns.map(({ name, type = '', keyPosition }, i) => {
+      const widthOf = (cell: Cell = null): number =>
+        summarize(cell).length * (typeOf(cell) === 'text' ? 7.2 : 7.6) + 40
+      const header = name.length * 7.6 + type.length * 6.4 + (keyPosition ? 70 : 52)
+      return Math.round(within(Math.max(header, ...rows.map((row) => widthOf(row[i]))), 112, 360))
+    })
+  }, [columns, hasSeenRows.current])
+  const widthOf = (column: number, changed = changes): number => changed[column] ?? fitting[column]!
+  const edges = [gutter]
+  for (const column of columns.keys()) edges.push(edges.at(-1)! + widthOf(column))
+  const resize = (column: number, pixels: number): void =>
+    setChanges((old) => ({ ...old, [column]: Math.max(48, widthOf(column, old) + pixels) }))
+  return { edges, resize }
+}
+
+function ResizeHandle({ onDrag }: { onDrag: (pixels: number) => void }) {
+  return (
+    <span
+      class="resize"
+      onClick={(event) => event.stopPropagation()}
+      onPointerDown={({ currentTarget, pointerId }) => currentTarget.setPointerCapture(pointerId)}
+      onPointerMove={({ currentTarget, pointerId, movementX }) =>
+        currentTarget.hasPointerCapture(pointerId) && onDrag(movementX)
+      }
+    />
+  )
+}

@@ -1,0 +1,89 @@
+import { render } from 'preact'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { Gateway } from './api/gateway.ts'
+import { forgetQueries } from './pages/query/history.ts'
+import { SignIn } from './pages/sign-in.tsx'
+import { SessionContext } from './session.ts'
+import { Shell } from './shell.tsx'
+import type { StagedEdits } from './sql/staged-edits.ts'
+import { applyTheme, currentTheme } from './theme.ts'
+import { Button } from './ui/controls.tsx'
+import { Overlays, showDialog } from './ui/dialogs.tsx'
+import { ErrorNotice, Loading } from './ui/states.tsx'
+import { useResource } from './ui/use-resource.ts'
+
+/** In the storage of the tab: it outlasts a reload, and no other tab can read it. */
+const TOKEN_KEY = 'quorumlite.token'
+const GRANTS_EVERY_MS = 10_000
+
+/** A browser does not send a fragment. It is removed, so that a copied address has no token. */
+function takeTokenOfLink(): string | null {
+  const token = /^#token=([\w-]+)$/.exec(location.hash)?.[1]
+  if (token) {
+    sessionStorage.clear()
+    sessionStorage.setItem(TOKEN_KEY, token)
+    history.replaceState(null, '', '#/')
+  }
+  return sessionStorage.getItem(TOKEN_KEY)
+}
+
+function Console() {
+  const [token, setToken] = useState(takeTokenOfLink)
+  const [wasRefused, setRefused] = useState(false)
+  useEffect(() => addEventListener('hashchange', () => setToken(takeTokenOfLink())), [])
+  const signIn = (given: string): void => {
+    sessionStorage.setItem(TOKEN_KEY, given)
+    setToken(given)
+  }
+  const signOut = (isRefused: boolean): void => {
+    sessionStorage.clear()
+    if (!isRefused) forgetQueries()
+    showDialog(undefined)
+    setRefused(isRefused)
+    setToken(null)
+  }
+  return (
+    <>
+      {token ? (
+        <SignedIn key={token} token={token} signOut={signOut} />
+      ) : (
+        <SignIn wasRefused={wasRefused} onToken={signIn} />
+      )}
+      <Overlays />
+    </>
+  )
+}
+
+function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: boolean) => void }) {
+  const { gateway, edits } = useMemo(
+    () => ({
+      gateway: new Gateway(new URL('..', location.href), token, () => signOut(true)),
+      edits: new Map<string, StagedEdits>(),
+    }),
+    [],
+  )
+  const me = useResource((signal) => gateway.get('me', signal), [], GRANTS_EVERY_MS)
+  const session = useMemo(() => me.data && { gateway, edits, me: me.data }, [me.data])
+  if (session) {
+    return (
+      <SessionContext.Provider value={session}>
+        <Shell signOut={() => signOut(false)} />
+      </SessionContext.Provider>
+    )
+  }
+  return (
+    <main class="entrance">
+      {me.error ? (
+        <div class="stack">
+          <ErrorNotice error={me.error} retry={me.reload} />
+          <Button onClick={() => signOut(false)}>Use another token</Button>
+        </div>
+      ) : (
+        <Loading />
+      )}
+    </main>
+  )
+}
+
+applyTheme(currentTheme())
+render(<Console />, document.body.appendChild(document.createElement('div')))

@@ -1,0 +1,316 @@
+import { Copy, KeyRound, Plus, Trash2, UserPlus, X } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { Gateway } from '../api/gateway.ts'
+import type { Grant, Principal, Token } from '../api/types.ts'
+import { ALL_DATABASES, ROLES, useSession } from '../session.ts'
+import {
+  Badge,
+  Button,
+  Card,
+  Field,
+  Icon,
+  ListTable,
+  NameInput,
+  PageHeader,
+} from '../ui/controls.tsx'
+import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
+import { formatAgo, formatTime } from '../ui/format.ts'
+import { useSearch } from '../ui/search.tsx'
+import { Loaded, Notice } from '../ui/states.tsx'
+import { useResource } from '../ui/use-resource.ts'
+
+interface Change {
+  readonly gateway: Gateway
+  readonly reload: () => void
+  /** The principal of the user. */
+  readonly self: string
+}
+
+export function AccessPage() {
+  const { gateway, me } = useSession()
+  const principals = useResource((signal) => gateway.get('principals', signal), [], 10_000)
+  const tokens = useResource((signal) => gateway.get('tokens', signal), [], 10_000)
+  const names = useSearch('Find a principal', principals.data?.principals ?? [], ({ name }) => name)
+  const ids = useSearch(
+    'Find a token',
+    tokens.data?.tokens ?? [],
+    (it) => `${it.id} ${it.principal}`,
+  )
+  const reload = (): void => [principals, tokens].forEach((each) => each.reload())
+  const change = { gateway, reload, self: me.name }
+  return (
+    <div class="page">
+      <PageHeader
+        title="Access"
+        about="A principal has roles for databases, and signs in with its tokens."
+      >
+        <Button
+          look="primary"
+          icon={UserPlus}
+          onClick={() => showDialog(<GrantDialog {...change} />)}
+        >
+          New principal
+        </Button>
+      </PageHeader>
+      <Card title="Principals" aside={names.input}>
+        <Loaded from={principals}>
+          {() => (
+            <ListTable label="Principals" headings={['Name', 'Roles', '']}>
+              {names.matches.map((principal) => (
+                <PrincipalRow key={principal.name} principal={principal} change={change} />
+              ))}
+            </ListTable>
+          )}
+        </Loaded>
+        {names.note}
+      </Card>
+      <Card title="Tokens" aside={ids.input}>
+        <Loaded from={tokens}>
+          {() => (
+            <ListTable
+              label="Tokens"
+              headings={['Id', 'Principal', 'Created', 'Expires', 'Last use', '']}
+            >
+              {ids.matches.map((token) => (
+                <TokenRow key={token.id} token={token} change={change} />
+              ))}
+            </ListTable>
+          )}
+        </Loaded>
+        {ids.note}
+      </Card>
+    </div>
+  )
+}
+
+function askToDelete(
+  { gateway, reload, self }: Change,
+  ask: { principal: string; title: string; action: string; effect: string; path: string[] },
+): void {
+  const remove = async (): Promise<void> => {
+    await gateway.send('DELETE', ask.path)
+    reload()
+  }
+  showDialog(
+    <Dialog title={ask.title} action={ask.action} danger onSubmit={remove}>
+      <p>{ask.effect}</p>
+      {ask.principal === self && <OwnAccessNotice />}
+    </Dialog>,
+  )
+}
+
+function OwnAccessNotice() {
+  return (
+    <Notice tone="warning">You are signed in as this principal, and may lock yourself out.</Notice>
+  )
+}
+
+function scopeOf(database: string): string {
+  return database === ALL_DATABASES ? 'all databases' : database
+}
+
+function PrincipalRow({
+  principal: { name, grants },
+  change,
+}: {
+  principal: Principal
+  change: Change
+}) {
+  const revoke = ({ role, database }: Grant): void =>
+    askToDelete(change, {
+      principal: name,
+      title: `Take the role ${role} for ${scopeOf(database)} from ${name}?`,
+      action: 'Revoke role',
+      effect: 'Its connections are closed, and its open transactions are rolled back.',
+      path: ['principals', name, 'grants', database],
+    })
+  const remove = (): void =>
+    askToDelete(change, {
+      principal: name,
+      title: `Remove ${name}?`,
+      action: 'Remove principal',
+      effect: 'All its tokens stop working at once. This cannot be undone.',
+      path: ['principals', name],
+    })
+  return (
+    <tr>
+      <th scope="row">
+        {name} {name === change.self && <Badge tone="accent">you</Badge>}
+      </th>
+      <td class="wide">
+        <div class="chips">
+          {grants.map((grant) => (
+            <span class="chip">
+              <b>{grant.role}</b> {scopeOf(grant.database)}
+              <button
+                type="button"
+                aria-label={`Revoke the role of ${name} for ${scopeOf(grant.database)}`}
+                onClick={() => revoke(grant)}
+              >
+                <Icon of={X} size={12} />
+              </button>
+            </span>
+          ))}
+          <Button
+            look="quiet"
+            icon={Plus}
+            label={`Grant a role to ${name}`}
+            onClick={() => showDialog(<GrantDialog principal={name} {...change} />)}
+          />
+        </div>
+      </td>
+      <td class="row-actions">
+        <Button
+          icon={KeyRound}
+          label={`New token for ${name}`}
+          onClick={() => showDialog(<TokenDialog principal={name} {...change} />)}
+        >
+          New token
+        </Button>
+        <Button look="quiet" icon={Trash2} label={`Remove ${name}`} onClick={remove} />
+      </td>
+    </tr>
+  )
+}
+
+function TokenRow({ token, change }: { token: Token; change: Change }) {
+  const { id, principal, createdAt, expiresAt, lastUse } = token
+  const revoke = (): void =>
+    askToDelete(change, {
+      principal,
+      title: `Revoke this token of ${principal}?`,
+      action: 'Revoke token',
+      effect: `Token ${id} stops working at once, with all that runs with it. This cannot be undone.`,
+      path: ['tokens', id],
+    })
+  const isExpired = expiresAt !== null && Date.parse(expiresAt) <= Date.now()
+  return (
+    <tr>
+      <th scope="row" class="mono">
+        {id}
+      </th>
+      <td>{principal}</td>
+      <td class="muted">{formatTime(createdAt)}</td>
+      <td class="muted">
+        {isExpired ? (
+          <Badge tone="danger">expired</Badge>
+        ) : expiresAt ? (
+          formatTime(expiresAt)
+        ) : (
+          'never'
+        )}
+      </td>
+      <td class="muted">
+        {lastUse ? `${formatAgo(lastUse.at)}, from ${lastUse.address}` : 'never'}
+      </td>
+      <td class="row-actions">
+        <Button look="quiet" icon={Trash2} label={`Revoke token ${id}`} onClick={revoke} />
+      </td>
+    </tr>
+  )
+}
+
+const ROLE_TEXTS = {
+  read: 'read: queries',
+  write: 'write: also changes of rows and schema',
+  admin: 'admin: also export, import and drop',
+}
+
+function GrantDialog({ gateway, reload, self, principal }: Change & { principal?: string }) {
+  const list = useResource((signal) => gateway.get('databases', signal), [])
+  return (
+    <Dialog
+      title={principal ? `Grant a role to ${principal}` : 'New principal'}
+      action={principal ? 'Grant' : 'Create'}
+      onSubmit={async (field) => {
+        const name = principal ?? field('name')
+        const path = ['principals', name, 'grants', field('database')]
+        await gateway.send('PUT', path, { role: field('role') })
+        toast(`${name} has the role ${field('role')} for ${scopeOf(field('database'))}`)
+        reload()
+      }}
+    >
+      {!principal && (
+        <Field label="Name" help="Of a service or a person.">
+          <NameInput name="name" />
+        </Field>
+      )}
+      <Field label="Database">
+        <select name="database" required>
+          <option value="">Choose…</option>
+          {list.data?.databases.map(({ name }) => (
+            <option value={name}>{name}</option>
+          ))}
+          <option value={ALL_DATABASES}>All databases</option>
+        </select>
+      </Field>
+      <Field
+        label="Role"
+        help="admin for all databases also manages members, the archive and access."
+      >
+        <select name="role">
+          {ROLES.map((role) => (
+            <option value={role}>{ROLE_TEXTS[role]}</option>
+          ))}
+        </select>
+      </Field>
+      {principal === self && <OwnAccessNotice />}
+    </Dialog>
+  )
+}
+
+function TokenDialog({ gateway, reload, principal }: Change & { principal: string }) {
+  return (
+    <Dialog
+      title={`New token for ${principal}`}
+      action="Create token"
+      onSubmit={async (field) => {
+        const days = Number(field('days'))
+        const expiresAt = days > 0 ? new Date(Date.now() + days * 86_400_000) : undefined
+        const { token } = await gateway.send<{ token: string }>('POST', ['tokens'], {
+          principal,
+          expiresAt,
+        })
+        reload()
+        showDialog(<CreatedToken principal={principal} token={token} />)
+      }}
+    >
+      <Field label="Expires">
+        <select name="days">
+          <option value={90}>in 90 days</option>
+          <option value={30}>in 30 days</option>
+          <option value={1}>in a day</option>
+          <option value={365}>in a year</option>
+          <option value={0}>never</option>
+        </select>
+      </Field>
+    </Dialog>
+  )
+}
+
+function CreatedToken({ principal, token }: { principal: string; token: string }) {
+  const [isCopied, setCopied] = useState(false)
+  return (
+    <Dialog title={`The new token of ${principal}`} wide>
+      <p>Store it now. The cluster cannot show it again.</p>
+      <div class="actions">
+        <input
+          class="mono"
+          readOnly
+          aria-label="Token"
+          value={token}
+          onFocus={({ currentTarget }) => currentTarget.select()}
+        />
+        {/* Pages without TLS have no clipboard, except on loopback. */}
+        {isSecureContext && (
+          <Button
+            icon={Copy}
+            onClick={() => navigator.clipboard.writeText(token).then(() => setCopied(true))}
+          >
+            {isCopied ? 'Copied' : 'Copy'}
+          </Button>
+        )}
+      </div>
+    </Dialog>
+  )
+}

@@ -1,0 +1,204 @@
+import { History, RotateCcw } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { Gateway } from '../api/gateway.ts'
+import type { ArchivedDatabase } from '../api/types.ts'
+import { linkTo } from '../route.ts'
+import { useSession } from '../session.ts'
+import { Badge, Button, Field, ListTable, NameInput, PageHeader } from '../ui/controls.tsx'
+import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
+import { formatTime } from '../ui/format.ts'
+import { useSearch } from '../ui/search.tsx'
+import { Empty, Loaded, Notice } from '../ui/states.tsx'
+import { useResource } from '../ui/use-resource.ts'
+
+const ABOUT = 'Any database as of any second. A restore makes a new database, and changes no other.'
+
+/** In milliseconds since 1970. */
+interface Span {
+  readonly from: number
+  readonly to: number
+}
+
+export function ArchivePage() {
+  if (useSession().me.hasArchive) return <ArchiveList />
+  return (
+    <div class="page">
+      <PageHeader title="Archive" about={ABOUT} />
+      <div class="card">
+        <Empty icon={History} title="This gateway has no archive">
+          Start the nodes and the gateway with <code>--archive s3://bucket/app</code>, or with a
+          directory. Then a wrong DELETE can be undone here.
+        </Empty>
+      </div>
+    </div>
+  )
+}
+
+function ArchiveList() {
+  const { gateway } = useSession()
+  const list = useResource((signal) => gateway.get('archive', signal), [], 10_000)
+  const all = list.data?.databases.filter(({ ranges }) => ranges.length > 0) ?? []
+  const search = useSearch('Find a database', all, ({ name }) => name)
+  const whole = all
+    .map(spanOf)
+    .reduce((a, b) => ({ from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) }), {
+      from: Infinity,
+      to: 0,
+    })
+  // The list may be ten seconds old, and the mistake more recent.
+  const askToRestore = async (listed: ArchivedDatabase): Promise<void> => {
+    const fresh = await gateway.get('archive').catch(() => undefined)
+    const database = fresh?.databases.find(({ id, ranges }) => id === listed.id && ranges[0])
+    showDialog(<RestoreDialog gateway={gateway} database={database ?? listed} />)
+  }
+  return (
+    <div class="page">
+      <PageHeader title="Archive" about={ABOUT}>
+        {search.input}
+      </PageHeader>
+      <Loaded from={list}>
+        {() => (
+          <div class="card">
+            {all.length === 0 ? (
+              <Empty icon={History} title="Nothing is archived yet">
+                The first snapshots appear shortly after the start. If not, see the problems of the
+                cluster.
+              </Empty>
+            ) : (
+              <ListTable
+                label="Archived databases"
+                headings={['Database', '#From', 'Can be restored', 'To', '']}
+              >
+                {search.matches.map((database) => (
+                  <tr key={database.id}>
+                    <th scope="row">
+                      {database.name}{' '}
+                      {database.state !== 'current' && (
+                        <Badge tone="warning">{database.state}</Badge>
+                      )}
+                    </th>
+                    <td class="number muted">{formatTime(spanOf(database).from)}</td>
+                    <td class="wide">
+                      <Ranges of={database} within={whole} />
+                    </td>
+                    <td class="muted">{formatTime(spanOf(database).to)}</td>
+                    <td class="row-actions">
+                      <Button
+                        icon={RotateCcw}
+                        label={`Restore as of… ${database.name}`}
+                        onClick={() => askToRestore(database)}
+                      >
+                        Restore as of…
+                      </Button>
+                    </td>
+                  </tr>
+                ))}
+              </ListTable>
+            )}
+            {search.note}
+          </div>
+        )}
+      </Loaded>
+    </div>
+  )
+}
+
+function spansOf({ ranges }: ArchivedDatabase): Span[] {
+  return ranges.map(({ from, to }) => ({ from: Date.parse(from), to: Date.parse(to) }))
+}
+
+function spanOf(database: ArchivedDatabase): Span {
+  const spans = spansOf(database)
+  return { from: spans[0]!.from, to: spans.at(-1)!.to }
+}
+
+function Ranges({ of: database, within }: { of: ArchivedDatabase; within: Span }) {
+  const length = within.to - within.from
+  const percent = (ms: number): string => `${length > 0 ? (100 * ms) / length : 0}%`
+  const gaps = database.ranges.length - 1
+  return (
+    <div class={`ranges ${database.state}`} role="img" aria-label={`Gaps: ${gaps}`}>
+      {spansOf(database).map(({ from, to }) => (
+        <i style={{ left: percent(from - within.from), right: percent(within.to - to) }} />
+      ))}
+    </div>
+  )
+}
+
+const SHORTCUTS = [
+  ['1 min ago', 60_000],
+  ['10 min ago', 600_000],
+  ['1 h ago', 3_600_000],
+  ['1 day ago', 86_400_000],
+] as const
+
+function RestoreDialog({ gateway, database }: { gateway: Gateway; database: ArchivedDatabase }) {
+  const span = spanOf(database)
+  const [first, last] = [Math.floor(span.from / 1000), Math.ceil(span.to / 1000)]
+  const [second, setSecond] = useState(last)
+  const [name, setName] = useState<string>()
+  // The ends of a range are within a second, and stand for that second.
+  const range = spansOf(database).find(
+    ({ from, to }) => Math.floor(from / 1000) <= second && second <= Math.ceil(to / 1000),
+  )
+  const at = range && new Date(Math.max(range.from, Math.min(range.to, second * 1000)))
+  const local = (seconds: number): string => formatTime(seconds * 1000).replace(' ', 'T')
+  const suggestion = `${database.name.slice(0, 56)}-${local(second).slice(11).replaceAll(':', '')}`
+  return (
+    <Dialog
+      title={`Restore ${database.name}`}
+      action="Restore"
+      wide
+      onSubmit={async (field) => {
+        const as = field('name')
+        const body = { id: database.id, at: at ?? new Date(second * 1000), as }
+        const restored = await gateway.send<{ at: string }>('POST', ['archive', 'restores'], body)
+        toast(`${as} has the state of ${formatTime(restored.at)}`)
+        location.hash = linkTo('databases', as)
+      }}
+    >
+      <Field label={`As of (${Intl.DateTimeFormat().resolvedOptions().timeZone})`}>
+        <input
+          type="datetime-local"
+          required
+          step={1}
+          min={local(first)}
+          max={local(last)}
+          value={local(second)}
+          onChange={({ currentTarget: { value } }) => value && setSecond(Date.parse(value) / 1000)}
+        />
+      </Field>
+      <div class="scrubber">
+        <Ranges of={database} within={span} />
+        <input
+          type="range"
+          aria-label="Time"
+          aria-valuetext={formatTime(second * 1000)}
+          min={first}
+          max={last}
+          value={second}
+          onInput={({ currentTarget }) => setSecond(Number(currentTarget.value))}
+        />
+        <small>{formatTime(first * 1000)}</small>
+        <small>{formatTime(last * 1000)}</small>
+      </div>
+      <div class="actions">
+        <Button onClick={() => setSecond(last)}>Latest</Button>
+        {SHORTCUTS.map(([text, ms]) => {
+          const then = Math.floor((Date.now() - ms) / 1000)
+          return (
+            <Button disabled={then < first || then > last} onClick={() => setSecond(then)}>
+              {text}
+            </Button>
+          )
+        })}
+      </div>
+      {!range && <Notice tone="warning">The archive has no state of this time.</Notice>}
+      <div onInput={({ target }) => setName((target as HTMLInputElement).value)}>
+        <Field label="Name of the new database" help="Only roles for all databases apply to it.">
+          <NameInput name="name" value={name ?? suggestion} />
+        </Field>
+      </div>
+    </Dialog>
+  )
+}

@@ -1,0 +1,45 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { NodeFigures } from '../../api/types.ts'
+import { hasRole, useSession } from '../../session.ts'
+
+export interface Sample {
+  readonly timeMs: number
+  readonly nodes: readonly NodeFigures[]
+}
+
+const HISTORY_MS = 15 * 60_000
+const RETRY_MS = 2_000
+const KEY = 'quorumlite.figures'
+
+/**
+ * The figures of the last 15 minutes, as far as this tab has seen them. The gateway cannot collect
+ * them: it has no rights of its own. Each request measures for a second.
+ */
+export function useFigureHistory(): readonly Sample[] {
+  const { gateway, me } = useSession()
+  const mayRead = hasRole(me, 'read')
+  const [samples, setSamples] = useState<readonly Sample[]>([])
+  useEffect(() => {
+    if (!mayRead) return setSamples([])
+    const abort = new AbortController()
+    const { signal } = abort
+    let recent = JSON.parse(sessionStorage.getItem(KEY) ?? '[]') as Sample[]
+    addEventListener('pagehide', () => sessionStorage.setItem(KEY, JSON.stringify(recent)), {
+      signal,
+    })
+    const collect = async (): Promise<void> => {
+      while (!signal.aborted) {
+        const figures = await gateway.get('cluster/figures', signal).catch(() => undefined)
+        if (signal.aborted) return
+        const timeMs = Date.now()
+        recent = recent.filter((sample) => sample.timeMs > timeMs - HISTORY_MS)
+        recent.push({ timeMs, nodes: figures?.nodes ?? [] })
+        setSamples(recent)
+        if (!figures) await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
+      }
+    }
+    void collect()
+    return () => abort.abort()
+  }, [mayRead])
+  return samples
+}

@@ -1,0 +1,104 @@
+import { Eye, SquareTerminal, Table2 } from 'lucide'
+import { useMemo, useState } from 'preact/hooks'
+import { SqlClient } from '../../api/sql-client.ts'
+import { linkTo } from '../../route.ts'
+import { useSession } from '../../session.ts'
+import { describeTable, listTables, type TableEntry } from '../../sql/schema.ts'
+import { Badge, Choice, Icon } from '../../ui/controls.tsx'
+import { useSearch } from '../../ui/search.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { useResource } from '../../ui/use-resource.ts'
+import { TableData } from './table-data.tsx'
+import { TableSchema } from './table-schema.tsx'
+
+export function DatabasePage(props: { database: string; table: string | undefined }) {
+  const { database } = props
+  const { gateway } = useSession()
+  const client = useMemo(() => new SqlClient(gateway, database), [database])
+  const tables = useResource((signal) => listTables(client, signal), [client])
+  const search = useSearch('Find a table', tables.data ?? [], ({ name }) => name)
+  const chosen =
+    props.table === undefined
+      ? (tables.data?.find(({ kind }) => kind === 'table') ?? tables.data?.[0])
+      : // A foreign key may name its table in another case.
+        (tables.data?.find(({ name }) => name === props.table) ??
+        tables.data?.find(({ name }) => name.toLowerCase() === props.table!.toLowerCase()))
+  return (
+    <div class="workspace">
+      <header class="toolbar">
+        <h1 class="crumbs">
+          <a href={linkTo('databases')}>Databases</a> <span aria-hidden="true">/</span> {database}
+        </h1>
+        <a class="button" href={linkTo('query', database)}>
+          <Icon of={SquareTerminal} />
+          Query
+        </a>
+      </header>
+      <Loaded from={tables}>
+        {(all) =>
+          all.length === 0 ? (
+            <Empty icon={Table2} title="No tables yet">
+              Create one in the <a href={linkTo('query', database)}>query editor</a>, or with a
+              migration.
+            </Empty>
+          ) : (
+            <div class="panes">
+              <nav class="side-pane" aria-label="Tables and views">
+                {search.input}
+                {search.matches.map((entry) => (
+                  <a
+                    href={linkTo('databases', database, entry.name)}
+                    aria-current={entry === chosen ? 'page' : undefined}
+                    title={entry.name}
+                  >
+                    <Icon of={entry.kind === 'view' ? Eye : Table2} size={14} />
+                    <span>{entry.name}</span>
+                  </a>
+                ))}
+                {search.note}
+              </nav>
+              {chosen ? (
+                <TablePane key={chosen.name} client={client} database={database} entry={chosen} />
+              ) : (
+                <Empty icon={Table2} title="No such table">
+                  It may have been dropped or renamed.
+                </Empty>
+              )}
+            </div>
+          )
+        }
+      </Loaded>
+    </div>
+  )
+}
+
+const VIEWS = [
+  ['data', 'Data'],
+  ['schema', 'Schema'],
+] as const
+
+function TablePane(props: { client: SqlClient; database: string; entry: TableEntry }) {
+  const { client, database, entry } = props
+  const [view, setView] = useState<'data' | 'schema'>('data')
+  const table = useResource((signal) => describeTable(client, entry, signal), [])
+  return (
+    <section class="main-pane">
+      <header class="toolbar">
+        <h2 class="clipped">{entry.name}</h2>
+        {entry.kind !== 'table' && <Badge>{entry.kind}</Badge>}
+        {entry.kind === 'table' && !entry.hasRowid && <Badge>without rowid</Badge>}
+        <span class="spacer" />
+        <Choice label="View" value={view} options={VIEWS} onChange={setView} />
+      </header>
+      <Loaded from={table}>
+        {(described) =>
+          view === 'data' ? (
+            <TableData client={client} database={database} table={described} />
+          ) : (
+            <TableSchema client={client} database={database} table={described} />
+          )
+        }
+      </Loaded>
+    </section>
+  )
+}

@@ -1,0 +1,81 @@
+import type { TableQuery, TableRow } from '../../sql/table-query.ts'
+
+const BLOCK_ROWS = 100
+const BLOCKS_MAX = 50
+
+/**
+ * The rows of a query near those that are visible. It has one request for rows at a time, so that
+ * dragging the scroll bar over a large table does not queue scans on the node.
+ */
+export class RowCache {
+  error: Error | undefined
+  /** Undefined until the rows are counted. */
+  total: number | undefined
+  readonly #query: TableQuery
+  readonly #onChange: () => void
+  readonly #abort = new AbortController()
+  /** The most recently loaded last. */
+  readonly #blocks = new Map<number, readonly TableRow[]>()
+  #wanted = [0]
+  #isLoading = false
+  #rowsSeen = 0
+
+  constructor(query: TableQuery, onChange: () => void) {
+    this.#query = query
+    this.#onChange = onChange
+  }
+
+  /** As far as it is known. */
+  get length(): number {
+    return this.total ?? this.#rowsSeen
+  }
+
+  at(index: number): TableRow | undefined {
+    return this.#blocks.get(Math.floor(index / BLOCK_ROWS))?.[index % BLOCK_ROWS]
+  }
+
+  /** Returns the function that stops it. */
+  start(): () => void {
+    void this.#load()
+    void this.#attempt(async (signal) => {
+      const counted = await this.#query.count(signal)
+      this.total = Math.min(counted, this.total ?? counted)
+    })
+    return () => this.#abort.abort()
+  }
+
+  /** Loads these rows, and then half a block on each side. */
+  want(first: number, last: number): void {
+    const near = [first, (first + last) / 2, last, last + BLOCK_ROWS / 2, first - BLOCK_ROWS / 2]
+    this.#wanted = near.map((row) => Math.max(0, Math.floor(row / BLOCK_ROWS)))
+    void this.#load()
+  }
+
+  async #load(): Promise<void> {
+    const isMissing = (block: number): boolean =>
+      !this.#blocks.has(block) && block * BLOCK_ROWS < (this.total ?? Infinity)
+    const block = this.#wanted.find(isMissing)
+    if (block === undefined || this.#isLoading) return
+    this.#isLoading = true
+    const isLoaded = await this.#attempt(async (signal) => {
+      const rows = await this.#query.rows(block * BLOCK_ROWS, BLOCK_ROWS, signal)
+      this.#blocks.set(block, rows)
+      if (this.#blocks.size > BLOCKS_MAX) this.#blocks.delete(this.#blocks.keys().next().value!)
+      const end = block * BLOCK_ROWS + rows.length
+      this.#rowsSeen = Math.max(this.#rowsSeen, end)
+      // Rows may have been deleted since they were counted.
+      if (rows.length < BLOCK_ROWS) this.total = Math.min(end, this.total ?? end)
+    })
+    this.#isLoading = false
+    if (isLoaded) void this.#load()
+  }
+
+  async #attempt(work: (signal: AbortSignal) => Promise<void>): Promise<boolean> {
+    const { signal } = this.#abort
+    const error = await work(signal).catch((cause: unknown) => cause as Error)
+    if (signal.aborted) return false
+    if (error) this.error = error
+    this.#onChange()
+    return !error
+  }
+}

@@ -1,0 +1,232 @@
+import {
+  Copy,
+  Database as DatabaseIcon,
+  Download,
+  Plus,
+  SquareTerminal,
+  Trash2,
+  Upload,
+} from 'lucide'
+import { useState } from 'preact/hooks'
+import { exportDatabase, importDatabase, isInWalMode, saveFile } from '../api/file-transfer.ts'
+import type { Gateway } from '../api/gateway.ts'
+import type { Database } from '../api/types.ts'
+import { linkTo } from '../route.ts'
+import { hasRole, useSession } from '../session.ts'
+import { Button, Field, Icon, ListTable, NameInput, PageHeader } from '../ui/controls.tsx'
+import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
+import { formatBytes, formatCount } from '../ui/format.ts'
+import { useSearch } from '../ui/search.tsx'
+import { Empty, Loaded, Notice } from '../ui/states.tsx'
+import { useResource } from '../ui/use-resource.ts'
+
+export function DatabasesPage() {
+  const { gateway, me } = useSession()
+  const list = useResource((signal) => gateway.get('databases', signal), [], 5_000)
+  const search = useSearch('Find a database', list.data?.databases ?? [], ({ name }) => name)
+  const change = { gateway, reload: list.reload }
+  const largest = (list.data?.databases ?? []).reduce((most, { bytes }) => Math.max(most, bytes), 1)
+  return (
+    <div class="page">
+      <PageHeader
+        title="Databases"
+        about="Each is one SQLite database, with a copy on every member."
+      >
+        {search.input}
+        {hasRole(me, 'admin') && (
+          <>
+            <Button icon={Upload} onClick={() => showDialog(<ImportDialog {...change} />)}>
+              Import
+            </Button>
+            <Button
+              look="primary"
+              icon={Plus}
+              onClick={() => showDialog(<CreateDialog {...change} />)}
+            >
+              New database
+            </Button>
+          </>
+        )}
+      </PageHeader>
+      <Loaded from={list}>
+        {({ databases }) => (
+          <div class="card">
+            {databases.length === 0 ? (
+              <Empty icon={DatabaseIcon} title="No databases">
+                There is none that this token may read.
+              </Empty>
+            ) : (
+              <ListTable label="Databases" headings={['Name', '#Size', '#Limit', '#Commits', '']}>
+                {search.matches.map((database) => (
+                  <DatabaseRow
+                    key={database.name}
+                    database={database}
+                    largest={largest}
+                    {...change}
+                  />
+                ))}
+              </ListTable>
+            )}
+            {search.note}
+          </div>
+        )}
+      </Loaded>
+    </div>
+  )
+}
+
+interface Change {
+  readonly gateway: Gateway
+  readonly reload: () => void
+}
+
+function DatabaseRow(props: Change & { database: Database; largest: number }) {
+  const { me } = useSession()
+  const { database, largest, ...change } = props
+  const { name, bytes, bytesMax, commits } = database
+  const action = (icon: typeof Copy, label: string, dialog: preact.VNode) => (
+    <Button look="quiet" icon={icon} label={label} onClick={() => showDialog(dialog)} />
+  )
+  return (
+    <tr>
+      <th scope="row" class="wide">
+        <a class="with-icon" href={linkTo('databases', name)}>
+          <Icon of={DatabaseIcon} />
+          {name}
+        </a>
+      </th>
+      <td class="number">
+        {formatBytes(bytes)}
+        <span class="meter">
+          <i style={{ width: `${(100 * bytes) / largest}%` }} />
+        </span>
+      </td>
+      <td class="number muted">{formatBytes(bytesMax)}</td>
+      <td class="number">{formatCount(commits)}</td>
+      <td class="row-actions">
+        <a class="button quiet square" href={linkTo('query', name)} title={`Query ${name}`}>
+          <Icon of={SquareTerminal} />
+        </a>
+        {hasRole(me, 'admin') &&
+          action(Copy, `Copy ${name}`, <CreateDialog copyOf={name} {...change} />)}
+        {hasRole(me, 'admin', name) && (
+          <>
+            {action(Download, `Export ${name}`, <ExportDialog database={database} {...change} />)}
+            {action(
+              Upload,
+              `Replace ${name} with a file`,
+              <ImportDialog replaces={name} {...change} />,
+            )}
+            {action(Trash2, `Drop ${name}`, <DropDialog database={database} {...change} />)}
+          </>
+        )}
+      </td>
+    </tr>
+  )
+}
+
+function CreateDialog({ gateway, reload, copyOf }: Change & { copyOf?: string }) {
+  return (
+    <Dialog
+      title={copyOf ? `Copy ${copyOf}` : 'New database'}
+      action={copyOf ? 'Copy' : 'Create'}
+      onSubmit={async (field) => {
+        await gateway.send('POST', ['databases'], { name: field('name'), copyOf })
+        toast(`Created ${field('name')}`)
+        reload()
+      }}
+    >
+      {copyOf && <p>A copy takes milliseconds at any size, and blocks no writer.</p>}
+      <Field label="Name" help="Letters, digits, dots, dashes and underscores.">
+        <NameInput name="name" value={copyOf ? `${copyOf}-copy` : ''} />
+      </Field>
+    </Dialog>
+  )
+}
+
+function ExportDialog({ gateway, database: { name, bytes } }: Change & { database: Database }) {
+  return (
+    <Dialog
+      title={`Export ${name}`}
+      action="Download"
+      onSubmit={async (_, onProgress) =>
+        saveFile(`${name}.db`, await exportDatabase(gateway, name, onProgress))
+      }
+    >
+      <p>
+        A snapshot as an SQLite file of {formatBytes(bytes)}. Writes continue meanwhile. Its free
+        pages can contain deleted rows.
+      </p>
+    </Dialog>
+  )
+}
+
+function ImportDialog({ gateway, reload, replaces }: Change & { replaces?: string }) {
+  const [chosen, setChosen] = useState<{ file: File; hasWal: boolean }>()
+  const suggestion = chosen?.file.name.replace(/\.\w+$/, '').replace(/^[.-]|[^\w.-]/g, '_')
+  return (
+    <Dialog
+      title={replaces ? `Replace ${replaces} with a file` : 'Import an SQLite file'}
+      action={replaces ? 'Replace all content' : 'Import'}
+      danger={!!replaces}
+      confirmation={replaces}
+      onSubmit={async (field, onProgress) => {
+        const name = replaces ?? field('name')
+        await importDatabase(gateway, { name, file: chosen!.file, replace: !!replaces }, onProgress)
+        toast(`Imported ${name}`)
+        reload()
+      }}
+    >
+      {replaces && <p>All its tables and rows are replaced, in one step.</p>}
+      <Field
+        label="File"
+        help="For an SQL script, or another page size than 4096, use quorumlite load."
+      >
+        <input
+          type="file"
+          required
+          onChange={async ({ currentTarget: { files } }) => {
+            const file = files?.[0]
+            setChosen(file && { file, hasWal: await isInWalMode(file) })
+          }}
+        />
+      </Field>
+      {chosen?.hasWal && (
+        <Notice tone="warning">
+          This database is in WAL mode. If there is a file {chosen.file.name}-wal beside it, its
+          latest commits are in there, and would be missing. Close the program that uses it first.
+        </Notice>
+      )}
+      {!replaces && (
+        <Field label="Name">
+          <NameInput name="name" value={suggestion ?? ''} />
+        </Field>
+      )}
+    </Dialog>
+  )
+}
+
+function DropDialog({
+  gateway,
+  reload,
+  database: { name, bytes },
+}: Change & { database: Database }) {
+  return (
+    <Dialog
+      title={`Drop ${name}?`}
+      action="Drop database"
+      danger
+      confirmation={name}
+      onSubmit={async () => {
+        await gateway.send('DELETE', ['databases', name])
+        toast(`Dropped ${name}`)
+        reload()
+      }}
+    >
+      <p>
+        This deletes {formatBytes(bytes)} on all members, and the grants for it. Only an archive or
+        an export can bring it back.
+      </p>
+    </Dialog>
+  )
+}

@@ -1,0 +1,192 @@
+import { Database, ListTree, Play, Square, SquareTerminal } from 'lucide'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { SqlClient } from '../../api/sql-client.ts'
+import { linkTo } from '../../route.ts'
+import { useSession } from '../../session.ts'
+import { listColumns } from '../../sql/schema.ts'
+import { isDestructive, isRead, type ScriptStatement, splitScript } from '../../sql/script.ts'
+import { Button, CodeBlock } from '../../ui/controls.tsx'
+import { Dialog, showDialog } from '../../ui/dialogs.tsx'
+import { formatAgo } from '../../ui/format.ts'
+import { SqlText } from '../../ui/sql-text.tsx'
+import { Empty, Loaded, Loading } from '../../ui/states.tsx'
+import { useCounter, useResource } from '../../ui/use-resource.ts'
+import { forgetQueries, pastQueries, rememberQuery } from './history.ts'
+import { Results } from './results.tsx'
+import { runScript, type ScriptRun } from './script-run.ts'
+import { SqlEditor } from './sql-editor.ts'
+
+const DRAFT_KEY = 'quorumlite.draft'
+const DRAFT_CHARS_MAX = 1_000_000
+const DATABASE_KEY = 'quorumlite.database'
+const RUN_KEYS = navigator.userAgent.includes('Mac') ? '⌘ Enter' : 'Ctrl Enter'
+
+export function QueryPage({ database }: { database: string | undefined }) {
+  const { gateway } = useSession()
+  const list = useResource((signal) => gateway.get('databases', signal), [])
+  return (
+    <div class="workspace">
+      <Loaded from={list}>
+        {({ databases }) => {
+          const names = databases.map(({ name }) => name)
+          const usual = [sessionStorage.getItem(DATABASE_KEY), 'main', names[0]]
+          // A database that the address names is never replaced by another.
+          const chosen = database || usual.find((name) => name && names.includes(name))
+          return chosen ? (
+            <QueryEditor key={chosen} database={chosen} names={[...new Set([...names, chosen])]} />
+          ) : (
+            <Empty icon={Database} title="No databases">
+              There is none that this token may read.
+            </Empty>
+          )
+        }}
+      </Loaded>
+    </div>
+  )
+}
+
+function QueryEditor({ database, names }: { database: string; names: readonly string[] }) {
+  const { gateway, me } = useSession()
+  const client = useMemo(() => new SqlClient(gateway, database), [])
+  const schema = useResource((signal) => listColumns(client, signal), [])
+  const host = useRef<HTMLDivElement>(null)
+  const editor = useRef<SqlEditor>(null)
+  const [running, setRunning] = useState<AbortController>()
+  const [outcome, setOutcome] = useState<ScriptRun>()
+
+  const execute = async (statements: readonly ScriptStatement[]): Promise<void> => {
+    const abort = new AbortController()
+    setRunning(abort)
+    setOutcome(await runScript(client, statements, abort.signal))
+    setRunning(undefined)
+    if (!statements.every(isRead)) schema.reload()
+  }
+  const run = (): void => {
+    const { script } = editor.current!
+    const statements = splitScript(script)
+    if (running || statements.length === 0) return
+    const start = (): void => {
+      rememberQuery(me.name, database, script.trim())
+      void execute(statements)
+    }
+    const destructive = statements.filter(isDestructive).map(({ sql }) => `${sql.slice(0, 500)};`)
+    if (destructive.length === 0) return start()
+    showDialog(
+      <Dialog title={`Run this in ${database}?`} action="Run" danger wide onSubmit={start}>
+        <p>It drops something, or changes all rows of a table.</p>
+        <CodeBlock label="Statements">
+          <SqlText sql={destructive.join('\n')} />
+        </CodeBlock>
+      </Dialog>,
+    )
+  }
+  const explain = (): void => {
+    // SQLite applies some pragmas while it compiles them, and a pragma has no plan.
+    const plans = splitScript(editor.current!.script)
+      .filter(({ words }) => words[0] !== 'pragma')
+      .flatMap(({ sql, words }) =>
+        splitScript(words[0] === 'explain' ? sql : `explain query plan ${sql}`),
+      )
+    if (plans.length > 0) void execute(plans)
+  }
+
+  const latestRun = useRef(run)
+  latestRun.current = run
+  useLayoutEffect(() => {
+    sessionStorage.setItem(DATABASE_KEY, database)
+    editor.current = new SqlEditor(host.current!, {
+      text: sessionStorage.getItem(DRAFT_KEY) ?? '',
+      onChange: (text) =>
+        sessionStorage.setItem(DRAFT_KEY, text.length > DRAFT_CHARS_MAX ? '' : text),
+      onRun: () => latestRun.current(),
+    })
+    return () => editor.current!.destroy()
+  }, [])
+  useEffect(() => schema.data && editor.current!.setSchema(schema.data), [schema.data])
+
+  return (
+    <>
+      <header class="toolbar">
+        <h1>Query</h1>
+        <select
+          aria-label="Database"
+          value={database}
+          disabled={!!running}
+          onChange={({ currentTarget }) => (location.hash = linkTo('query', currentTarget.value))}
+        >
+          {names.map((name) => (
+            <option value={name}>{name}</option>
+          ))}
+        </select>
+        <span class="spacer" />
+        <Button icon={ListTree} disabled={!!running} onClick={explain}>
+          Explain
+        </Button>
+        {running ? (
+          <Button look="danger" icon={Square} onClick={() => running.abort()}>
+            Stop
+          </Button>
+        ) : (
+          <Button look="primary" icon={Play} onClick={run}>
+            Run
+          </Button>
+        )}
+      </header>
+      <div class="panes">
+        <div class="main-pane">
+          <div ref={host} class="editor" />
+          {running ? (
+            <Loading />
+          ) : outcome ? (
+            <Results run={outcome} />
+          ) : (
+            <Empty icon={SquareTerminal} title="Results appear here">
+              <kbd>{RUN_KEYS}</kbd> runs the selection, or everything. <kbd>Ctrl Space</kbd>{' '}
+              completes names.
+            </Empty>
+          )}
+        </div>
+        <QueryHistory database={database} onChoose={(sql) => editor.current!.replaceText(sql)} />
+      </div>
+    </>
+  )
+}
+
+function QueryHistory({
+  database,
+  onChoose,
+}: {
+  database: string
+  onChoose: (sql: string) => void
+}) {
+  const { me } = useSession()
+  const [, render] = useCounter()
+  const queries = pastQueries(me.name).filter((query) => query.database === database)
+  const clear = (): void => {
+    forgetQueries()
+    render()
+  }
+  const askToClear = (): void =>
+    showDialog(
+      <Dialog title="Clear the history of all databases?" action="Clear" danger onSubmit={clear} />,
+    )
+  return (
+    <aside class="side-pane history" aria-label="History">
+      <header>
+        <h2>History</h2>
+        {queries.length > 0 && (
+          <Button look="quiet" onClick={askToClear}>
+            Clear
+          </Button>
+        )}
+      </header>
+      {queries.length === 0 && <p class="note">What you run stays here until you sign out.</p>}
+      {queries.map(({ sql, timeMs }) => (
+        <button type="button" key={sql} onClick={() => onChoose(sql)}>
+          <SqlText sql={sql.slice(0, 200)} />
+          <small>{formatAgo(timeMs)}</small>
+        </button>
+      ))}
+    </aside>
+  )
+}

@@ -1,0 +1,159 @@
+import { CircleCheck, Download, Rows3 } from 'lucide'
+import { useState } from 'preact/hooks'
+import { saveFile } from '../../api/file-transfer.ts'
+import { Grid } from '../../grid/grid.tsx'
+import { ValueDialog } from '../../grid/value-dialog.tsx'
+import { isRead, verbOf } from '../../sql/script.ts'
+import { toText } from '../../sql/values.ts'
+import { Badge, Button } from '../../ui/controls.tsx'
+import { Dialog, showDialog } from '../../ui/dialogs.tsx'
+import { formatCount, formatDuration, plural } from '../../ui/format.ts'
+import { SqlText } from '../../ui/sql-text.tsx'
+import { Empty, ErrorNotice, Notice } from '../../ui/states.tsx'
+import { queryAsCsv, type Result, type ScriptRun, toCsv } from './script-run.ts'
+
+export function Results({ run }: { run: ScriptRun }) {
+  const { results, statements, error, failed } = run
+  const withRows = results.findLastIndex(({ columns }) => columns.length > 0)
+  const [shown, setShown] = useState(withRows < 0 ? results.length - 1 : withRows)
+  const result = results[shown]
+  return (
+    <>
+      {error && <ErrorNotice error={error} />}
+      {failed && statements.length > 1 && (
+        <Notice tone="neutral">
+          Statement {statements.indexOf(failed) + 1} of {statements.length} has failed, and later
+          ones did not run. Earlier ones are committed, unless they were in its transaction.
+          <p class="clipped">
+            <SqlText sql={failed.sql.slice(0, 200)} />
+          </p>
+        </Notice>
+      )}
+      {run.isRolledBack && (
+        <Notice tone="warning">
+          The transaction was rolled back. It has to reach its COMMIT in the same run.
+        </Notice>
+      )}
+      {run.isStopped && (
+        <Notice tone="warning">
+          Stopped.{' '}
+          {!statements.every(isRead) && 'Writes may have been committed: look at the rows.'}
+        </Notice>
+      )}
+      <div class="grid-frame">{result && <ResultView key={shown} result={result} />}</div>
+      <footer class="toolbar status">
+        {results.length > 1 && (
+          <select
+            aria-label="Result of"
+            value={shown}
+            onChange={({ currentTarget }) => setShown(currentTarget.selectedIndex)}
+          >
+            {results.map(({ statement }, i) => (
+              <option value={i}>
+                {i + 1}. {statement.sql.slice(0, 48)}
+              </option>
+            ))}
+          </select>
+        )}
+        <span role="status">
+          {result && `${describe(result)} · `}
+          {formatDuration(run.durationMs)}
+        </span>
+        <span class="spacer" />
+        {result && result.columns.length > 0 && (
+          <Button icon={Download} onClick={() => saveCsv(run, result)}>
+            CSV
+          </Button>
+        )}
+      </footer>
+    </>
+  )
+}
+
+function describe({ statement, columns, rows, isCut, changes }: Result): string {
+  if (columns.length > 0) return `${isCut ? 'The first ' : ''}${plural(rows.length, 'row')}`
+  const changesRows = ['insert', 'replace', 'update', 'delete'].includes(verbOf(statement))
+  return changesRows ? `${plural(changes, 'row')} changed` : 'Done'
+}
+
+function saveCsv({ client, statements }: ScriptRun, result: Result): void {
+  const name = 'result.csv'
+  if (!result.isCut) return saveFile(name, toCsv(result))
+  // A write must not run twice, and a query of a script may depend on its transaction.
+  const canRepeat = statements.every(isRead)
+  const save = async (): Promise<void> =>
+    saveFile(name, canRepeat ? await queryAsCsv(client, result.statement) : toCsv(result))
+  showDialog(
+    <Dialog
+      title="Download as CSV"
+      action={canRepeat ? 'Download all rows' : 'Download these rows'}
+      onSubmit={save}
+    >
+      <p>
+        Only the first {formatCount(result.rows.length)} rows are loaded.{' '}
+        {canRepeat ? 'The query runs again, for all of them.' : 'For all, run a query by itself.'}
+      </p>
+    </Dialog>,
+  )
+}
+
+function ResultView({ result }: { result: Result }) {
+  const { statement, columns, rows } = result
+  const [active, setActive] = useState({ row: 0, column: 0 })
+  if (columns.length === 0) return <Empty icon={CircleCheck} title={describe(result)} />
+  if (statement.words.slice(0, 3).join(' ') === 'explain query plan') return <Plan rows={rows} />
+  const open = (): void => {
+    const value = rows[active.row]?.[active.column]
+    if (value !== undefined)
+      showDialog(<ValueDialog column={columns[active.column]!.name} value={value} />)
+  }
+  return (
+    <>
+      <Grid
+        label="Result"
+        columns={columns}
+        rowCount={rows.length}
+        rowAt={(index) => rows[index] && { label: formatCount(index + 1), cells: rows[index] }}
+        active={active}
+        onMove={setActive}
+        onOpen={open}
+      />
+      {rows.length === 0 && <Empty icon={Rows3} title="No rows" />}
+    </>
+  )
+}
+
+/** The rows are id, parent, unused, detail: https://sqlite.org/eqp.html */
+function Plan({ rows }: { rows: Result['rows'] }) {
+  if (rows.length === 0) return <Empty icon={CircleCheck} title="This statement reads no table" />
+  const stepsOf = (parent: unknown): preact.VNode | false => {
+    const steps = rows.filter((row) => row[1] === parent && row[0] !== parent)
+    return (
+      steps.length > 0 && (
+        <ul>
+          {steps.map(([id, , , detail = null]) => (
+            <li>
+              <div>
+                <code>{toText(detail)}</code>
+                <Cost of={toText(detail)} />
+              </div>
+              {stepsOf(id)}
+            </li>
+          ))}
+        </ul>
+      )
+    )
+  }
+  return (
+    <div class="plan" tabIndex={0} role="group" aria-label="Query plan">
+      {stepsOf(0n)}
+    </div>
+  )
+}
+
+function Cost({ of: step }: { of: string }) {
+  if (/^SCAN (?!CONSTANT ROW)/.test(step)) return <Badge tone="warning">scan</Badge>
+  if (step.includes('AUTOMATIC')) return <Badge tone="warning">builds an index</Badge>
+  if (step.startsWith('USE TEMP B-TREE')) return <Badge tone="warning">sort</Badge>
+  return step.startsWith('SEARCH') ? <Badge tone="good">lookup</Badge> : null
+}

@@ -1,0 +1,95 @@
+import { type SqlClient, StatementError } from '../../api/sql-client.ts'
+import { toCsvLine } from '../../sql/csv.ts'
+import { isRead, type ScriptStatement } from '../../sql/script.ts'
+import type { Value } from '../../sql/values.ts'
+
+const ROWS_MAX = 10_000
+/** Of the texts and blobs of one result. */
+const BYTES_MAX = 64 << 20
+
+export interface Result {
+  readonly statement: ScriptStatement
+  readonly columns: readonly { readonly name: string }[]
+  readonly rows: Value[][]
+  /** There are more rows than these. */
+  isCut: boolean
+  changes: number
+}
+
+export interface ScriptRun {
+  readonly client: SqlClient
+  readonly statements: readonly ScriptStatement[]
+  /** Of the statements that have succeeded. */
+  readonly results: readonly Result[]
+  readonly error: Error | undefined
+  /** The statement that has failed. */
+  readonly failed: ScriptStatement | undefined
+  readonly isRolledBack: boolean
+  readonly isStopped: boolean
+  readonly durationMs: number
+}
+
+/** Runs statements until one fails, and keeps the first rows of each. Does not reject. */
+export async function runScript(
+  client: SqlClient,
+  statements: readonly ScriptStatement[],
+  signal: AbortSignal,
+): Promise<ScriptRun> {
+  const beganMs = performance.now()
+  const results: Result[] = []
+  let current: Result | undefined
+  let bytes = 0
+  let error: Error | undefined
+  let isRolledBack = false
+  // A write must run to its end, and so must a script that may have opened a transaction.
+  const mayStopEarly = statements.every(isRead)
+  try {
+    for await (const event of client.script(statements, signal)) {
+      if (event.kind === 'rolled back') isRolledBack = true
+      else if (event.kind === 'begin') {
+        const columns = event.columns.map((name) => ({ name }))
+        current = {
+          statement: statements[event.index]!,
+          columns,
+          rows: [],
+          isCut: false,
+          changes: 0,
+        }
+        bytes = 0
+      } else if (event.kind === 'end') results.push({ ...current!, changes: event.changes })
+      else if (current!.rows.length < ROWS_MAX && bytes < BYTES_MAX) {
+        current!.rows.push(event.values)
+        for (const value of event.values)
+          bytes += (value as { length?: number } | null)?.length ?? 8
+      } else {
+        current!.isCut = true
+        if (!mayStopEarly || current!.statement !== statements.at(-1)) continue
+        results.push(current!)
+        break
+      }
+    }
+  } catch (cause) {
+    if (!signal.aborted) error = cause as Error
+  }
+  const failed = error instanceof StatementError ? statements[error.index] : undefined
+  const durationMs = performance.now() - beganMs
+  const isStopped = signal.aborted
+  return { client, statements, results, error, failed, isRolledBack, isStopped, durationMs }
+}
+
+export function toCsv({ columns, rows }: Result): Blob {
+  return new Blob([columns.map(({ name }) => name), ...rows].map(toCsvLine), { type: 'text/csv' })
+}
+
+/** Runs a query again, for all of its rows. */
+export async function queryAsCsv(client: SqlClient, statement: ScriptStatement): Promise<Blob> {
+  const parts: Blob[] = []
+  const lines: string[] = []
+  for await (const event of client.script([statement], new AbortController().signal)) {
+    if (event.kind === 'begin') lines.push(toCsvLine(event.columns))
+    if (event.kind === 'row') lines.push(toCsvLine(event.values))
+    // A browser moves blobs to disk, and strings not.
+    if (lines.length === ROWS_MAX) parts.push(new Blob([lines.splice(0).join('')]))
+  }
+  return new Blob([...parts, lines.join('')], { type: 'text/csv' })
+}

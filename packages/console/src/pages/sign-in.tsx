@@ -1,0 +1,46 @@
+import { Button, CodeBlock, Field } from '../ui/controls.tsx'
+import { Notice } from '../ui/states.tsx'
+
+export function SignIn(props: { wasRefused: boolean; onToken: (token: string) => void }) {
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    const data = new FormData(event.currentTarget as HTMLFormElement)
+    props.onToken((data.get('token') as string).trim())
+  }
+  return (
+    <main class="entrance">
+      <form class="card sign-in" onSubmit={submit}>
+        <img src="icon.svg" alt="" width={36} height={36} />
+        <div>
+          <h1>Sign in to quorumlite</h1>
+          <p class="muted">You see, and can change, what your token may.</p>
+        </div>
+        {props.wasRefused && (
+          <Notice tone="danger">This token is wrong, has expired, or was revoked.</Notice>
+        )}
+        <Field label="Token">
+          <input
+            name="token"
+            type="password"
+            required
+            autofocus
+            autocomplete="off"
+            placeholder="qlt_…"
+            // Keeps a cluster secret that was pasted by mistake from being sent.
+            pattern="\s*qlt_[\w\-]+\s*"
+            title="A token begins with qlt_. The cluster secret is not accepted here."
+          />
+        </Field>
+        <Button type="submit" look="primary">
+          Sign in
+        </Button>
+        <details>
+          <summary>How do I get a token?</summary>
+          <CodeBlock label="Commands that create a token">
+            {"quorumlite principals grant ada admin '*'\nquorumlite tokens create ada --expires 1d"}
+          </CodeBlock>
+        </details>
+      </form>
+    </main>
+  )
+}

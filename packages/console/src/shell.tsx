@@ -1,0 +1,143 @@
+import {
+  Activity,
+  Compass,
+  Database,
+  History,
+  KeyRound,
+  LogOut,
+  Monitor,
+  Moon,
+  Network,
+  SquareTerminal,
+  Sun,
+} from 'lucide'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { AccessPage } from './pages/access.tsx'
+import { ActivityPage } from './pages/activity.tsx'
+import { ArchivePage } from './pages/archive.tsx'
+import { ClusterPage, describeHealth } from './pages/cluster/cluster.tsx'
+import { useFigureHistory } from './pages/cluster/figure-history.ts'
+import { DatabasePage } from './pages/database/database.tsx'
+import { DatabasesPage } from './pages/databases.tsx'
+import { QueryPage } from './pages/query/query.tsx'
+import { linkTo, useRoute } from './route.ts'
+import { hasRole, useSession } from './session.ts'
+import { applyTheme, currentTheme, type Theme } from './theme.ts'
+import { Button, Icon } from './ui/controls.tsx'
+import { Dialog, showDialog } from './ui/dialogs.tsx'
+import { Empty } from './ui/states.tsx'
+import { useResource } from './ui/use-resource.ts'
+
+const PAGES = [
+  { path: 'cluster', title: 'Cluster', icon: Network, needsAdmin: false },
+  { path: 'activity', title: 'Activity', icon: Activity, needsAdmin: false },
+  { path: 'databases', title: 'Databases', icon: Database, needsAdmin: false },
+  { path: 'query', title: 'Query', icon: SquareTerminal, needsAdmin: false },
+  { path: 'archive', title: 'Archive', icon: History, needsAdmin: true },
+  { path: 'access', title: 'Access', icon: KeyRound, needsAdmin: true },
+] as const
+
+/** The navigation, and the page that the address names. */
+export function Shell({ signOut }: { signOut: () => void }) {
+  const { gateway, me, edits } = useSession()
+  const [path, database, table] = useRoute()
+  const pages = PAGES.filter(({ needsAdmin }) => !needsAdmin || hasRole(me, 'admin'))
+  const page = pages.find((each) => each.path === (path || 'cluster'))
+  const everyMs = page?.path === 'cluster' ? 1_000 : 5_000
+  const cluster = useResource((signal) => gateway.get('cluster', signal), [], everyMs)
+  const figures = useFigureHistory()
+  const health = describeHealth(cluster)
+  const main = useRef<HTMLElement>(null)
+
+  useEffect(() => {
+    document.title = [table, database, page?.title, 'quorumlite'].filter(Boolean).join(' · ')
+  }, [page, database, table])
+
+  const hasEdits = (): boolean => [...edits.values()].some(({ size }) => size > 0)
+  useEffect(() => {
+    const ask = (event: Event): void => void (hasEdits() && event.preventDefault())
+    addEventListener('beforeunload', ask)
+    return () => removeEventListener('beforeunload', ask)
+  }, [])
+
+  const askToSignOut = (): void =>
+    showDialog(
+      <Dialog title="Sign out?" action="Discard and sign out" danger onSubmit={signOut}>
+        <p>You have edits that are not saved.</p>
+      </Dialog>,
+    )
+
+  return (
+    <div class="shell">
+      <header class="sidebar">
+        <button type="button" class="button skip" onClick={() => main.current!.focus()}>
+          Skip to the page
+        </button>
+        <div class="brand">
+          <img src="icon.svg" alt="" width={24} height={24} />
+          <span>quorumlite</span>
+        </div>
+        <nav aria-label="Pages">
+          {pages.map((each) => (
+            <a href={linkTo(each.path)} aria-current={each === page ? 'page' : undefined}>
+              <Icon of={each.icon} />
+              <span>{each.title}</span>
+              {each.path === 'cluster' && health && (
+                <i class={`dot ${health.tone}`} title={health.text} />
+              )}
+            </a>
+          ))}
+        </nav>
+        <div class="account">
+          <div>
+            <small>Signed in as</small>
+            <strong title={me.name}>{me.name}</strong>
+          </div>
+          <ThemeButton />
+          <Button
+            look="quiet"
+            icon={LogOut}
+            label="Sign out"
+            onClick={() => (hasEdits() ? askToSignOut() : signOut())}
+          />
+        </div>
+      </header>
+      <main ref={main} tabIndex={-1}>
+        {page?.path === 'cluster' && <ClusterPage cluster={cluster} figures={figures} />}
+        {page?.path === 'activity' && <ActivityPage />}
+        {page?.path === 'databases' &&
+          (database ? (
+            <DatabasePage key={database} database={database} table={table} />
+          ) : (
+            <DatabasesPage />
+          ))}
+        {page?.path === 'query' && <QueryPage database={database} />}
+        {page?.path === 'archive' && <ArchivePage />}
+        {page?.path === 'access' && <AccessPage />}
+        {!page && (
+          <Empty icon={Compass} title="No such page">
+            It does not exist, or your token may not see it.
+          </Empty>
+        )}
+      </main>
+    </div>
+  )
+}
+
+const NEXT_THEME: Record<Theme, Theme> = { system: 'light', light: 'dark', dark: 'system' }
+
+function ThemeButton() {
+  const [theme, setTheme] = useState(currentTheme)
+  const next = NEXT_THEME[theme]
+  return (
+    <Button
+      look="quiet"
+      icon={{ system: Monitor, light: Sun, dark: Moon }[theme]}
+      label={`Theme: ${theme}. Change to ${next}`}
+      onClick={() => {
+        applyTheme(next)
+        setTheme(next)
+      }}
+    />
+  )
+}

@@ -1,0 +1,111 @@
+import type { SqlClient } from '../api/sql-client.ts'
+
+export interface TableEntry {
+  readonly name: string
+  readonly kind: 'table' | 'view' | 'virtual'
+  readonly hasRowid: boolean
+}
+
+export interface Column {
+  readonly name: string
+  /** As declared; may be empty. */
+  readonly type: string
+  readonly notNull: boolean
+  readonly defaultSql: string | null
+  /** Its place in the primary key, from 1; otherwise 0. */
+  readonly keyPosition: number
+  readonly isGenerated: boolean
+}
+
+export interface Table extends TableEntry {
+  readonly columns: readonly Column[]
+  /** The columns that identify a row. Empty if none do, as in a view. */
+  readonly key: readonly string[]
+}
+
+export interface TableDetails {
+  readonly foreignKeys: readonly { from: string; table: string; to: string; onDelete: string }[]
+  /** The statements that created the table, its indexes and its triggers. */
+  readonly definitions: readonly { type: string; name: string; sql: string }[]
+}
+
+const USER_TABLES = `select name, type, wr from pragma_table_list
+  where schema = 'main' and type <> 'shadow' and name not like 'sqlite\\_%' escape '\\'`
+
+export async function listTables(client: SqlClient, signal?: AbortSignal): Promise<TableEntry[]> {
+  const rows = await client.query({ sql: `${USER_TABLES} order by name collate nocase` }, signal)
+  return rows.map(([name, kind, withoutRowid]) => ({
+    name: name as string,
+    kind: kind as TableEntry['kind'],
+    hasRowid: kind !== 'view' && !withoutRowid,
+  }))
+}
+
+export async function describeTable(
+  client: SqlClient,
+  entry: TableEntry,
+  signal?: AbortSignal,
+): Promise<Table> {
+  const sql = `select name, type, "notnull", dflt_value, pk, hidden from pragma_table_xinfo(?)
+    where hidden <> 1`
+  const rows = await client.query({ sql, args: [entry.name] }, signal)
+  const columns = rows.map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
+    name: name as string,
+    type: type as string,
+    notNull: Boolean(notNull),
+    defaultSql: defaultSql as string | null,
+    keyPosition: Number(keyPosition),
+    isGenerated: Boolean(hidden),
+  }))
+  return { ...entry, columns, key: keyOf(entry, columns) }
+}
+
+/** The primary key of a table with a rowid may contain NULL, and then identifies no row. */
+function keyOf({ hasRowid }: TableEntry, columns: readonly Column[]): string[] {
+  if (hasRowid) {
+    const names = columns.map(({ name }) => name.toLowerCase())
+    return ['rowid', '_rowid_', 'oid'].filter((alias) => !names.includes(alias)).slice(0, 1)
+  }
+  return columns
+    .filter(({ keyPosition }) => keyPosition > 0)
+    .toSorted((a, b) => a.keyPosition - b.keyPosition)
+    .map(({ name }) => name)
+}
+
+export async function readDetails(
+  client: SqlClient,
+  table: string,
+  signal: AbortSignal,
+): Promise<TableDetails> {
+  const read = (sql: string) => client.query({ sql, args: [table] }, signal) as Promise<string[][]>
+  const [keys, definitions] = await Promise.all([
+    read(`select "from", "table", coalesce("to", ''), on_delete from pragma_foreign_key_list(?)`),
+    read(`select type, name, sql from sqlite_schema where tbl_name = ? collate nocase and sql not null
+      order by type not in ('table', 'view'), type, name`),
+  ])
+  return {
+    foreignKeys: keys.map(([from = '', table = '', to = '', onDelete = '']) => ({
+      from,
+      table,
+      to,
+      onDelete,
+    })),
+    definitions: definitions.map(([type = '', name = '', sql = '']) => ({ type, name, sql })),
+  }
+}
+
+/** The names of the columns of each table and view, for completion. */
+export async function listColumns(
+  client: SqlClient,
+  signal: AbortSignal,
+): Promise<Map<string, string[]>> {
+  const read = (condition: string) => {
+    const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, pragma_table_xinfo(t.name) c`
+    return client.query({ sql }, signal) as Promise<[string, string][]>
+  }
+  // A view of a dropped table fails the whole query.
+  const rows = await read('').catch(() => read(`and type = 'table'`))
+  const tables = new Map<string, string[]>()
+  for (const [table, column] of rows) tables.set(table, [...(tables.get(table) ?? []), column])
+  return tables
+}

@@ -1,0 +1,57 @@
+export interface ScriptStatement {
+  readonly sql: string
+  /** Its tokens outside of parentheses: words in lower case, and an empty text for each other. */
+  readonly words: readonly string[]
+}
+
+/** A comment, a string, a quoted name, a word, or any other character. */
+const TOKEN =
+  /(--[^\n]*|\/\*[^]*?(?:\*\/|$))|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|([\w$\u0080-\uffff]+)|\S/g
+
+const CREATE_TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger( |$)/
+
+/** Splits as sqlite3_complete() does: the body of a trigger ends with `; END ;`. */
+export function splitScript(text: string): ScriptStatement[] {
+  const statements: ScriptStatement[] = []
+  let [start, depth] = [0, 0]
+  let words: string[] = []
+  let lastTwo = ['', '']
+  const finish = (end: number): void => {
+    if (lastTwo[1] !== '') statements.push({ sql: text.slice(start, end).trim(), words })
+    ;[start, depth, words, lastTwo] = [end + 1, 0, [], ['', '']]
+  }
+  for (const { 0: token, 1: comment, 2: word, index } of text.matchAll(TOKEN)) {
+    if (comment || token.trim() === '') continue
+    if (token === ';') {
+      const isTrigger = CREATE_TRIGGER.test(words.slice(0, 6).join(' '))
+      if (!isTrigger || lastTwo.join(' ') === '; end') {
+        finish(index)
+        continue
+      }
+    }
+    if (token === '(') depth++
+    if (token === ')') depth--
+    if (depth === 0) words.push(word?.toLowerCase() ?? '')
+    lastTwo = [lastTwo[1]!, token.toLowerCase()]
+  }
+  finish(text.length)
+  return statements
+}
+
+const MAIN_VERBS = new Set(['select', 'values', 'insert', 'replace', 'update', 'delete'])
+
+/** The first word; after common table expressions, the one that follows them. */
+export function verbOf({ words }: ScriptStatement): string {
+  return (words[0] === 'with' ? words.find((word) => MAIN_VERBS.has(word)) : words[0]) ?? ''
+}
+
+export function isRead(statement: ScriptStatement): boolean {
+  return ['select', 'values', 'explain'].includes(verbOf(statement))
+}
+
+/** It drops something, or changes all rows of a table. */
+export function isDestructive(statement: ScriptStatement): boolean {
+  const verb = verbOf(statement)
+  if (verb === 'delete' || verb === 'update') return !statement.words.includes('where')
+  return verb === 'drop' || (verb === 'alter' && statement.words.includes('drop'))
+}

@@ -1,0 +1,128 @@
+import type { SqlClient, Statement } from '../api/sql-client.ts'
+import type { Table } from './schema.ts'
+import { type Cell, Excerpt, fromHex, parseFor, quoteName, type Value } from './values.ts'
+
+export const OPERATORS = [
+  '=',
+  '≠',
+  '<',
+  '≤',
+  '>',
+  '≥',
+  'contains',
+  'starts with',
+  'is null',
+  'is not null',
+] as const
+
+export interface Filter {
+  readonly column: number
+  readonly operator: (typeof OPERATORS)[number]
+  readonly text: string
+}
+
+export interface Order {
+  readonly column: number
+  readonly descending: boolean
+}
+
+export interface TableRow {
+  /** The values of `Table.key`. */
+  readonly key: readonly Value[]
+  readonly cells: readonly Cell[]
+}
+
+/** Larger values are loaded as excerpts, so that a block of rows has a bounded size. */
+const CELL_BYTES_MAX = 1024
+
+/** Begins an excerpt. It is random, so that no stored text has it. */
+const MARK = crypto.getRandomValues(new Uint32Array(4)).join('-')
+
+/** Reads the rows of a table or view that pass some filters, at any offset. */
+export class TableQuery {
+  readonly #client: SqlClient
+  readonly #table: Table
+  readonly #from: Required<Statement>
+  readonly #orderBy: string
+
+  constructor(client: SqlClient, table: Table, filters: readonly Filter[], order?: Order) {
+    this.#client = client
+    this.#table = table
+    const conditions = filters.map((filter) => toCondition(table, filter))
+    const where = conditions.map(({ sql }, i) => ` ${i === 0 ? 'where' : 'and'} ${sql}`).join('')
+    const args = conditions.flatMap((condition) => condition.args ?? [])
+    this.#from = { sql: `from ${quoteName(table.name)} as t${where}`, args }
+    // The key makes the order total: blocks then neither overlap nor miss a row.
+    const names = order ? [table.columns[order.column]!.name, ...table.key] : table.key
+    const terms = names.map((name) => `${columnOf(name)}${order?.descending ? ' desc' : ''}`)
+    this.#orderBy = terms.length > 0 ? ` order by ${terms.join(', ')}` : ''
+  }
+
+  async count(signal?: AbortSignal): Promise<number> {
+    const { sql, args } = this.#from
+    const [row] = await this.#client.query({ sql: `select count(*) ${sql}`, args }, signal)
+    return Number(row![0])
+  }
+
+  async rows(offset: number, limit: number, signal?: AbortSignal): Promise<TableRow[]> {
+    const { key, columns } = this.#table
+    const terms = [...key.map(columnOf), ...columns.map(({ name }) => excerptOf(columnOf(name)))]
+    const rows = await this.#client.query(this.#select(terms, offset, limit), signal)
+    return rows.map((row) => ({
+      key: row.slice(0, key.length),
+      cells: row.slice(key.length).map(toCell),
+    }))
+  }
+
+  /** The whole value of an excerpt. Undefined if the row no longer exists. */
+  async value(row: TableRow, offset: number, column: number): Promise<Value | undefined> {
+    const { name, key, columns } = this.#table
+    const term = columnOf(columns[column]!.name)
+    const where = key.map((each) => `${columnOf(each)} = ?`).join(' and ')
+    const byKey = {
+      sql: `select ${term} from ${quoteName(name)} as t where ${where}`,
+      args: row.key,
+    }
+    const rows = await this.#client.query(key.length > 0 ? byKey : this.#select([term], offset, 1))
+    return rows[0]?.[0]
+  }
+
+  #select(terms: readonly string[], offset: number, limit: number): Statement {
+    const sql = `select ${terms.join(', ')} ${this.#from.sql}${this.#orderBy} limit ? offset ?`
+    return { sql, args: [...this.#from.args, BigInt(limit), BigInt(offset)] }
+  }
+}
+
+/** Qualified, because SQLite reads an unknown name in double quotes as a string. */
+function columnOf(name: string): string {
+  return `t.${quoteName(name)}`
+}
+
+function toCondition({ columns }: Table, { column, operator, text }: Filter): Statement {
+  const { name, type } = columns[column]!
+  const term = columnOf(name)
+  if (operator === 'is null' || operator === 'is not null') return { sql: `${term} ${operator}` }
+  if (operator === 'contains' || operator === 'starts with') {
+    const pattern = `${operator === 'contains' ? '%' : ''}${text.replace(/[\\%_]/g, '\\$&')}%`
+    return { sql: `${term} like ? escape '\\'`, args: [pattern] }
+  }
+  const digits = /^x'((?:[\da-f]{2})*)'$/i.exec(text)?.[1]
+  const value = digits === undefined ? parseFor(type, text) : fromHex(digits)
+  // A column without affinity may have the number, or its text.
+  if (operator === '=') return { sql: `${term} in (?, ?)`, args: [value, text] }
+  if (operator === '≠') return { sql: `coalesce(${term} not in (?, ?), 1)`, args: [value, text] }
+  const symbol = { '<': '<', '≤': '<=', '>': '>', '≥': '>=' }[operator]
+  return { sql: `${term} ${symbol} ?`, args: [value] }
+}
+
+function excerptOf(term: string): string {
+  const start = `iif(typeof(${term}) = 'blob', 'b' || hex(substr(${term}, 1, 32)), 't' || substr(${term}, 1, 200))`
+  const size = `octet_length(${term})`
+  return `iif(${size} > ${CELL_BYTES_MAX}, '${MARK}' || ${size} || ${start}, ${term})`
+}
+
+function toCell(value: Value): Cell {
+  if (typeof value !== 'string' || !value.startsWith(MARK)) return value
+  const [, bytes, type, start = ''] = /^(\d+)([bt])([^]*)/.exec(value.slice(MARK.length))!
+  return new Excerpt(type === 'b' ? fromHex(start) : start, Number(bytes))
+}

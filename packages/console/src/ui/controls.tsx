@@ -1,0 +1,163 @@
+import type { IconNode } from 'lucide'
+import { type ComponentChildren, createElement } from 'preact'
+import { useId } from 'preact/hooks'
+
+export type Tone = 'neutral' | 'accent' | 'good' | 'warning' | 'danger'
+
+export interface Children {
+  readonly children?: ComponentChildren
+}
+
+export function Icon({ of, size = 16 }: { of: IconNode; size?: number }) {
+  return (
+    <svg class="icon" width={size} height={size} viewBox="0 0 24 24" aria-hidden="true">
+      {of.map(([tag, attributes]) => createElement(tag, attributes as object))}
+    </svg>
+  )
+}
+
+interface ButtonProps extends Children {
+  readonly icon?: IconNode
+  /** The name of a button that has only an icon, or more than its text says. */
+  readonly label?: string
+  readonly look?: 'primary' | 'danger' | 'quiet'
+  readonly type?: 'submit'
+  readonly disabled?: boolean
+  readonly onClick?: () => unknown
+}
+
+export function Button({ icon, label, look, type, disabled, onClick, children }: ButtonProps) {
+  return (
+    <button
+      type={type ?? 'button'}
+      class={`button ${look ?? ''} ${children ? '' : 'square'}`}
+      aria-label={label}
+      title={label}
+      disabled={disabled}
+      onClick={() => onClick?.()}
+    >
+      {icon && <Icon of={icon} />}
+      {children}
+    </button>
+  )
+}
+
+export function Badge({ tone = 'neutral', dot, children }: Children & { tone?: Tone; dot?: true }) {
+  return <span class={`badge ${tone} ${dot ? 'dotted' : ''}`}>{children}</span>
+}
+
+export function Field({ label, help, children }: Children & { label: string; help?: string }) {
+  return (
+    <div class="field">
+      <label>
+        <span class="field-label">{label}</span>
+        {children}
+      </label>
+      {help && <p class="field-help">{help}</p>}
+    </div>
+  )
+}
+
+/** The name of a database or principal. */
+export function NameInput({ name, value = '' }: { name: string; value?: string }) {
+  return (
+    <input
+      name={name}
+      defaultValue={value}
+      required
+      maxLength={64}
+      pattern="\w[\w.\-]*"
+      title="Letters, digits, dots, dashes and underscores; no dot or dash at the beginning"
+      autocomplete="off"
+      spellcheck={false}
+    />
+  )
+}
+
+interface ChoiceProps<T> {
+  readonly label: string
+  readonly value: T
+  readonly options: readonly (readonly [value: T, text: ComponentChildren])[]
+  readonly onChange: (value: T) => void
+}
+
+/** One of a few options, side by side. They are radio buttons, so arrow keys move between them. */
+export function Choice<T>({ label, value, options, onChange }: ChoiceProps<T>) {
+  const name = useId()
+  return (
+    <div class="choice" role="radiogroup" aria-label={label}>
+      {options.map(([option, text]) => (
+        <label>
+          <input
+            type="radio"
+            name={name}
+            checked={option === value}
+            onChange={() => onChange(option)}
+          />
+          {text}
+        </label>
+      ))}
+    </div>
+  )
+}
+
+export function PageHeader({
+  title,
+  about,
+  children,
+}: Children & { title: string; about?: string }) {
+  return (
+    <header class="page-header">
+      <div>
+        <h1>{title}</h1>
+        {about && <p>{about}</p>}
+      </div>
+      <div class="actions">{children}</div>
+    </header>
+  )
+}
+
+interface CardProps extends Children {
+  readonly title: string
+  readonly aside?: ComponentChildren
+}
+
+export function Card({ title, aside, children }: CardProps) {
+  return (
+    <section class="card">
+      <header class="card-header">
+        <h2>{title}</h2>
+        {aside}
+      </header>
+      {children}
+    </section>
+  )
+}
+
+/** A heading that begins with `#` belongs to numbers; an empty one to the buttons of a row. */
+export function ListTable(props: Children & { label: string; headings: readonly string[] }) {
+  return (
+    <div class="list" tabIndex={0} role="group" aria-label={props.label}>
+      <table>
+        <thead>
+          <tr>
+            {props.headings.map((heading) => (
+              <th scope="col" class={heading.startsWith('#') ? 'number' : ''}>
+                {heading.replace('#', '') || <span class="unseen">Actions</span>}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{props.children}</tbody>
+      </table>
+    </div>
+  )
+}
+
+export function CodeBlock({ label, children }: Children & { label: string }) {
+  return (
+    <pre class="code-block" tabIndex={0} role="group" aria-label={label}>
+      {children}
+    </pre>
+  )
+}

@@ -1,0 +1,139 @@
+// Modal dialogs and short messages. `Overlays` shows them, wherever they were opened.
+
+import { CircleCheck } from 'lucide'
+import type { VNode } from 'preact'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { Button, type Children, Field, Icon } from './controls.tsx'
+import { ErrorNotice } from './states.tsx'
+import { useCounter } from './use-resource.ts'
+
+const TOAST_MS = 5_000
+
+const shown: { dialog?: VNode | undefined; opened: number; toast?: string | undefined } = {
+  opened: 0,
+}
+let toastTimer: number | undefined
+let render = (): void => undefined
+
+/** Replaces the open dialog, or closes it. */
+export function showDialog(dialog: VNode | undefined): void {
+  shown.dialog = dialog
+  shown.opened++
+  render()
+}
+
+export function toast(text: string | undefined): void {
+  shown.toast = text
+  clearTimeout(toastTimer)
+  if (text) toastTimer = setTimeout(() => toast(undefined), TOAST_MS)
+  render()
+}
+
+export function Overlays() {
+  render = useCounter()[1]
+  return (
+    <>
+      <div key={shown.opened}>{shown.dialog}</div>
+      <div class="toasts" role="status">
+        {shown.toast && (
+          <div class="toast">
+            <Icon of={CircleCheck} />
+            {shown.toast}
+          </div>
+        )}
+      </div>
+    </>
+  )
+}
+
+export type Fields = (name: string) => string
+
+interface DialogProps extends Children {
+  readonly title: string
+  /** The text of the button that submits. Without it, the dialog can only be closed. */
+  readonly action?: string | undefined
+  readonly danger?: boolean
+  readonly wide?: boolean
+  /** The user has to type this name first. */
+  readonly confirmation?: string | undefined
+  /** The dialog closes when this resolves, and shows the error if it rejects. */
+  readonly onSubmit?: (field: Fields, onProgress: (share: number) => void) => unknown
+}
+
+export function Dialog(props: DialogProps) {
+  const { title, action, danger, wide, confirmation, onSubmit, children } = props
+  const element = useRef<HTMLDialogElement>(null)
+  const titleId = useId()
+  const [typed, setTyped] = useState('')
+  const [work, setWork] = useState<{ progress?: number }>()
+  const [error, setError] = useState<Error>()
+  useLayoutEffect(() => element.current!.showModal(), [])
+
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault()
+    if (work) return
+    const data = new FormData(event.currentTarget as HTMLFormElement)
+    const field: Fields = (name) => (data.get(name) as string | null) ?? ''
+    setError(undefined)
+    setWork({})
+    try {
+      await onSubmit?.(field, (progress) => setWork({ progress }))
+      element.current?.close()
+    } catch (cause) {
+      // A browser lets the user close a dialog that is busy, and the error must not be lost.
+      if (element.current?.open) setError(cause as Error)
+      else showDialog(<Dialog title={title} children={<ErrorNotice error={cause as Error} />} />)
+    }
+    setWork(undefined)
+  }
+
+  const { opened } = shown
+  return (
+    <dialog
+      ref={element}
+      class={wide ? 'wide' : ''}
+      aria-labelledby={titleId}
+      onCancel={(event) => work && event.preventDefault()}
+      onClose={() => shown.opened === opened && showDialog(undefined)}
+    >
+      <form onSubmit={submit}>
+        <h2 id={titleId}>{title}</h2>
+        {children}
+        {confirmation !== undefined && (
+          <Field label={`Type “${confirmation}” to confirm`}>
+            <input
+              autocomplete="off"
+              spellcheck={false}
+              onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+            />
+          </Field>
+        )}
+        {error && <ErrorNotice error={error} />}
+        <footer>
+          {work && <Progress share={work.progress} />}
+          <Button disabled={!!work} onClick={() => element.current!.close()}>
+            {!action ? 'Close' : action.startsWith('Cancel') ? 'Let it run' : 'Cancel'}
+          </Button>
+          {action && (
+            <Button
+              type="submit"
+              look={danger ? 'danger' : 'primary'}
+              disabled={confirmation !== undefined && typed !== confirmation}
+            >
+              {action}
+            </Button>
+          )}
+        </footer>
+      </form>
+    </dialog>
+  )
+}
+
+function Progress({ share = 1 }: { share: number | undefined }) {
+  return (
+    <span class="working" role="status">
+      <span class="spinner" />
+      {share < 1 ? `${Math.floor(share * 100)}%` : 'Working…'}
+    </span>
+  )
+}

@@ -1,0 +1,214 @@
+import { setTimeout } from 'node:timers/promises'
+import { type MemberMetrics, type NodeReport, toFigures } from '@quorumlite/cluster'
+import type { NodeStatus } from '@quorumlite/wire'
+import * as v from 'valibot'
+import { endsClient } from '../authenticate.ts'
+import { anyStatus, MEMBER_TIMEOUT_MS } from './any-status.ts'
+import { type Call, Count, described, Done, endpoint, Time, toTime } from './endpoint.ts'
+
+const Member = v.object({
+  id: Count,
+  name: v.string(),
+  address: v.string(),
+  failureDomain: v.string(),
+  role: v.picklist(['voter', 'standby', 'spare']),
+  state: v.picklist(['leader', 'follower', 'electing', 'stalled', 'failed', 'unreachable']),
+  problem: v.nullable(v.string()),
+  version: v.nullable(v.string()),
+  uptimeMs: v.nullable(Count),
+  lagEntries: described(v.nullable(Count), 'Committed entries that it lacks, as the leader knows.'),
+  snapshotProgress: described(v.nullable(v.number()), 'From 0 to 1, while it receives a snapshot.'),
+})
+
+export const ClusterState = v.object({
+  healthy: v.boolean(),
+  problems: described(
+    v.array(v.string()),
+    'The most severe first. A healthy cluster can have some.',
+  ),
+  leaderId: v.nullable(Count),
+  term: Count,
+  clusterVersion: Count,
+  toleratedFailures: described(Count, 'How many more nodes may fail. -1: there is no majority.'),
+  members: v.array(Member),
+})
+
+const FIGURES = [
+  'writesPerSecond',
+  'readsPerSecond',
+  'errorsPerSecond',
+  'writeP99Ms',
+  'readP99Ms',
+  'executeP99Ms',
+  'replicateP99Ms',
+  'fsyncP99Ms',
+  'lagEntries',
+  'clients',
+  'transactions',
+  'writeQueue',
+  'applyQueue',
+  'logBytesPerSecond',
+  'checkpointBytesPerSecond',
+  'pageBytes',
+  'residentBytes',
+  'diskFreeBytes',
+] as const
+
+export const FigureList = v.object({
+  nodes: v.array(
+    v.object({ nodeId: Count, ...v.entriesFromList(FIGURES, v.nullable(v.number())) }),
+  ),
+})
+
+export const SlowStatementList = v.object({
+  statements: v.array(
+    v.object({
+      nodeId: Count,
+      database: v.string(),
+      sql: described(v.string(), 'With ? for each literal.'),
+      plan: v.array(v.string()),
+      count: Count,
+      totalMs: v.number(),
+      maxMs: v.number(),
+      lastAt: Time,
+    }),
+  ),
+})
+
+const INTERVAL_MS = 1_000
+
+export const CLUSTER_ENDPOINTS = [
+  endpoint(
+    {
+      method: 'GET',
+      path: '/cluster',
+      operationId: 'getCluster',
+      summary: 'The members, their roles and lag, and problems. Needs no leader',
+      needs: 'any token',
+      result: ClusterState,
+    },
+    async ({ client, cluster, signal }) => {
+      const status = await cluster
+        .status({ signal, timeoutMs: MEMBER_TIMEOUT_MS })
+        .catch(async (error: unknown) => {
+          // Throws if the reason is that the token has ended.
+          await anyStatus(client, signal)
+          throw error
+        })
+      const { healthy, leaderId = null, term, clusterVersion, nodes } = status
+      const leader = nodes.find(({ member }) => member.nodeId === leaderId)?.status
+      return {
+        healthy,
+        problems: [...status.problems],
+        leaderId,
+        term,
+        clusterVersion,
+        toleratedFailures: status.tolerates.nodes,
+        members: nodes.map((node) => toMember(node, leader)),
+      }
+    },
+  ),
+  endpoint(
+    {
+      method: 'GET',
+      path: '/cluster/figures',
+      operationId: 'measureFigures',
+      summary: 'Measures for a second what `quorumlite top` shows. null: not known, or no requests',
+      needs: '`read` for all databases',
+      result: FigureList,
+    },
+    async (call) => {
+      const before = await collectMetrics(call)
+      await setTimeout(INTERVAL_MS)
+      const nodes = toFigures(before, await collectMetrics(call)).map((node) => {
+        const figures = Object.fromEntries(FIGURES.map((name) => [name, node[name] ?? null]))
+        return { nodeId: node.nodeId, ...(figures as Record<(typeof FIGURES)[number], null>) }
+      })
+      return { nodes }
+    },
+  ),
+  endpoint(
+    {
+      method: 'PUT',
+      path: '/cluster/leader',
+      operationId: 'transferLeadership',
+      summary: 'Transfers the leadership; by default to the voter with the most recent log',
+      needs: '`admin` for all databases',
+      body: v.strictObject({ nodeId: v.optional(v.pipe(Count, v.minValue(1))) }),
+      result: Done,
+    },
+    async ({ cluster, body, timeLimit }) => {
+      await cluster.transferLeadership(body.nodeId, timeLimit)
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'GET',
+      path: '/slow-statements',
+      operationId: 'listSlowStatements',
+      summary: 'The slow statements of all members, by their total time',
+      needs: '`read` for all databases',
+      result: SlowStatementList,
+    },
+    async (call) => {
+      const statements = (await collectMetrics(call)).flatMap(({ nodeId, slowStatements }) =>
+        slowStatements.map(({ plan, lastAtMs, ...statement }) => ({
+          nodeId,
+          ...statement,
+          plan: [...plan],
+          lastAt: toTime(lastAtMs),
+        })),
+      )
+      return { statements: statements.sort((a, b) => b.totalMs - a.totalMs) }
+    },
+  ),
+]
+
+/** Members that do not answer have no metrics. If none answers, that is an error. */
+async function collectMetrics(call: Call<unknown, unknown>): Promise<readonly MemberMetrics[]> {
+  const members = await call.cluster.metrics({ signal: call.signal, timeoutMs: MEMBER_TIMEOUT_MS })
+  const errors = members.flatMap(({ error }) => error ?? [])
+  if (errors[0] && errors.length === members.length) throw errors.find(endsClient) ?? errors[0]
+  return members
+}
+
+function toMember(node: NodeReport, leader: NodeStatus | undefined): v.InferOutput<typeof Member> {
+  const { member, role, status, error } = node
+  const peer = leader?.peers.find(({ nodeId }) => nodeId === member.nodeId)
+  const snapshot = status?.receiving ?? peer?.snapshot
+  // A spare refuses clients with a token.
+  const isQuietSpare = role === 'spare' && error?.code === 'UNAVAILABLE' && peer?.connected
+  // A new leader knows the log of a peer only after its first answer.
+  const hasLag = leader && peer && peer.match > 0 && role !== 'spare'
+  return {
+    id: member.nodeId,
+    name: member.name,
+    address: toHostAndPort(member.addresses[0] ?? ''),
+    failureDomain: member.failureDomain ?? '',
+    role,
+    state: isQuietSpare ? 'follower' : stateOf(node, leader),
+    problem: isQuietSpare ? null : error?.message || status?.failure || status?.stall || null,
+    version: status?.version ?? null,
+    uptimeMs: status?.uptimeMs ?? null,
+    lagEntries: hasLag ? Math.max(0, leader.commitIndex - peer.match) : null,
+    snapshotProgress: snapshot ? snapshot.pagesDone / Math.max(1, snapshot.pagesTotal) : null,
+  }
+}
+
+function stateOf(
+  { status }: NodeReport,
+  leader: NodeStatus | undefined,
+): v.InferOutput<typeof Member>['state'] {
+  if (!status) return 'unreachable'
+  if (status.failure) return 'failed'
+  if (status.stall) return 'stalled'
+  if (status === leader) return 'leader'
+  return status.role === 'follower' && status.leaderId !== 0 ? 'follower' : 'electing'
+}
+
+function toHostAndPort(multiaddr: string): string {
+  const [, protocol, host, port] = /^\/(\w+)\/([^/]+)\/tcp\/(\d+)/.exec(multiaddr) ?? []
+  if (!host) return multiaddr
+  return protocol === 'ip6' ? `[${host}]:${port}` : `${host}:${port}`
+}

@@ -1,0 +1,139 @@
+import type { Client, ExportStream, OperationOptions } from '@quorumlite/client'
+import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import * as v from 'valibot'
+import { Count, described, Done, endpoint, FILE } from './endpoint.ts'
+
+export const DatabaseList = v.object({
+  databases: v.array(
+    v.object({
+      name: v.string(),
+      bytes: Count,
+      bytesMax: described(Count, 'Its size limit, or that of the cluster.'),
+      commits: Count,
+    }),
+  ),
+})
+
+export const DATABASE_ENDPOINTS = [
+  endpoint(
+    {
+      method: 'GET',
+      path: '/databases',
+      operationId: 'listDatabases',
+      summary: 'The databases that the token may read, by name',
+      needs: 'any token',
+      result: DatabaseList,
+    },
+    async ({ client, signal }) => {
+      const all = await client.databases({ signal })
+      const databases = all.map(({ name, pageCount, pagesMax, sequence }) => ({
+        name,
+        bytes: pageCount * PAGE_BYTES,
+        bytesMax: pagesMax * PAGE_BYTES,
+        commits: sequence,
+      }))
+      return { databases: databases.sort((a, b) => (a.name < b.name ? -1 : 1)) }
+    },
+  ),
+  endpoint(
+    {
+      method: 'POST',
+      path: '/databases',
+      operationId: 'createDatabase',
+      summary: 'Creates an empty database, or a copy of another',
+      needs: '`admin` for all databases',
+      body: v.strictObject({ name: v.string(), copyOf: v.optional(v.string()) }),
+      result: Done,
+    },
+    async ({ client, body: { name, copyOf }, timeLimit }) => {
+      if (copyOf === undefined) await client.createDatabase(name, timeLimit)
+      else await client.copyDatabase(copyOf, name, timeLimit)
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'DELETE',
+      path: '/databases/:database',
+      operationId: 'dropDatabase',
+      summary: 'Drops a database, with its grants',
+      needs: '`admin` for the database',
+      result: Done,
+    },
+    async ({ client, param, timeLimit }) => {
+      await client.dropDatabase(param('database'), timeLimit)
+      return {}
+    },
+  ),
+  endpoint(
+    {
+      method: 'GET',
+      path: '/databases/:database/file',
+      operationId: 'exportDatabase',
+      summary: 'A snapshot as an SQLite file. It is complete if it has its Content-Length',
+      needs: '`admin` for the database',
+      result: FILE,
+    },
+    async ({ client, param, signal }) => {
+      const database = client.database(param('database'))
+      const file = database.export({ signal })
+      const { bytesTotal } = await file.head()
+      const headers = {
+        'content-type': FILE,
+        'content-length': String(bytesTotal),
+        'content-disposition': `attachment; filename="${database.name}.db"`,
+        'cache-control': 'no-store',
+      }
+      return new Response(toReadable(file), { headers })
+    },
+  ),
+  endpoint(
+    {
+      method: 'PUT',
+      path: '/databases/:database/file',
+      operationId: 'importDatabase',
+      summary: 'Fills a database from an SQLite file with pages of 4096 bytes, not in WAL mode',
+      needs: '`admin` for the database; to create it, for all databases',
+      query: v.object({
+        replace: described(
+          v.optional(v.picklist(['true', 'false'])),
+          'A database that has tables is replaced only with true.',
+        ),
+      }),
+      body: FILE,
+      result: Done,
+    },
+    async ({ client, param, query, file, signal }) => {
+      const name = param('database')
+      if (query.replace !== 'true') await refuseIfFilled(client, name, { signal })
+      await client.importDatabase(name, file.chunks(), { signal })
+      return {}
+    },
+  ),
+]
+
+async function refuseIfFilled(client: Client, name: string, options: OperationOptions) {
+  const objects = await client
+    .database(name)
+    .query('select 1 from sqlite_schema limit 1', [], options)
+    .catch((error: unknown) => {
+      if (error instanceof QuorumliteError && error.code === 'DATABASE_NOT_FOUND') return []
+      throw error
+    })
+  if (objects.length === 0) return
+  throw new QuorumliteError('DATABASE_EXISTS', `database '${name}' has tables`, {
+    hint: 'Choose another name, or ask to replace its content.',
+  })
+}
+
+function toReadable(file: ExportStream): ReadableStream<Uint8Array> {
+  const chunks = file[Symbol.asyncIterator]()
+  return new ReadableStream({
+    async pull(controller) {
+      const { value } = await chunks.next()
+      if (value) controller.enqueue(value)
+      else controller.close()
+    },
+    cancel: () => file.close(),
+  })
+}

@@ -1,0 +1,71 @@
+import { toJsonSchema } from '@valibot/to-json-schema'
+import * as v from 'valibot'
+import { type Description, FILE } from './endpoint.ts'
+
+const Failure = v.object({
+  code: v.pipe(v.string(), v.description('Stable. docs/errors.md lists the codes.')),
+  message: v.string(),
+  hint: v.pipe(v.string(), v.description('What a person can do.')),
+})
+
+/** https://spec.openapis.org/oas/v3.1.0 */
+export function toOpenApi(groups: Record<string, readonly Description[]>): object {
+  const paths: Record<string, Record<string, object>> = {}
+  for (const [tag, endpoints] of Object.entries(groups)) {
+    for (const endpoint of endpoints) {
+      const operations = (paths[endpoint.path.replace(/:(\w+)/g, '{$1}')] ??= {})
+      operations[endpoint.method.toLowerCase()] = { tags: [tag], ...toOperation(endpoint) }
+    }
+  }
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'quorumlite',
+      version: '1',
+      description: 'Management of a cluster. SQL uses the protocols of libSQL and rqlite.',
+    },
+    servers: [{ url: '.', description: 'The directory of this document' }],
+    security: [{ token: [] }],
+    tags: Object.keys(groups).map((name) => ({ name })),
+    paths,
+    components: {
+      securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
+      responses: { failure: { description: 'An error', content: toContent(Failure) } },
+    },
+  }
+}
+
+function toOperation(endpoint: Description): object {
+  const { path, operationId, summary, needs, query, body, result } = endpoint
+  const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
+    name,
+    in: 'path',
+    required: true,
+    schema: { type: 'string' },
+  }))
+  const inQuery = Object.entries(query?.entries ?? {}).map(([name, schema]) => ({
+    name,
+    in: 'query',
+    schema: toSchema(schema),
+  }))
+  return {
+    operationId,
+    summary,
+    description: `Needs ${needs}.`,
+    parameters: [...inPath, ...inQuery],
+    ...(body && { requestBody: { required: true, content: toContent(body) } }),
+    responses: {
+      200: { description: 'Done', content: toContent(result) },
+      default: { $ref: '#/components/responses/failure' },
+    },
+  }
+}
+
+function toContent(body: v.GenericSchema | typeof FILE): object {
+  return body === FILE ? { [FILE]: {} } : { 'application/json': { schema: toSchema(body) } }
+}
+
+function toSchema(schema: v.GenericSchema): object {
+  const { $schema: _dialect, ...rest } = toJsonSchema(schema, { target: 'draft-2020-12' })
+  return rest
+}

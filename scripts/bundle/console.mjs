@@ -1,0 +1,48 @@
+// The static files of the console. Its types are checked by `npm run types`, not here.
+
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { rolldown } from 'rolldown'
+import { listLibraries } from './list-libraries.mjs'
+import { PACKAGES } from './write-bundle.mjs'
+
+const sources = join(PACKAGES, 'console/src')
+const installed = (module) => fileURLToPath(import.meta.resolve(module))
+
+const ownFiles = ['index.html', 'icon.svg', 'chevron.svg'].map((name) => join(sources, name))
+const fonts = [
+  installed('@fontsource-variable/inter/files/inter-latin-wght-normal.woff2'),
+  installed('@fontsource-variable/jetbrains-mono/files/jetbrains-mono-latin-wght-normal.woff2'),
+]
+const styles = [
+  installed('uplot/dist/uPlot.min.css'),
+  ...readdirSync(join(sources, 'styles'))
+    .toSorted()
+    .map((name) => join(sources, 'styles', name)),
+]
+
+const copyFiles = {
+  name: 'copy-files',
+  generateBundle() {
+    const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
+    for (const path of [...ownFiles, ...fonts]) emit(basename(path), readFileSync(path))
+    emit('console.css', styles.map((path) => readFileSync(path, 'utf8')).join('\n'))
+  },
+}
+
+const bundle = await rolldown({
+  input: { console: join(sources, 'main.tsx') },
+  cwd: join(PACKAGES, '..'),
+  platform: 'browser',
+  tsconfig: join(PACKAGES, 'console/tsconfig.json'),
+  plugins: [copyFiles, listLibraries(fonts)],
+  checks: { pluginTimings: false },
+  onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
+})
+// An interrupted build must not leave a part of a bundle.
+const folder = join(PACKAGES, 'console/bundle')
+await bundle.write({ dir: `${folder}.partial`, cleanDir: true, comments: false, minify: true })
+await bundle.close()
+rmSync(folder, { recursive: true, force: true })
+renameSync(`${folder}.partial`, folder)

@@ -1,0 +1,110 @@
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { delimiter, join } from 'node:path'
+import axe from 'axe-core'
+import { type Browser, chromium, type Locator, type Page } from 'playwright-core'
+import { expect } from 'vitest'
+
+/** Undefined if it is not installed. */
+export const CHROMIUM: string | undefined = process.env['PATH']
+  ?.split(delimiter)
+  .map((folder) => join(folder, 'chromium'))
+  .find((path) => existsSync(path))
+
+export function launchChromium(): Promise<Browser> {
+  return chromium.launch({ executablePath: CHROMIUM!, args: ['--disable-gpu', '--disable-quic'] })
+}
+
+/** The console in a tab of its own. Closing it fails the test if the browser has reported any error. */
+export class ConsoleTab implements AsyncDisposable {
+  readonly page: Page
+  /** Errors of scripts, requests and the content security policy; alerts; requests to other hosts. */
+  readonly errors: string[] = []
+
+  static async open(browser: Browser, url: string): Promise<ConsoleTab> {
+    const viewport = { width: 1440, height: 900 }
+    const tab = new ConsoleTab(await browser.newPage({ viewport, reducedMotion: 'reduce' }), url)
+    await tab.page.goto(url)
+    return tab
+  }
+
+  private constructor(page: Page, url: string) {
+    this.page = page
+    page.setDefaultTimeout(Number(process.env['QUORUMLITE_BROWSER_TIMEOUT_MS'] ?? 60_000))
+    page.on('pageerror', (error) => this.errors.push(String(error.stack)))
+    page.on('dialog', (dialog) => this.errors.push(`${dialog.type()}: ${dialog.message()}`))
+    page.on('console', (message) => {
+      if (['error', 'warning'].includes(message.type())) this.errors.push(message.text())
+    })
+    page.on('request', (request) => {
+      if (new URL(request.url()).origin !== new URL(url).origin) this.errors.push(request.url())
+    })
+  }
+
+  get dialog(): Locator {
+    return this.page.getByRole('dialog')
+  }
+
+  follow(name: string): Promise<void> {
+    return this.page.getByRole('link', { name }).first().click()
+  }
+
+  click(name: string | RegExp): Promise<void> {
+    return this.page.getByRole('button', { name, exact: true }).click()
+  }
+
+  /** Submits the open dialog, and waits until it has closed. */
+  async confirm(name: string): Promise<void> {
+    await this.dialog.getByRole('button', { name, exact: true }).click()
+    await this.dialog.waitFor({ state: 'detached' })
+  }
+
+  async press(...keys: string[]): Promise<void> {
+    for (const key of keys) await this.page.keyboard.press(key)
+  }
+
+  see(text: string | RegExp): Promise<void> {
+    return this.page.getByText(text).filter({ visible: true }).first().waitFor()
+  }
+
+  /** The texts of a row of the grid, from 1, when it is loaded. */
+  async row(number: number): Promise<string[]> {
+    const row = this.page.locator(`[role=row][aria-rowindex="${number + 1}"][aria-busy=false]`)
+    await row.waitFor()
+    return row.getByRole('gridcell').allTextContents()
+  }
+
+  /** The content of the file that an action saves. */
+  async download(action: () => Promise<void>): Promise<Buffer> {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), action()])
+    return readFile(await download.path())
+  }
+
+  /** Runs axe-core in both themes, and checks that no text has become an element. */
+  async audit(): Promise<void> {
+    if (!(await this.page.evaluate('window.axe !== undefined')))
+      await this.page.evaluate(axe.source)
+    // Only the contrast depends on the theme.
+    for (const [colorScheme, runOnly] of [
+      ['dark', ['color-contrast']],
+      ['light', undefined],
+    ] as const) {
+      await this.page.emulateMedia({ colorScheme })
+      const options = JSON.stringify({ runOnly, resultTypes: ['violations'], preload: false })
+      const violations = await this.page.evaluate<axe.Result[]>(
+        `axe.run(${options}).then((it) => it.violations)`,
+      )
+      const serious = violations.filter(
+        ({ impact }) => impact === 'serious' || impact === 'critical',
+      )
+      const findings = serious.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))
+      expect(findings, colorScheme).toEqual([])
+    }
+    expect(await this.page.locator('img[onerror]').count()).toBe(0)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.page.close()
+    expect(this.errors).toEqual([])
+  }
+}

@@ -1,0 +1,331 @@
+// The console in Chromium, against three node processes with an archive.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { openArchive, runArchiver } from '@quorumlite/archive'
+import { type Client, connect } from '@quorumlite/client'
+import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import { type GatewayServer, serveGateway } from '@quorumlite/http'
+import { createSecretFile } from '@quorumlite/transport'
+import type { AccessRole } from '@quorumlite/wire'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
+import { freeAddresses } from '../../packages/quorumlite/src/free-addresses.ts'
+import { CHROMIUM, ConsoleTab, launchChromium } from './console-tab.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+
+const SHOP = `
+create table big (id integer primary key, label text not null, score integer);
+create table "${MARKUP}" ("${MARKUP}" text default '${MARKUP}', n integer, data blob, primary key (n)) without rowid;
+insert into "${MARKUP}" values ('${MARKUP}', 9223372036854775807, x'00ff'), ('</span>', -1, zeroblob(5000));
+create view few as select id, label from big where id <= 3;
+with recursive n(i) as (values (1) union all select i + 1 from n where i < 1000000)
+insert into big select i, 'row ' || i, i * 7919 % 1000003 from n;`
+
+describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-browser-'))
+  let nodes: NodeProcess[] = []
+  let browser: Browser
+  let client: Client
+  let cluster: Cluster
+  let gateway: GatewayServer
+  let archiving: Promise<void> | undefined
+  const ended = new AbortController()
+
+  beforeAll(async () => {
+    const addresses = await freeAddresses(3)
+    const secret = { file: join(directory, 'secret') }
+    const url = pathToFileURL(join(directory, 'archive')).href
+    await createSecretFile(secret.file)
+    const shared = ['--peers', addresses.join(), '--secret', secret.file]
+    const start = (address: string, i: number) =>
+      NodeProcess.start([
+        ...shared,
+        '--listen',
+        address,
+        '--data',
+        join(directory, `${i}`),
+        '--name',
+        `${MARKUP}${i}`,
+      ])
+    ;[browser, ...nodes] = await Promise.all([launchChromium(), ...addresses.map(start)])
+    client = await connect({ addresses, secret, database: 'shop', timeoutMs: 120_000 })
+    cluster = clusterOf(client)
+    await client.createDatabase('shop')
+    await client.execute(SHOP)
+    archiving = runArchiver(client, { url, signal: ended.signal, drainMs: 0 })
+    const archive = await openArchive(url)
+    gateway = await serveGateway({ addresses, listen: '127.0.0.1:0', archive })
+  })
+
+  afterAll(async () => {
+    ended.abort()
+    await archiving
+    await Promise.all([browser?.close(), gateway?.close({ drainMs: 0 }), client?.close()])
+    await Promise.all(nodes.map((node) => node.kill()))
+    rmSync(directory, { recursive: true })
+  })
+
+  async function tokenOf(principal: string, role: AccessRole, database: string): Promise<string> {
+    await cluster.access.grant(principal, role, database)
+    return (await cluster.access.createToken(principal)).token
+  }
+
+  async function openAsAdmin(page: string): Promise<ConsoleTab> {
+    const token = await tokenOf('ada', 'admin', '*')
+    const tab = await ConsoleTab.open(browser, `${gateway.url}/console/#token=${token}`)
+    await tab.follow(page)
+    expect(tab.page.url()).not.toContain(token)
+    return tab
+  }
+
+  test('a reader signs in, is offered only what it may, and is signed out by a revocation', async () => {
+    const token = await tokenOf('reader', 'read', 'shop')
+    await using tab = await ConsoleTab.open(browser, gateway.url)
+    await tab.page.getByLabel('Token', { exact: true }).fill(token)
+    await tab.audit()
+    await tab.press('Enter')
+    await tab.see('No charts for this token')
+    expect(await tab.page.getByRole('link').allTextContents()).toEqual([
+      'Cluster',
+      'Activity',
+      'Databases',
+      'Query',
+    ])
+    await tab.follow('Databases')
+    await tab.see('shop')
+    expect(await tab.page.getByRole('rowheader').allTextContents()).toEqual(['shop'])
+    expect(await tab.page.getByRole('main').getByRole('button').count()).toBe(0)
+    await tab.follow('shop')
+    await tab.row(1)
+    expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
+    expect(tab.errors).toEqual([])
+
+    await cluster.access.revokeToken(token)
+    await tab.see('This token is wrong, has expired, or was revoked.')
+    expect(tab.errors.splice(0).filter((error) => !error.includes('401'))).toEqual([])
+  })
+
+  test('a million rows are scrolled, sorted, filtered and edited by keyboard', async () => {
+    await using tab = await openAsAdmin('Databases')
+    await tab.follow('shop')
+    await tab.follow('big')
+    await tab.see('1,000,000 rows')
+    const grid = tab.page.getByRole('grid')
+    await grid.evaluate((element) => element.scrollTo(0, element.scrollHeight / 2))
+    expect(await tab.row(500_050)).toEqual([
+      '500050',
+      'row 500050',
+      `${(500_050 * 7919) % 1_000_003}`,
+    ])
+    await grid.focus()
+    await tab.press('Control+End', 'ArrowLeft')
+    await tab.row(1_000_000)
+    await tab.press('Enter')
+    await tab.page.keyboard.type('last\n')
+    await tab.press('ArrowUp', 'Delete')
+    const [frame, last] = await Promise.all(
+      [grid, grid.getByRole('row').last()].map((it) => it.boundingBox()),
+    )
+    expect(last!.y + last!.height).toBeCloseTo(frame!.y + frame!.height, 0)
+    expect(await grid.getByRole('row').count()).toBeLessThan(40)
+    await tab.audit()
+    expect(await client.query('select label from big where id > 999998')).toHaveLength(2)
+    await tab.click('Review and save')
+    await tab.confirm('Save')
+    await tab.see('999,999 rows')
+    expect(await client.query('select label from big where id > 999998')).toEqual([
+      { label: 'last' },
+    ])
+
+    await grid.getByRole('columnheader', { name: 'score' }).click()
+    const byScore = await client.query('select id from big order by score')
+    await expect.poll(async () => (await tab.row(1))[0]).toBe(`${Number(byScore[0]!['id'])}`)
+    await tab.press('Control+End')
+    expect((await tab.row(999_999))[0]).toBe(`${Number(byScore.at(-1)!['id'])}`)
+    await tab.page.getByLabel('Column to filter by').selectOption('label')
+    await tab.page.getByLabel('Comparison').selectOption('starts with')
+    await tab.page.getByLabel('Value to compare with').fill('row 12345')
+    await tab.press('Enter')
+    await tab.see(/^11 rows/)
+
+    await tab.follow('few')
+    await tab.see(/^3 rows/)
+    expect(await tab.row(3)).toEqual(['3', 'row 3'])
+    expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
+  })
+
+  test('markup stays text; integers of 64 bits and blobs are edited in a table without rowid', async () => {
+    await using tab = await openAsAdmin('Databases')
+    await tab.follow('shop')
+    expect(await tab.row(2)).toEqual([MARKUP, '9223372036854775807', "x'00ff' 2 B"])
+    await tab.page.getByRole('gridcell', { name: '9223372036854775807' }).dblclick()
+    await tab.page.keyboard.type('9223372036854775806\n')
+    await tab.press('ArrowUp', 'End', 'Enter')
+    expect(await tab.dialog.getByLabel('Value').inputValue()).toBe('00'.repeat(5000))
+    await tab.dialog.getByLabel('Value').fill('c0ffee')
+    await tab.audit()
+    await tab.confirm('Stage')
+    await tab.click('Add row')
+    await tab.press('ArrowRight', 'Enter', '7', 'Enter')
+
+    await tab.page.getByRole('radio', { name: 'Schema' }).check()
+    await tab.see('primary key')
+    await tab.audit()
+    await tab.page.getByRole('radio', { name: 'Data' }).check()
+    await tab.click('Review and save')
+    await tab.confirm('Save')
+    const saved = `select "${MARKUP}", cast(n as text), hex(data) from "${MARKUP}" order by n`
+    expect(await client.query(saved, [], { values: true })).toEqual([
+      ['</span>', '-1', 'C0FFEE'],
+      [MARKUP, '7', ''],
+      [MARKUP, '9223372036854775806', '00FF'],
+    ])
+  })
+
+  test('the editor completes, runs, explains, stops and remembers, and saves CSV', async () => {
+    await using tab = await openAsAdmin('Query')
+    await tab.page.getByLabel('Database', { exact: true }).selectOption('shop')
+    await tab.page.waitForResponse(/\/d\/shop\//)
+    const editor = tab.page.getByRole('textbox', { name: 'SQL' })
+    const run = async (sql: string): Promise<void> => {
+      await editor.fill(sql)
+      await tab.press('Control+Enter')
+    }
+    await editor.fill('select * from big where ')
+    await tab.page.keyboard.type('sco')
+    await tab.page.getByRole('option', { name: 'score' }).click()
+    await tab.page.keyboard.insertText(' = 7919')
+    await tab.click('Explain')
+    await tab.see('SCAN big')
+    await tab.click('Run')
+    expect(await tab.row(1)).toEqual(['1', 'row 1', '7919'])
+
+    await run(`select '${MARKUP}' as "${MARKUP}"; select * from "no ${MARKUP}"`)
+    await tab.see(`no such table: no ${MARKUP}`)
+    expect(await tab.row(1)).toEqual([MARKUP])
+    await tab.audit()
+
+    await run('select id, label from big where id <= 25000')
+    await tab.see('The first 10,000 rows')
+    await tab.click('CSV')
+    const csv = await tab.download(() => tab.confirm('Download all rows'))
+    const lines = Array.from({ length: 25_000 }, (_, i) => `${i + 1},row ${i + 1}\r\n`)
+    expect(csv.toString()).toBe(`id,label\r\n${lines.join('')}`)
+
+    await run(`begin; delete from "${MARKUP}"`)
+    await tab.confirm('Run')
+    await tab.see('The transaction was rolled back')
+    expect(await client.query(`select 1 from "${MARKUP}"`)).not.toEqual([])
+
+    const queries = async () =>
+      (await cluster.activity()).activities.filter(({ kind }) => kind === 'query')
+    await run('select count(*) from big a, big b')
+    await expect.poll(queries).toHaveLength(1)
+    await tab.click('Stop')
+    await expect.poll(queries, { timeout: 9_000 }).toEqual([])
+
+    await tab.click(/score = 7919/)
+    expect(await editor.textContent()).toBe('select * from big where score = 7919')
+  })
+
+  test('a transaction is found and cancelled', async () => {
+    await using tab = await openAsAdmin('Activity')
+    const transaction = await client.begin({ timeoutMs: 60_000 })
+    await transaction.execute(`delete from "${MARKUP}"`)
+    await tab.see(`delete from`)
+    await tab.audit()
+    await tab.click(/^Cancel transaction/)
+    await tab.confirm('Cancel transaction')
+    await expect(transaction.commit()).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+
+  test('a database is exported, imported and dropped, and comes back as of a second', async () => {
+    await using tab = await openAsAdmin('Databases')
+    await tab.click('New database')
+    await tab.dialog.getByLabel('Name').fill('notes')
+    await tab.confirm('Create')
+    await client.database('notes').execute("create table note as select 'precious' as text")
+    await tab.click('Export notes')
+    const buffer = await tab.download(() => tab.confirm('Download'))
+    await tab.audit()
+    await tab.click('Import')
+    const inWalMode = { name: 'again.db', mimeType: '', buffer: buffer.fill(2, 18, 20) }
+    await tab.dialog.getByLabel('File').setInputFiles(inWalMode)
+    await tab.see('This database is in WAL mode')
+    await tab.confirm('Import')
+    const again = client.database('again')
+    expect(await again.query('select * from note')).toEqual([{ text: 'precious' }])
+
+    const secondMs = Math.ceil(Date.now() / 1000) * 1000
+    await expect.poll(() => Date.now()).toBeGreaterThan(secondMs)
+    await again.execute('delete from note')
+    await tab.click('Drop again')
+    expect(await tab.dialog.getByRole('button', { name: 'Drop database' }).isDisabled()).toBe(true)
+    await tab.dialog.getByRole('textbox').fill('again')
+    await tab.confirm('Drop database')
+
+    const archive = await openArchive(pathToFileURL(join(directory, 'archive')).href)
+    const archived = async () => (await archive.list()).flatMap(({ databases }) => databases)
+    await expect
+      .poll(archived)
+      .toContainEqual(expect.objectContaining({ name: 'again', dropped: true }))
+    await tab.follow('Archive')
+    await tab.see('dropped')
+    await tab.audit()
+    await tab.click('Restore as of… again')
+    await tab.dialog.getByRole('slider').fill(`${secondMs / 1000}`)
+    await tab.audit()
+    await tab.confirm('Restore')
+    expect(await tab.row(1)).toEqual(['precious'])
+  })
+
+  test('a principal gets a role and a token, which is then revoked', async () => {
+    await using tab = await openAsAdmin('Access')
+    await tab.click('New principal')
+    await tab.dialog.getByLabel('Name').fill('reports')
+    await tab.dialog.locator('[name=database]').selectOption('shop')
+    await tab.confirm('Create')
+    await tab.click('New token for reports')
+    await tab.click('Create token')
+    const token = await tab.dialog.getByRole('textbox', { name: 'Token' }).inputValue()
+    const me = () =>
+      fetch(`${gateway.url}/api/me`, { headers: { authorization: `Bearer ${token}` } })
+    expect(await (await me()).json()).toMatchObject({
+      grants: [{ database: 'shop', role: 'read' }],
+    })
+    await tab.confirm('Close')
+    await tab.audit()
+    const { id } = (await cluster.access.tokens()).at(-1)!
+    await tab.click(`Revoke token ${id}`)
+    await tab.confirm('Revoke token')
+    await expect.poll(async () => (await me()).status).toBe(401)
+  })
+
+  test('the leadership is transferred, and the picture follows a killed leader', async () => {
+    await using tab = await openAsAdmin('Cluster')
+    const leaderId = await cluster.waitForLeader()
+    const i = nodes.findIndex(({ ready }) => ready.nodeId !== leaderId)
+    const picture = (name: string) => tab.page.getByRole('img', { name }).waitFor()
+    await tab.click(`Make leader: ${MARKUP}${i}`)
+    await tab.confirm('Transfer leadership')
+    await picture(`${MARKUP}${i}: leader`)
+    await tab.page.locator('.chart', { hasText: /Memory.*MiB/ }).waitFor()
+    await tab.audit()
+
+    await nodes[i]!.kill()
+    await picture(`${MARKUP}${i}: unreachable`)
+    await picture(': leader')
+    await tab.see('the loss of one more stops all writes')
+    await tab.audit()
+    await tab.follow('Activity')
+    await tab.see(`The list lacks node ${nodes[i]!.ready.nodeId}`)
+    await tab.follow('Databases')
+    await tab.follow('shop')
+    await tab.row(1)
+  })
+})

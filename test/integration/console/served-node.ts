@@ -1,0 +1,29 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { AccessRole } from '@quorumlite/wire'
+import { type HttpOptions, open, type Quorumlite } from 'quorumlite'
+
+export interface ServedNode extends AsyncDisposable {
+  readonly ql: Quorumlite
+  readonly url: string
+  tokenOf(principal: string, role: AccessRole, database: string): Promise<string>
+}
+
+/** A cluster of one real node, with a gateway. */
+export async function serveNode(http: Omit<HttpOptions, 'listen'> = {}): Promise<ServedNode> {
+  const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-console-'))
+  const ql = await open({ dataDir, bootstrap: true, http: { listen: '127.0.0.1:0', ...http } })
+  return {
+    ql,
+    url: ql.http!.url,
+    async tokenOf(principal, role, database) {
+      await ql.cluster.access.grant(principal, role, database)
+      return (await ql.cluster.access.createToken(principal)).token
+    },
+    async [Symbol.asyncDispose]() {
+      await ql.close({ drainMs: 0 })
+      await rm(dataDir, { recursive: true })
+    },
+  }
+}

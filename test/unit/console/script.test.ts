@@ -1,0 +1,53 @@
+import { splitStatements } from '@quorumlite/client'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { toCsvLine } from '../../../packages/console/src/sql/csv.ts'
+import { isDestructive, splitScript, verbOf } from '../../../packages/console/src/sql/script.ts'
+import { SEED } from '../../support/seed.ts'
+
+const PARTS = [
+  ...'; ; ; select delete end END begin x create trigger temp explain'.split(' '),
+  ...[
+    "'a;''b'",
+    '"c;"',
+    '`d;`',
+    '[e;]',
+    '-- f;\n',
+    '/* g; */',
+    '(1)',
+    'create trigger t',
+    '; end;',
+  ],
+]
+
+test('the editor splits a script as the driver does', () => {
+  const scripts = fc.array(fc.constantFrom(...PARTS), { maxLength: 30, size: 'max' })
+  fc.assert(
+    fc.property(scripts, (parts) => {
+      const text = parts.join(' ')
+      const expected = splitStatements(text).map((statement) => statement.text)
+      expect(splitScript(text).map(({ sql }) => sql)).toEqual(expected)
+    }),
+    { seed: SEED, numRuns: 2_000 },
+  )
+})
+
+test.each([
+  ['DELETE FROM t', 'delete', true],
+  ['delete from t -- where x', 'delete', true],
+  ["update t set a = (select 1 where b), c = 'where'", 'update', true],
+  ['with old as (select 1 where 1) delete from t', 'delete', true],
+  ['drop table t', 'drop', true],
+  ['alter table t drop column a', 'alter', true],
+  ['delete from t where a', 'delete', false],
+  ['insert into t values (1) on conflict do update set a = 1', 'insert', false],
+  ['explain query plan delete from t', 'explain', false],
+])('%s has the verb %s; asks first: %s', (text, verb, asks) => {
+  const [statement] = splitScript(text)
+  expect([verbOf(statement!), isDestructive(statement!)]).toEqual([verb, asks])
+})
+
+test('CSV tells NULL from empty text, and keeps numbers exact', () => {
+  const values = [null, '', 'a,"b"\n', 2n ** 63n - 1n, 2, Uint8Array.of(0, 255)]
+  expect(toCsvLine(values)).toBe(',"","a,""b""\n",9223372036854775807,2.0,00ff\r\n')
+})

@@ -1,0 +1,31 @@
+// `npm run types` checks this file.
+
+import { expectTypeOf, test } from 'vitest'
+import type { Resources } from '../../../packages/console/src/api/types.ts'
+import type { Me, PrincipalList, TokenList } from '../../../packages/http/src/api/access.ts'
+import type { ActivityList } from '../../../packages/http/src/api/activity.ts'
+import type { ArchiveList } from '../../../packages/http/src/api/archive.ts'
+import type {
+  ClusterState,
+  FigureList,
+  SlowStatementList,
+} from '../../../packages/http/src/api/cluster.ts'
+import type { DatabaseList } from '../../../packages/http/src/api/databases.ts'
+
+interface Schemas {
+  me: typeof Me
+  cluster: typeof ClusterState
+  'cluster/figures': typeof FigureList
+  activity: typeof ActivityList
+  'slow-statements': typeof SlowStatementList
+  databases: typeof DatabaseList
+  principals: typeof PrincipalList
+  tokens: typeof TokenList
+  archive: typeof ArchiveList
+}
+
+type Responses = { [Path in keyof Schemas]: NonNullable<Schemas[Path]['~types']>['output'] }
+
+test('the schemas of the gateway have all that the console reads', () => {
+  expectTypeOf<Responses>().toExtend<Resources>()
+})
