@@ -112,7 +112,7 @@ export function Shell({ signOut }: { signOut: () => void }) {
             <DatabasesPage />
           ))}
         {page?.path === 'query' && <QueryPage database={database} />}
-        {page?.path === 'archive' && <ArchivePage />}
+        {page?.path === 'archive' && <ArchivePage archiver={cluster.data?.archiver} />}
         {page?.path === 'access' && <AccessPage />}
         {!page && (
           <Empty icon={Compass} title="No such page">

@@ -8,6 +8,7 @@
 export {
   createGateway,
   type Gateway,
+  type GatewayArchive,
   type GatewayLimits,
   type GatewayLogger,
   type GatewayOptions,

@@ -4,10 +4,19 @@ import type { GatewayServer, GatewaySettings, ListenOptions } from '@quorumlite/
 import type { Logger, Node } from '@quorumlite/node'
 import { createIdentity } from '@quorumlite/transport'
 import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
+import { toGatewayArchive } from './archive/gateway-archive.ts'
+import type { ArchiveOptions } from './archive/node-archiver.ts'
 import { LocalTransport } from './local-transport.ts'
 
 /** The option `http` of `open`. */
 export interface HttpOptions extends ListenOptions, Omit<GatewaySettings, 'logger'> {}
+
+/** The options of the node that its gateway shares. */
+interface NodeSettings {
+  readonly database?: string
+  readonly logger?: Logger | undefined
+  readonly archive?: ArchiveOptions | undefined
+}
 
 export interface NodeGateway {
   readonly server: GatewayServer
@@ -22,7 +31,7 @@ export interface NodeGateway {
  */
 export async function serveNodeGateway(
   options: HttpOptions,
-  { database, logger }: { readonly database?: string; readonly logger?: Logger | undefined },
+  { database, logger, archive }: NodeSettings,
 ): Promise<NodeGateway> {
   const { LISTEN_RULES, SETTINGS_RULES, serveGateway } = await import('@quorumlite/http')
   const { logger: _logger, ...settingsRules } = SETTINGS_RULES
@@ -35,6 +44,7 @@ export async function serveNodeGateway(
   const server = await serveGateway({
     ...options,
     database: options.database ?? database,
+    archive: options.archive ?? (archive && toGatewayArchive(archive.url, archive.credentials)),
     logger: logger && toGatewayLogger(logger),
     addresses() {
       const { addresses, members, nodeId } = node().info

@@ -38,6 +38,11 @@ export interface Cluster {
   readonly term: number
   readonly toleratedFailures: number
   readonly members: readonly Member[]
+  readonly archiver: {
+    readonly state: string
+    readonly lagMs: number
+    readonly error: string | null
+  } | null
 }
 
 export type Figure =

@@ -1,17 +1,19 @@
 import { History, RotateCcw } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { Gateway } from '../api/gateway.ts'
-import type { ArchivedDatabase } from '../api/types.ts'
+import type { ArchivedDatabase, Cluster } from '../api/types.ts'
 import { linkTo } from '../route.ts'
 import { useSession } from '../session.ts'
 import { Badge, Button, Field, ListTable, NameInput, PageHeader } from '../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
-import { formatTime } from '../ui/format.ts'
+import { formatDuration, formatTime } from '../ui/format.ts'
 import { useSearch } from '../ui/search.tsx'
 import { Empty, Loaded, Notice } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
 
 const ABOUT = 'Any database as of any second. A restore makes a new database, and changes no other.'
+
+const CURRENT_LAG_MS = 3_000
 
 /** In milliseconds since 1970. */
 interface Span {
@@ -19,8 +21,10 @@ interface Span {
   readonly to: number
 }
 
-export function ArchivePage() {
-  if (useSession().me.hasArchive) return <ArchiveList />
+type Archiver = Cluster['archiver'] | undefined
+
+export function ArchivePage({ archiver }: { archiver: Archiver }) {
+  if (useSession().me.hasArchive) return <ArchiveList archiver={archiver} />
   return (
     <div class="page">
       <PageHeader title="Archive" about={ABOUT} />
@@ -34,7 +38,7 @@ export function ArchivePage() {
   )
 }
 
-function ArchiveList() {
+function ArchiveList({ archiver }: { archiver: Archiver }) {
   const { gateway } = useSession()
   const list = useResource((signal) => gateway.get('archive', signal), [], 10_000)
   const all = list.data?.databases.filter(({ ranges }) => ranges.length > 0) ?? []
@@ -54,8 +58,12 @@ function ArchiveList() {
   return (
     <div class="page">
       <PageHeader title="Archive" about={ABOUT}>
+        {archiver && <ArchiverState of={archiver} />}
         {search.input}
       </PageHeader>
+      {archiver?.error && (
+        <Notice tone="danger">New commits are not archived: {archiver.error}</Notice>
+      )}
       <Loaded from={list}>
         {() => (
           <div class="card">
@@ -100,6 +108,20 @@ function ArchiveList() {
         )}
       </Loaded>
     </div>
+  )
+}
+
+function ArchiverState({ of: { state, lagMs, error } }: { of: NonNullable<Archiver> }) {
+  const isBroken = error !== null || state === 'silent'
+  const isCurrent = state === 'following' && !isBroken && lagMs < CURRENT_LAG_MS
+  return (
+    <Badge dot tone={isBroken ? 'danger' : isCurrent ? 'good' : 'warning'}>
+      {isCurrent
+        ? 'Up to date'
+        : state === 'starting'
+          ? 'Starting'
+          : `${formatDuration(lagMs)} behind`}
+    </Badge>
   )
 }
 

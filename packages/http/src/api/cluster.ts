@@ -31,6 +31,16 @@ export const ClusterState = v.object({
   clusterVersion: Count,
   toleratedFailures: described(Count, 'How many more nodes may fail. -1: there is no majority.'),
   members: v.array(Member),
+  archiver: described(
+    v.nullable(
+      v.object({
+        state: described(v.string(), 'starting, bridging, following or silent.'),
+        lagMs: described(v.number(), 'The age of the oldest commit that cannot be restored yet.'),
+        error: v.nullable(v.string()),
+      }),
+    ),
+    'null without an archive, and for a token without a role for all databases.',
+  ),
 })
 
 const FIGURES = [
@@ -95,7 +105,7 @@ export const CLUSTER_ENDPOINTS = [
           await anyStatus(client, signal)
           throw error
         })
-      const { healthy, leaderId = null, term, clusterVersion, nodes } = status
+      const { healthy, leaderId = null, term, clusterVersion, nodes, archive } = status
       const leader = nodes.find(({ member }) => member.nodeId === leaderId)?.status
       return {
         healthy,
@@ -105,6 +115,9 @@ export const CLUSTER_ENDPOINTS = [
         clusterVersion,
         toleratedFailures: status.tolerates.nodes,
         members: nodes.map((node) => toMember(node, leader)),
+        archiver: archive
+          ? { state: archive.state, lagMs: archive.lagMs, error: archive.error || null }
+          : null,
       }
     },
   ),

@@ -8,6 +8,7 @@ type CommandEntry = readonly [
 
 /** The module of a command is loaded only when the command is called. */
 export const COMMANDS: readonly CommandEntry[] = [
+  ['dev', 'runs a local node with the console, for development', () => import('./node/dev.ts')],
   ['secret', 'generates the secret of a new cluster', () => import('./access/secret.ts')],
   ['start', 'runs a node', () => import('./node/start.ts')],
   ['gateway', 'runs an HTTP gateway without a node', () => import('./node/gateway.ts')],

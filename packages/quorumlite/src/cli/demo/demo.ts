@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { Option } from '@commander-js/extra-typings'
 import { connect, type Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
@@ -33,8 +34,18 @@ back from the archive. The exit code is 0 if all of that works.`)
     .option('--seconds <N>', 'orders are written at least so long', integer(0, 86_400), 12)
     .option('--seed <N>', 'the seed of the generated shop', integer(0, 2 ** 32 - 1), 42)
     .option('--keep', 'leaves the cluster running, and prints how to connect to it')
-    .action(async ({ load: file, seconds, seed, keep = false }) => {
+    .addOption(
+      new Option(
+        '--console',
+        'instead: keeps the nodes under load, to watch failovers in a browser',
+      ).conflicts(['seconds', 'keep']),
+    )
+    .action(async ({ load: file, seconds, seed, keep = false, ...flags }) => {
       const peers = await freeAddresses(3)
+      if (flags.console) {
+        const { runConsoleDemo } = await import('./console-demo.ts')
+        return runConsoleDemo({ file, seed, peers, signal: io.signal })
+      }
       setExitCode(await new Demo({ file, seconds, seed, keep, peers, io }).run())
     })
 }

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { serveGateway } from '@quorumlite/http'
+import { openArchive } from '../../../archive/archive.ts'
 import { toGatewayLogger } from '../../../node-gateway.ts'
 import { type DefineCommand, usage } from '../../command.ts'
 import { createLogger } from '../../create-logger.ts'
@@ -16,6 +17,7 @@ When it listens, it prints one line of JSON: {"started":true,"url":..,"pid":..}.
 stop it, after the requests in progress. See docs/http.md.`)
     .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable', commaSeparated)
     .option('-l, --listen <ADDRESS>', 'host:port, or :port for all interfaces', '127.0.0.1:4180')
+    .option('--archive <URL>', 'lets administrators of all databases restore from this archive')
     .option('--drain-ms <N>', 'how long a stop waits for requests', integer(0), 5000)
     .option('--json', 'logs one object in each line')
   withHttpFlags(declared).action(async (flags) => {
@@ -23,6 +25,7 @@ stop it, after the requests in progress. See docs/http.md.`)
     const server = await serveGateway({
       ...toHttpOptions(flags.listen, flags),
       addresses: flags.connect,
+      archive: flags.archive === undefined ? undefined : await openArchive(flags.archive),
       logger: toGatewayLogger(createLogger({ logLevel: 'info', ...flags }, io)),
     })
     io.out(toJson({ started: true, url: server.url, pid: process.pid }))

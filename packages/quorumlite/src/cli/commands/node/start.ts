@@ -43,7 +43,7 @@ export const define: DefineCommand = (command, io) => {
     const archive = toArchiveOptions(options)
     if (archive) await checkNodeArchive(archive)
     const http = toHttpOptions(options.http, options)
-    const gateway = http && (await serveNodeGateway(http, { logger }))
+    const gateway = http && (await serveNodeGateway(http, { logger, archive }))
     await using server = gateway?.server
     const node = await openNode({
       dataDir,

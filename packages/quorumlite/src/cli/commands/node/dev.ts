@@ -1,0 +1,110 @@
+import { once } from 'node:events'
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Cluster } from '@quorumlite/cluster'
+import { loadToken } from '@quorumlite/transport'
+import { ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
+import { open, type Quorumlite } from '../../../open.ts'
+import { type DefineCommand, JSON_HELP } from '../../command.ts'
+import { createLogger } from '../../create-logger.ts'
+import { toJson } from '../../output.ts'
+import { commaSeparated, integer } from '../../parsers.ts'
+
+const PRINCIPAL = 'dev'
+const HOST = '127.0.0.1'
+
+export const define: DefineCommand = (command, io) => {
+  command
+    .description(`Runs one node for development, with the HTTP gateway, the console and an archive
+of the last week. Only this machine can reach it. It prints a link that signs in to the console, and
+the settings for clients. Data and token stay in DIR for the next start; delete DIR to begin anew.
+SIGINT and SIGTERM stop it.`)
+    .option('-d, --data <DIR>', 'created if it does not exist', '.quorumlite')
+    .option('--port <N>', 'of the node, for connect(); 0: any', integer(0, 65_535), 4100)
+    .option('--http-port <N>', 'of the gateway and console; 0: any', integer(0, 65_535), 4180)
+    .option('--cors <ORIGIN>', 'pages of this origin may send requests; repeatable', commaSeparated)
+    .option('--functions <FILE>', 'a JavaScript module whose exports become SQL functions')
+    .option('--json', JSON_HELP)
+    .action(async ({ data, port, httpPort, cors, functions, json }) => {
+      const directory = resolve(data)
+      // A directory that exists may be the user's project, whose files must not become ignored.
+      if (await mkdir(directory, { recursive: true, mode: 0o700 }))
+        await writeFile(join(directory, '.gitignore'), '*\n')
+      const log = createLogger({ logLevel: 'warn', ...(json && { json }) }, io)
+      await using ql = await open({
+        dataDir: join(directory, 'node'),
+        bootstrap: true,
+        name: PRINCIPAL,
+        listen: [`${HOST}:${port}`],
+        http: { listen: `${HOST}:${httpPort}`, cors },
+        archive: { url: pathToFileURL(join(directory, 'archive')).href, keep: '7d' },
+        ...(functions !== undefined && { functions }),
+        // Without the audit events, which a log has at any level.
+        logger: { ...log, info: () => undefined },
+        signal: io.signal,
+      }).catch(withHintForDev)
+      const tokenFile = join(directory, 'dev.token')
+      const settings = toSettings(ql, await provideToken(ql.cluster, tokenFile), tokenFile)
+      io.out(
+        json
+          ? toJson({ started: true, ...settings, pid: process.pid })
+          : describe(settings, directory),
+      )
+      const stopped = io.signal.aborted || once(io.signal, 'abort')
+      const failure = await Promise.race([ql.failed, stopped])
+      if (failure instanceof Error) throw failure
+    })
+}
+
+function withHintForDev(cause: unknown): never {
+  if (!(cause instanceof QuorumliteError) || cause.code !== 'LISTEN_FAILED') throw cause
+  const hint = "Stop the other 'quorumlite dev', or choose ports with --port and --http-port."
+  throw new QuorumliteError(cause.code, cause.message, { cause, hint })
+}
+
+/** The token of earlier starts, so that settings and links stay valid; a new one if it was revoked. */
+async function provideToken({ access }: Cluster, file: string): Promise<string> {
+  await access.grant(PRINCIPAL, 'admin', ALL_DATABASES)
+  const stored = (await readFile(file, 'utf8').catch(() => '')).trim()
+  const keys = await loadToken(stored).catch(() => undefined)
+  if ((await access.tokens()).some(({ id }) => id === keys?.id)) return stored
+  const { token } = await access.createToken(PRINCIPAL)
+  await writeFile(`${file}.new`, `${token}\n`, { mode: 0o600 })
+  await rename(`${file}.new`, file)
+  return token
+}
+
+interface Settings {
+  readonly console: string
+  readonly url: string
+  readonly address: string
+  readonly token: string
+  readonly tokenFile: string
+}
+
+function toSettings({ http, node }: Quorumlite, token: string, tokenFile: string): Settings {
+  const { url } = http!
+  const address = `${HOST}:${/\/tcp\/(\d+)/.exec(node.addresses[0]!)![1]}`
+  return { console: `${url}/console/#token=${token}`, url, address, token, tokenFile }
+}
+
+function describe(
+  { console: link, url, address, token, tokenFile }: Settings,
+  directory: string,
+): string {
+  const file = /^[\w./-]+$/.test(tokenFile) ? tokenFile : JSON.stringify(tokenFile)
+  return `
+quorumlite runs, with its data in ${directory}. Ctrl+C stops it.
+
+  Console   ${link}
+
+  Settings  QUORUMLITE_URL=${url}
+            QUORUMLITE_TOKEN=${token}
+
+  Node      connect({ addresses: ['${address}'], token: process.env.QUORUMLITE_TOKEN })
+  libSQL    createClient({ url: process.env.QUORUMLITE_URL, authToken: process.env.QUORUMLITE_TOKEN })
+  Shell     quorumlite sql --connect ${address} --token ${file}
+  curl      curl -u ":$(cat ${file})" ${url}/db/request -d '["select 1"]'
+`
+}
