@@ -5,6 +5,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import { describe, expect, test } from 'vitest'
 import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, sample, TABLE } from './archived-cluster.ts'
+import { SMALL_LIMITS } from './workload.ts'
 
 /** Nodes forget commits at their next checkpoint. */
 const SHORT_LOG = {
@@ -305,6 +306,32 @@ test('retention keeps the snapshot of an idle database, and works with other cre
   await archive.prune({ keep: '1s' })
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256: samples.at(-1)!.sha256 })
   await archive.verify()
+})
+
+test('a draft that is open in several rounds is restored, also after retention', async () => {
+  const world = await ArchivedCluster.start({
+    node: { limits: SMALL_LIMITS },
+    diskDelayMs: () => 30,
+  })
+  const { cluster, client } = world
+  const before = await world.write('main')
+  const archiver = await world.follow({ every: 50, ltxEvery: 200 })
+  const writing = client.execute('insert into t (v) values (randomblob(400000))')
+  const { position: at } = await cluster.run(writing)
+  const { sha256 } = await cluster.run(sample(client, 'main'))
+  await archiver.stop()
+  // Without the rounds after the adoption, and with only a second before it.
+  const s3 = world.s3.copy()
+  const indexOf = (key: string): number => Number.parseInt(key.split('/').at(-1)!, 16)
+  for (const key of s3.keys(/\.json\.gz$/)) if (indexOf(key) >= at.index) s3.objects.delete(key)
+  const archive = await world.open(s3)
+  await world.wait(1_000)
+  await archive.prune({ keep: '1s' })
+  expect(indexOf(s3.keys(/\.json\.gz$/)[0]!)).toBeGreaterThan(before.position.index + 10)
+  expect(await world.restore(archive, 'main', { at })).toMatchObject({ sha256 })
+  expect(await world.restore(archive, 'main', { at: { index: at.index - 1 } })).toMatchObject({
+    sha256: before.sha256,
+  })
 })
 
 describe('a backup', () => {

@@ -7,7 +7,7 @@ import { PAGE_BYTES, type DatabaseState } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { readSegment } from '../../../packages/archive/src/objects/segment.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
-import { collect } from '../../../packages/archive/src/waiting.ts'
+import { collect, Scope } from '../../../packages/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
 import type { ClusterObserver } from '../../support/inline-cluster.ts'
@@ -17,6 +17,8 @@ import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_ARCHIVE_ROUNDS'] ?? 1)
 const POSITIONS = 100
+/** More than a round takes, so that catalogs have databases whose files are behind. */
+const TENANTS = Array.from({ length: 10 }, (_, i) => `tenant-${i}`)
 
 /** For each log index, what the state machine of a replica had after that entry. */
 type Applied = Map<number, { readonly timeMs: number; readonly databases: readonly string[] }>
@@ -70,7 +72,7 @@ async function run(
   const errors = new Set<string>()
   const options = {
     every: 200,
-    ltxEvery: random.pick([600, 2_000, 5_000]),
+    ltxEvery: random.pick([600, 2_000, 4_000]),
     keep,
     drainMs: 0,
     onStatus: ({ error }) => void (error?.code === 'INTERNAL' && errors.add(String(error.cause))),
@@ -83,7 +85,7 @@ async function run(
   }
   const samples: Sample[] = []
   const take = async (): Promise<void> => {
-    const name = random.pick(NAMES)
+    const name = random.pick([...NAMES, random.pick(TENANTS)])
     const find = async (): Promise<unknown> =>
       (await client.databases()).find((each) => each.name === name)
     // An export may be older than its position, if a commit comes between.
@@ -96,8 +98,14 @@ async function run(
     await change(client, random)
     await take()
   }
-  for (let step = 0; samples.length < 2 * POSITIONS; step++) {
-    const work = Promise.all([writer(), writer()])
+  for (const name of TENANTS) await cluster.run(client.createDatabase(name))
+  const writeTenant = (name: string, step: number): Promise<unknown> =>
+    client.database(name).execute(`pragma user_version = ${step}`).catch(unlessTyped)
+  const endMs = cluster.clock.nowMs() + 20_000
+  for (let step = 0; samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs; step++) {
+    const tenants = [random.pick(TENANTS), random.pick(TENANTS)].map((it) => writeTenant(it, step))
+    const copied = step % 30 === 0 && client.copyDatabase(random.pick(TENANTS), random.pick(NAMES))
+    const work = Promise.all([writer(), writer(), ...tenants, copied && copied.catch(unlessTyped)])
     await world.wait(random.next() * random.pick([10, 300]))
     if (step % 40 === 20) {
       const leader = await cluster.awaitLeader()
@@ -127,7 +135,8 @@ async function run(
 
 /** Each segment begins where the one before ends. */
 async function expectOneChain(s3: FakeS3): Promise<void> {
-  const store = openStore(s3.url, s3.options, new AbortController().signal)
+  using scope = new Scope(undefined)
+  const store = openStore(s3.url, s3.options, scope.signal)
   const segments = await Promise.all(s3.keys(/\.seg$/).map((key) => readSegment(store, key)))
   expect(segments.slice(1).map(({ after }) => after.index)).toEqual(
     segments.slice(0, -1).map(({ through }) => through.index),
@@ -208,10 +217,10 @@ test.each(seeds(ROUNDS))(
 test.each(seeds(ROUNDS))(
   'retention by two archivers keeps all listed states, seed %i',
   async (seed) => {
-    const { world, samples } = await run(seed + 1_000_000, '20s')
+    const { world, samples } = await run(seed + 1_000_000, '12s')
     const archive = await world.open()
     const { ranges } = (await archive.list())[0]!
-    expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 20_000)
+    expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 12_000)
     const deleted = world.s3.created.filter((key) => !world.s3.objects.has(key))
     for (const kind of ['.seg', '.ltx', '.json.gz'])
       expect(deleted.some((key) => key.endsWith(kind))).toBe(true)

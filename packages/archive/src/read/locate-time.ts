@@ -15,6 +15,9 @@ interface Run {
   readonly end: ClockStep | undefined
 }
 
+/** A shorter jump may also have been a pause without writes. A longer one must not make years ambiguous. */
+const PAUSE_MS_MAX = 86_400_000
+
 /** @throws ArchiveError ARCHIVE_AMBIGUOUS if the log has the time twice, or the clock has jumped over it */
 export async function locateTime(
   reader: TimelineReader,
@@ -27,7 +30,7 @@ export async function locateTime(
     .filter(({ begin }) => (begin?.after.timeMs ?? -Infinity) <= timeMs)
     .filter(({ end }) => timeMs <= (end?.before.timeMs ?? Infinity))
   const found: { target: Target; moment: Moment }[] = []
-  const jumps: Moment[] = []
+  const jumps: { from: Moment; to: Moment }[] = []
   let failing: Target = { timeMs }
   for (const run of runs) {
     const within = { first: run.begin?.after.index ?? 0, last: run.end?.before.index ?? Infinity }
@@ -40,12 +43,15 @@ export async function locateTime(
     }
     const { moment, next } = reached.state
     const isJumped = next && moment.timeMs < timeMs && isJump(moment, next, run, nowMs)
-    if (isJumped) jumps.push(moment, next)
+    if (isJumped) jumps.push({ from: moment, to: next })
     else found.push({ target, moment })
   }
-  if (found.length === 1) return found[0]!.target
   if (found.length === 0 && jumps.length === 0) return failing
-  const states = found.length > 0 ? found.map(({ moment }) => moment) : jumps
+  const pauses = jumps.filter(({ from, to }) => to.timeMs - from.timeMs <= PAUSE_MS_MAX)
+  if (found.length === 1 && pauses.length === 0) return found[0]!.target
+  const passed = [...found.map(({ moment }) => moment), ...pauses.map(({ from }) => from)]
+  const states = found.length > 0 ? passed : jumps.flatMap(({ from, to }) => [from, to])
+  states.sort((a, b) => a.index - b.index)
   const how =
     found.length > 0
       ? 'has passed this time more than once, after'
