@@ -142,6 +142,6 @@ test('a wrong URL is a warning of the process, and a wrong interval an error', a
   expect(fs.existsSync(at('never'))).toBe(false)
   await using ql = await start('wrong-url', { archive: { url }, threads: 'inline' })
   await ql.db.execute('create table t (a)')
-  await expect.poll(() => warn.mock.calls.join()).toContain('must not have credentials')
-  expect(warn.mock.calls.join() + (await problemsOf(ql))).not.toContain('hidden')
+  await expect.poll(() => JSON.stringify(warn.mock.calls)).toContain('must not have credentials')
+  expect(JSON.stringify(warn.mock.calls) + (await problemsOf(ql))).not.toContain('hidden')
 })

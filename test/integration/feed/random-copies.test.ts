@@ -1,9 +1,9 @@
 // A copy that is built from `pages` and `commits` equals the replicas, whatever happens to the nodes.
 
 import { buffer } from 'node:stream/consumers'
-import type { Client, CommitEvent, LogPosition } from '@quorumlite/client'
+import type { Client, CommitEvent } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import { SeededRandom } from '../../sim/random.ts'

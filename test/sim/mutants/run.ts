@@ -4,6 +4,7 @@ import { SeededRandom } from '../random.ts'
 import { BLOCK_MUTANTS } from './blocks.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
+import { FEED_MUTANTS } from './feed.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LONG_WRITE_MUTANTS,
   ...CONCURRENT_TRANSACTION_MUTANTS,
   ...DRAFT_MUTANTS,
+  ...FEED_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]

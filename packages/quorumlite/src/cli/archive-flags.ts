@@ -2,7 +2,7 @@
 
 import type { Command, OptionValues } from '@commander-js/extra-typings'
 import type { ProgressOptions } from '@quorumlite/archive'
-import type { CommandIo } from './command.ts'
+import { type CommandIo, usage } from './command.ts'
 import { integer } from './parsers.ts'
 import { describeProgress } from './size.ts'
 
@@ -13,6 +13,12 @@ AWS_SESSION_TOKEN.`
 export const EVERY_HELP = 'how often new commits are uploaded (default: 1s)'
 export const LTX_EVERY_HELP = 'how often changed databases get a file for Litestream (default: 1m)'
 export const KEEP_HELP = 'how far back any state can be restored, or forever (default: 30d)'
+
+/** The archive checks the unit and the range. */
+export function archiveDuration(text: string): string {
+  if (/^(\d[\d.]* ?[a-z]+|forever)$/.test(text)) return text
+  throw usage('It must be a duration from 10ms to forever, like 1s, 5m or 30d.')
+}
 
 export type PointFlags = { at?: string; timeline?: string; databaseId?: number }
 
@@ -25,7 +31,10 @@ export function withPointFlags<Args extends unknown[], Flags extends OptionValue
       '--at <TIME>',
       "like '10 minutes ago', '2026-11-02 14:05' (local), 2026-11-02T13:05:00Z, or the log index '#4711' (default: the latest)",
     )
-    .option('--timeline <ID>', "if several have that time: an id of 'quorumlite archive list'")
+    .option(
+      '--timeline <TIMELINE>',
+      "if several have that time: an id of 'quorumlite archive list'",
+    )
     .option(
       '--database-id <N>',
       'if several databases have had the name',

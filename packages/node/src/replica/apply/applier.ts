@@ -63,8 +63,8 @@ export class Applier {
 
   #run(): void {
     const { raft, state, pages, history, queue, leader, checkpointer } = this.#options
-    leader.endIfLost()
     history.catchUp()
+    leader.endIfLost()
     let membersChanged = false
     let count = 0
     for (const entry of this.#entries) {

@@ -13,7 +13,7 @@ import {
   startNodeArchiver,
 } from '../../../archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
-import { EVERY_HELP, KEEP_HELP, LTX_EVERY_HELP } from '../../archive-flags.ts'
+import { archiveDuration, EVERY_HELP, KEEP_HELP, LTX_EVERY_HELP } from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
@@ -205,9 +205,9 @@ once. The exit code is 1 if the node has failed.`)
       '--archive <URL>',
       'the leader archives every commit to s3://BUCKET/PATH, or to a directory that all nodes share',
     )
-    .option('--archive-every <DURATION>', EVERY_HELP)
-    .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP)
-    .option('--archive-keep <DURATION>', KEEP_HELP)
+    .option('--archive-every <DURATION>', EVERY_HELP, archiveDuration)
+    .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
+    .option('--archive-keep <DURATION>', KEEP_HELP, archiveDuration)
     .optionsGroup('HTTP gateway (docs/http.md):')
     .option(
       '--http <ADDRESS>',

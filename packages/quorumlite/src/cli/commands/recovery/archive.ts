@@ -6,6 +6,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/archive.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
 import {
+  archiveDuration,
   EVERY_HELP,
   KEEP_HELP,
   LTX_EVERY_HELP,
@@ -25,11 +26,13 @@ const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'
 const ROWS_MAX = 40
 
 export const define: DefineCommand = (command, io) => {
-  command.description(`Writes and inspects a continuous archive, from which 'quorumlite restore'
+  const parent = command.option('--json', JSON_HELP)
+    .description(`Writes and inspects a continuous archive, from which 'quorumlite restore'
 and 'quorumlite sql --archive' read any database as of any second.
 
 ${URL_HELP}`)
-  defineRun(command.command('run'), io)
+  const isJson = (): boolean => parent.opts().json === true
+  defineRun(command.command('run'), io, isJson)
   command
     .command('list')
     .description('shows the databases, and the times that can be restored')
@@ -39,14 +42,13 @@ ${URL_HELP}`)
       'only the databases of this name, with their URLs for Litestream',
       databaseName,
     )
-    .option('--timeline <ID>', TIMELINE_HELP)
-    .option('--json', JSON_HELP)
-    .action(async (url, { db, timeline, json }) => {
+    .option('--timeline <TIMELINE>', TIMELINE_HELP)
+    .action(async (url, { db, timeline }) => {
       const all = await (await openArchive(url)).list({ timeline, signal: io.signal })
       const timelines = all.map((each) => {
         return { ...each, databases: each.databases.filter(({ name }) => name === (db ?? name)) }
       })
-      if (json) return io.out(toJson({ timelines }))
+      if (isJson()) return io.out(toJson({ timelines }))
       const texts = timelines.map((each) => describeTimeline(each, db !== undefined))
       io.out(texts.join('\n\n') || 'the archive is empty')
     })
@@ -56,42 +58,47 @@ ${URL_HELP}`)
       'reads every object, and restores the latest state of each database to a temporary file',
     )
     .argument('<URL>')
-    .option('--timeline <ID>', TIMELINE_HELP)
-    .option('--json', JSON_HELP)
-    .action(async (url, { timeline, json }) => {
+    .option('--timeline <TIMELINE>', TIMELINE_HELP)
+    .action(async (url, { timeline }) => {
       const result = await (await openArchive(url)).verify({ ...showProgress(io), timeline })
       const { objects, bytes, databases } = result
       const read = `${counted(objects, 'object')} (${toMib(bytes)} MiB) of ${counted(databases, 'database')}`
-      io.out(json ? toJson(result) : `No damage was found in ${read}.`)
+      io.out(isJson() ? toJson(result) : `No damage was found in ${read}.`)
     })
   command
     .command('prune')
     .description('deletes what is older than --keep; for archivers whose credentials cannot delete')
     .argument('<URL>')
-    .option('--keep <DURATION>', 'any state of this long a past stays restorable, like 30d')
-    .option('--timeline <ID>', TIMELINE_HELP)
+    .option(
+      '--keep <DURATION>',
+      'any state of this long a past stays restorable, like 30d',
+      archiveDuration,
+    )
+    .option('--timeline <TIMELINE>', TIMELINE_HELP)
     .option('--dry-run', 'only counts')
-    .option('--json', JSON_HELP)
-    .action(async (url, { keep, timeline, dryRun, json }) => {
+    .action(async (url, { keep, timeline, dryRun }) => {
       if (keep === undefined) throw usage('--keep DURATION is missing')
       const archive = await openArchive(url)
       const result = await archive.prune({ keep, timeline, dryRun, signal: io.signal })
       const verb = dryRun ? 'would delete' : 'deleted'
-      io.out(json ? toJson(result) : `${verb} ${counted(result.objects, 'object')}`)
+      io.out(isJson() ? toJson(result) : `${verb} ${counted(result.objects, 'object')}`)
     })
 }
 
-function defineRun(command: Command, io: CommandIo): void {
-  withConnection(command)
+function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void {
+  const connected = withConnection(command)
+  // The command above has it.
+  connected.options.find(({ long }) => long === '--json')?.hideHelp()
+  connected
     .summary('archives a cluster until it is stopped')
     .description(`Archives a cluster from this process, until it is stopped. It needs the secret, or
 a token with the role admin for all databases. It outlasts failovers, and outages of the cluster
 and of the store. 'quorumlite status' and the metrics of the nodes show its lag. It exits if the
 store refuses it at the start, or if the cluster does not accept it any more, as after a restore.`)
     .argument('<URL>')
-    .option('--every <DURATION>', EVERY_HELP)
-    .option('--ltx-every <DURATION>', LTX_EVERY_HELP)
-    .option('--keep <DURATION>', KEEP_HELP)
+    .option('--every <DURATION>', EVERY_HELP, archiveDuration)
+    .option('--ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
+    .option('--keep <DURATION>', KEEP_HELP, archiveDuration)
     .action(async (url, options) => {
       const { every, ltxEvery, keep } = options
       const { signal } = io
@@ -102,7 +109,7 @@ store refuses it at the start, or if the cluster does not accept it any more, as
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })
       await using client = await connect(settings)
-      const onStatus = logChanges(options.json, io)
+      const onStatus = logChanges(isJson(), io)
       await runArchiver(client, { url, every, ltxEvery, keep, signal, onStatus })
     })
 }
@@ -113,7 +120,7 @@ const STATES: Readonly<Record<ArchiverStatus['state'], string>> = {
   following: 'every commit is archived from now on',
 }
 
-function logChanges(json: true | undefined, io: CommandIo): (status: ArchiverStatus) => void {
+function logChanges(json: boolean, io: CommandIo): (status: ArchiverStatus) => void {
   const logger = createLogger({ logLevel: 'info', ...(json && { json }) }, io)
   let last: ArchiverStatus | undefined
   return (status) => {
