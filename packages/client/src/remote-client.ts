@@ -72,11 +72,13 @@ export interface RemoteClientOptions extends ClientContext {
 /** The client, which is also its default database. */
 export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
+  readonly #closeBegun: Deadline
   #closing: Promise<void> | undefined
 
   constructor(database: string, options: RemoteClientOptions) {
     super(database, options)
     this.#options = options
+    this.#closeBegun = new Deadline({ clock: options.clock })
   }
 
   get position(): LogPosition | undefined {
@@ -253,7 +255,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   #feedContext(): FeedContext {
     const { reads, router, topology } = this.#options
-    return { reads, router, topology, timeoutsOf: (options) => this.streamTimeouts(options) }
+    const timeoutsOf: FeedContext['timeoutsOf'] = (options) => this.streamTimeouts(options)
+    return { reads, router, topology, timeoutsOf, closing: this.#closeBegun }
   }
 
   /** One attempt at one member. */
@@ -278,6 +281,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async #close(drainMs: number): Promise<void> {
     const { calls, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
+    this.#closeBegun.end(reason)
     await calls.close(reason, drainMs)
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())

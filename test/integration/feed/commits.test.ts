@@ -104,10 +104,11 @@ test('a stream leaves a node that has restarted, or is cut off from the leader',
   await cluster.run(cluster.node(1).server.replica.checkpoint())
   await cluster.stopNode(1)
   await cluster.startNode(1)
-  const next = async (events: AsyncIterator<CommitEvent, undefined>): Promise<unknown> => {
-    const { value } = await cluster.run(events.next())
-    return value?.kind === 'commit' ? value.sequence : next(events)
+  const skip = async (events: AsyncIterator<CommitEvent, undefined>): Promise<unknown> => {
+    const { value } = await events.next()
+    return value?.kind === 'commit' ? value.sequence : skip(events)
   }
+  const next: typeof skip = (events) => cluster.run(skip(events))
   expect(await next(client.commits({ after, readFrom: 2 })[Symbol.asyncIterator]())).toBe(2)
   const events = client.commits({ after, readFrom: 3 })[Symbol.asyncIterator]()
   expect(await next(events)).toBe(2)
@@ -169,6 +170,11 @@ test('closing ends a waiting loop, and frees the stream on the node', async () =
   await stream.close()
   expect((await cluster.run(waiting)).done).toBe(true)
   expect(await kinds()).not.toContain('commits')
+
+  const open = client.commits()[Symbol.asyncIterator]()
+  await cluster.run(open.next())
+  await cluster.run(client.close({ drainMs: 60_000 }), 10_000)
+  await expect(open.next()).rejects.toMatchObject({ code: 'CLOSED' })
 })
 
 test('a backup of release 0.2 is told what has replaced it', async () => {

@@ -26,6 +26,8 @@ export interface FeedContext {
   readonly reads: ReadRequests
   readonly router: Router
   readonly topology: ClusterTopology
+  /** Ends when the client begins to close. */
+  readonly closing: Deadline
   /** Checks the options. */
   readonly timeoutsOf: (options: ChunkedReadOptions) => StreamTimeouts
 }
@@ -58,9 +60,16 @@ export function openCommitStream(
     const first = (): Promise<NodeConnection> => router.reader(readFrom, new Set(), scope)
     return tryFirst(reads, first, scope, askingAllNodes(context.topology, scope, attempt))
   }
+  // It never ends by itself, so a client that drains must not wait for it.
+  const openScope = (): Deadline => {
+    const scope = timeouts.openScope()
+    scope.endWith(context.closing)
+    return scope
+  }
   const open = (position: LogPosition | undefined): CommitChunks =>
     new ChunkStream({
-      ...timeouts,
+      timeoutMs: timeouts.timeoutMs,
+      openScope,
       body: {
         kind: 'commits',
         value: { after: position, database: database ?? '', pages, window },
