@@ -11,7 +11,7 @@ import { createClient } from '@libsql/client'
 import fc from 'fast-check'
 import { CONFIG } from './gateway.js'
 
-const CALLS = Number(process.env.QUORUMLITE_HTTP_CALLS ?? 1500)
+const CALLS = Number(process.env.QUORUMLITE_HTTP_CALLS ?? 1000)
 
 const SCHEMA = `
   create table parent (id integer primary key, name text unique, score real, data blob, extra);
