@@ -253,46 +253,11 @@ const random = createSeededRandom(SEED)
 const below = (count: number): number => randomInteger(random, 0, count - 1)
 const pick = <T>(items: readonly T[]): T => items[below(items.length)]!
 const ODD_VALUES: readonly unknown[] = [
-  ...[
-    null,
-    true,
-    -1,
-    0.5,
-    2 ** 31,
-    1e308,
-    [],
-    {},
-    [[]],
-    [null, 'x'],
-    { type: 'not' },
-    { type: 'ok', step: 9 },
-  ],
-  ...[
-    '',
-    ' ',
-    '\0',
-    '\ud800',
-    '__proto__',
-    '*',
-    '../..',
-    '9'.repeat(40),
-    'x'.repeat(5000),
-    'idle.f',
-    'transaction.0',
-    'close',
-  ],
-  ...[
-    ';',
-    "'",
-    'begin',
-    'commit',
-    'savepoint',
-    'release a',
-    'rollback to',
-    'pragma foreign_keys=off',
-    'alter table a alter column b to (',
-  ],
-]
+  JSON.parse('[null, true, -1, 0.5, 2147483648, 1e308, [], {}, [[]], [null, "x"], {"type": "not"}, {"type": "ok", "step": 9}]') as unknown[],
+  '| |\0|\ud800|__proto__|*|../..|idle.f|transaction.0|close'.split('|'),
+  ";|'|begin|commit|savepoint|release a|rollback to|pragma foreign_keys=off".split('|'),
+  ['alter table a alter column b to (', '9'.repeat(40), 'x'.repeat(5000)],
+].flat()
 const ODD_PARTS = [
   '%',
   '%00',

@@ -192,7 +192,7 @@ test(`transfers are whole while ${ROUNDS} leaders and ${ROUNDS} gateways are kil
   const counted = await client.query('select transfer, count(*) from note group by 1', [], {
     values: true,
   })
-  const notes = new Map(counted as [number, number][])
+  const notes = new Map(counted.map(([id, count]) => [Number(id), Number(count)]))
   const allowed = { committed: [3], failed: [0], unknown: [0, 3] }
   expect(
     [...bank.verdicts.entries()].filter(

@@ -10,6 +10,8 @@ import { type Dialer, generateToken, openLibp2pTransport } from '@quorumlite/tra
 import { open } from 'quorumlite'
 import { type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
+import { read } from '../../architecture/sources.ts'
 import { quorumlite } from '../../support/command-line.ts'
 import {
   CLOSE,
@@ -57,6 +59,13 @@ const head = (path: string, more: string): string =>
   `POST ${path} HTTP/1.1\r\nhost: a\r\nauthorization: Bearer ${token}\r\n${more}\r\n\r\n`
 
 describe('limits', () => {
+  test('have the defaults that docs/http.md states', () => {
+    const units: Record<string, number> = { MiB: 1 << 20, s: 1000 }
+    const rows = read('docs/http.md').matchAll(/^\| `(\w+)` \| ([\d,]+) ?(MiB|s)? \|/gm)
+    const stated = [...rows].map(([, name, count, unit]) => [name, Number(count!.replace(',', '')) * (units[unit!] ?? 1)])
+    expect(Object.fromEntries(stated)).toEqual(DEFAULT_LIMITS)
+  })
+
   test.each(['/v2/pipeline', '/db/execute', '/db/load'])(
     '%s refuses large and slow bodies',
     async (path) => {
