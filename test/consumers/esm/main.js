@@ -5,11 +5,20 @@ import { open, sql } from 'quorumlite'
 import { clusterOf } from '@quorumlite/cluster'
 import { QuorumliteError } from '@quorumlite/wire'
 
-const service = await open({ dataDir: process.argv[2], bootstrap: true })
+const service = await open({
+  dataDir: process.argv[2],
+  bootstrap: true,
+  http: { listen: '127.0.0.1:0' },
+})
 await service.db.execute('create table job (id integer primary key, state text unique)')
 await service.db.execute(sql`insert into job (state) values (${'new'})`)
 assert.deepEqual([...(await service.db.query('select * from job'))], [{ id: 1, state: 'new' }])
 await assert.rejects(service.db.execute("insert into job (state) values ('new')"), QuorumliteError)
 const { healthy } = await clusterOf(service.client).status()
 assert.equal(healthy, true)
+await service.cluster.access.grant('reports', 'read', 'main')
+const { token } = await service.cluster.access.createToken('reports')
+const headers = { authorization: `Bearer ${token}` }
+const response = await fetch(`${service.http.url}/db/query?q=select+state+from+job`, { headers })
+assert.deepEqual((await response.json()).results[0].values, [['new']])
 await service.close()

@@ -9,6 +9,7 @@ import {
   type Quorumlite,
   type SqlValue,
 } from 'quorumlite'
+import { createGateway, type Gateway } from 'quorumlite/http'
 import { openCluster, type Cluster } from '@quorumlite/cluster'
 import { sql, type Client, type ExecuteResult, type Rows } from '@quorumlite/client'
 
@@ -48,6 +49,9 @@ try {
   console.log(error.code, error.hint, value)
 }
 await client.close()
+
+const gateway: Gateway = createGateway({ addresses: ['db-1:4100'], limits: { timeoutMs: 1000 } })
+await gateway.fetch(new Request('http://localhost/readyz'))
 
 // @ts-expect-error -- a directory is required
 await open({ bootstrap: true })

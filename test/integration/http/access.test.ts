@@ -32,6 +32,12 @@ const FOR_ANY_TOKEN = /^GET (\/d\/:database)?\/(status|nodes|api\/(me|cluster|da
 /** They report a refusal within their response. */
 const FOR_SQL = /\/(pipeline|cursor|db\/(execute|query|request|load))$/
 
+/** By the end of the path. */
+const QUERIES: Record<string, string> = {
+  query: `?q=${encodeURIComponent(READ)}`,
+  file: '?replace=true',
+}
+
 interface Sample {
   /** Such as `GET /d/:database/status`. */
   readonly route: string
@@ -75,7 +81,7 @@ beforeAll(async () => {
   }
   samples = gateway.routes.flatMap(({ method, path }) => {
     const route = `${method} ${path}`
-    const query = route.endsWith('/query') ? `?q=${encodeURIComponent(READ)}` : ''
+    const query = QUERIES[path.split('/').at(-1)!] ?? ''
     const filled = path.replaceAll(/:(\w+)/g, (_, name: string) => values[name]!) + query
     return bodiesOf(route, file).map((body) => ({ route, method, path: filled, body }))
   })
@@ -127,7 +133,7 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
     'PUT /api/principals/:principal/grants/:database': [{ role: 'admin' }],
     'POST /api/tokens': [{ principal: 'victim' }],
     'POST /api/archive/restores': [{ id: 'any', as: 'stolen' }],
-    'PUT /api/cluster/leader': [{}],
+    'PUT /api/cluster/leader': [{ nodeId: fixture.ql.node.nodeId }],
     'POST /api/databases': [{ name: 'stolen', copyOf: 'shop' }],
     'PUT /api/databases/:database/file': [file],
   }
@@ -253,7 +259,9 @@ const random = createSeededRandom(SEED)
 const below = (count: number): number => randomInteger(random, 0, count - 1)
 const pick = <T>(items: readonly T[]): T => items[below(items.length)]!
 const ODD_VALUES: readonly unknown[] = [
-  JSON.parse('[null, true, -1, 0.5, 2147483648, 1e308, [], {}, [[]], [null, "x"], {"type": "not"}, {"type": "ok", "step": 9}]') as unknown[],
+  JSON.parse(
+    '[null, true, -1, 0.5, 2147483648, 1e308, [], {}, [[]], [null, "x"], {"type": "not"}, {"type": "ok", "step": 9}]',
+  ) as unknown[],
   '| |\0|\ud800|__proto__|*|../..|idle.f|transaction.0|close'.split('|'),
   ";|'|begin|commit|savepoint|release a|rollback to|pragma foreign_keys=off".split('|'),
   ['alter table a alter column b to (', '9'.repeat(40), 'x'.repeat(5000)],
@@ -337,11 +345,12 @@ async function sendMalformed(sample: Sample, authorization: string): Promise<num
 test(`${MALFORMED_REQUESTS} malformed requests get no status 500, and change nothing`, async () => {
   const before = await state()
   const statuses = new Map<number, number>()
+  const withBody = samples.filter(({ body }) => body !== undefined)
   let left = MALFORMED_REQUESTS
   const work = async (): Promise<void> => {
     while (left-- > 0) {
-      // The reader's statements reach SQLite, and the last token is the only one that may call some routes.
-      const sample = pick(samples)
+      const sample = pick(below(5) === 0 ? samples : withBody)
+      // Only a GET may have all rights, because the test expects no change.
       const token =
         sample.method === 'GET'
           ? pick([tokens.tenant, tokens.root])

@@ -62,7 +62,10 @@ describe('limits', () => {
   test('have the defaults that docs/http.md states', () => {
     const units: Record<string, number> = { MiB: 1 << 20, s: 1000 }
     const rows = read('docs/http.md').matchAll(/^\| `(\w+)` \| ([\d,]+) ?(MiB|s)? \|/gm)
-    const stated = [...rows].map(([, name, count, unit]) => [name, Number(count!.replace(',', '')) * (units[unit!] ?? 1)])
+    const stated = [...rows].map(([, name, count, unit]) => [
+      name,
+      Number(count!.replace(',', '')) * (units[unit!] ?? 1),
+    ])
     expect(Object.fromEntries(stated)).toEqual(DEFAULT_LIMITS)
   })
 
