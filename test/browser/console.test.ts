@@ -193,7 +193,8 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await tab.page.waitForResponse(/\/d\/shop\//)
     const editor = tab.page.getByRole('textbox', { name: 'SQL' })
     const run = async (sql: string): Promise<void> => {
-      await editor.fill(sql)
+      await editor.press('Control+a')
+      await tab.page.keyboard.insertText(sql)
       await tab.press('Control+Enter')
     }
     await editor.fill('select * from big where ')
@@ -306,7 +307,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await expect.poll(async () => (await me()).status).toBe(401)
   })
 
-  test('the leadership is transferred, and the picture follows a killed leader', async () => {
+  test('the leadership is transferred, and the picture follows a killed leader and a lost majority', async () => {
     await using tab = await openAsAdmin('Cluster')
     const leaderId = await cluster.waitForLeader()
     const i = nodes.findIndex(({ ready }) => ready.nodeId !== leaderId)
@@ -327,5 +328,11 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await tab.follow('Databases')
     await tab.follow('shop')
     await tab.row(1)
+
+    await tab.follow('Cluster')
+    await nodes[(i + 1) % 3]!.kill()
+    await tab.see('No leader')
+    await tab.page.reload()
+    await tab.see('there is no leader: nothing can be written')
   })
 })

@@ -7,17 +7,15 @@ import { SEED } from '../../support/seed.ts'
 
 const PARTS = [
   ...'; ; ; select delete end END begin x create trigger temp explain'.split(' '),
-  ...[
-    "'a;''b'",
-    '"c;"',
-    '`d;`',
-    '[e;]',
-    '-- f;\n',
-    '/* g; */',
-    '(1)',
-    'create trigger t',
-    '; end;',
-  ],
+  "'a;''b'",
+  '"c;"',
+  '`d;`',
+  '[e;]',
+  '-- f;\n',
+  '/* g; */',
+  '(1)',
+  'create trigger t',
+  '; end;',
 ]
 
 test('the editor splits a script as the driver does', () => {

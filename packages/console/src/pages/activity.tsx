@@ -12,6 +12,13 @@ import { useResource } from '../ui/use-resource.ts'
 /** The oldest are listed first, and they are the ones that matter. */
 const ROWS_MAX = 200
 
+const WITHOUT_SQL: Record<string, string> = {
+  commits: 'A stream of commits, as an archiver reads it',
+  pages: 'A stream of pages, for an archive or a backup',
+  import: 'The import of a file',
+  export: 'The export to a file',
+}
+
 const EFFECTS: Record<string, string> = {
   client:
     'Its statements and transactions end, and its connection is closed. It may connect again.',
@@ -101,7 +108,11 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
               {work.slice(0, ROWS_MAX).map((each) => (
                 <tr key={each.id}>
                   <td class="statement" title={each.sql ?? ''}>
-                    <SqlText sql={each.sql ?? each.kind} />
+                    {each.sql ? (
+                      <SqlText sql={each.sql} />
+                    ) : (
+                      (WITHOUT_SQL[each.kind] ?? 'No statement')
+                    )}
                     <small>
                       {each.kind} {each.id} from {each.address}
                     </small>

@@ -75,7 +75,7 @@ function ArchiveList({ archiver }: { archiver: Archiver }) {
             ) : (
               <ListTable
                 label="Archived databases"
-                headings={['Database', '#From', 'Can be restored', 'To', '']}
+                headings={['Database', 'From', 'Can be restored', 'To', '']}
               >
                 {search.matches.map((database) => (
                   <tr key={database.id}>
@@ -85,7 +85,7 @@ function ArchiveList({ archiver }: { archiver: Archiver }) {
                         <Badge tone="warning">{database.state}</Badge>
                       )}
                     </th>
-                    <td class="number muted">{formatTime(spanOf(database).from)}</td>
+                    <td class="muted">{formatTime(spanOf(database).from)}</td>
                     <td class="wide">
                       <Ranges of={database} within={whole} />
                     </td>

@@ -9,7 +9,10 @@ export const ActivityList = v.object({
     v.object({
       id: v.string(),
       nodeId: Count,
-      kind: described(v.string(), 'client, transaction, write, query, import, export or backup.'),
+      kind: described(
+        v.string(),
+        'client, transaction, write, query, import, export, commits or pages.',
+      ),
       state: described(v.string(), 'running, waiting or idle.'),
       waitsFor: described(Text, 'writer, thread, leader, majority or client.'),
       blockedBy: described(Text, 'The id of what it waits for.'),

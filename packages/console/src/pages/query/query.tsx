@@ -53,11 +53,15 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
   const editor = useRef<SqlEditor>(null)
   const [running, setRunning] = useState<AbortController>()
   const [outcome, setOutcome] = useState<ScriptRun>()
+  const leaving = useMemo(() => new AbortController(), [])
+  useEffect(() => () => leaving.abort(), [])
 
   const execute = async (statements: readonly ScriptStatement[]): Promise<void> => {
     const abort = new AbortController()
     setRunning(abort)
-    setOutcome(await runScript(client, statements, abort.signal))
+    // Leaving the page ends a query, whose rows nobody would see. A write runs to its end.
+    const signals = statements.every(isRead) ? [abort.signal, leaving.signal] : [abort.signal]
+    setOutcome(await runScript(client, statements, AbortSignal.any(signals)))
     setRunning(undefined)
     if (!statements.every(isRead)) schema.reload()
   }

@@ -71,9 +71,14 @@ export function Results({ run }: { run: ScriptRun }) {
 }
 
 function describe({ statement, columns, rows, isCut, changes }: Result): string {
+  if (isPlan(statement)) return 'Plan'
   if (columns.length > 0) return `${isCut ? 'The first ' : ''}${plural(rows.length, 'row')}`
   const changesRows = ['insert', 'replace', 'update', 'delete'].includes(verbOf(statement))
   return changesRows ? `${plural(changes, 'row')} changed` : 'Done'
+}
+
+function isPlan({ words }: Result['statement']): boolean {
+  return words.slice(0, 3).join(' ') === 'explain query plan'
 }
 
 function saveCsv({ client, statements }: ScriptRun, result: Result): void {
@@ -101,7 +106,7 @@ function ResultView({ result }: { result: Result }) {
   const { statement, columns, rows } = result
   const [active, setActive] = useState({ row: 0, column: 0 })
   if (columns.length === 0) return <Empty icon={CircleCheck} title={describe(result)} />
-  if (statement.words.slice(0, 3).join(' ') === 'explain query plan') return <Plan rows={rows} />
+  if (isPlan(statement)) return <Plan rows={rows} />
   const open = (): void => {
     const value = rows[active.row]?.[active.column]
     if (value !== undefined)

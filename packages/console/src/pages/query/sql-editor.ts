@@ -47,15 +47,9 @@ const THEME = EditorView.theme({
 
 /** Chromium would replace the selection itself, with inline styles, which the content security policy reports. */
 const TYPING_OVER_SELECTION = EditorView.domEventHandlers({
-  beforeinput(event, view) {
-    const { inputType, data } = event
-    const [range] = event.getTargetRanges()
-    if (inputType !== 'insertText' || data === null || !range || range.collapsed) return false
-    const anchor = view.posAtDOM(range.startContainer, range.startOffset)
-    const head = view.posAtDOM(range.endContainer, range.endOffset)
-    // The editor's own selection may be a moment behind. Otherwise it holds: long texts are rendered in part.
-    if (view.state.selection.main.empty) view.dispatch({ selection: { anchor, head } })
+  beforeinput({ inputType, data }, view) {
     const { state } = view
+    if (inputType !== 'insertText' || data === null || state.selection.main.empty) return false
     const replacement = state.update(state.replaceSelection(data), { userEvent: 'input.type' })
     view.dispatch(insertBracket(state, data) ?? replacement)
     return true

@@ -78,8 +78,9 @@ class ConsoleDemo {
     )
     const traffic = new ShopTraffic(shop)
     const ended = new AbortController()
+    const signal = AbortSignal.any([this.#settings.signal, ended.signal])
     try {
-      await Promise.all([traffic.run(ended.signal), this.#killLeaders(cluster, traffic)])
+      await Promise.all([traffic.run(signal), this.#killLeaders(cluster, traffic, signal)])
     } finally {
       ended.abort()
     }
@@ -89,8 +90,7 @@ class ConsoleDemo {
     await Promise.allSettled(this.#nodes.map(async (node) => (await node).kill()))
   }
 
-  async #killLeaders(cluster: Cluster, traffic: ShopTraffic): Promise<never> {
-    const { signal } = this.#settings
+  async #killLeaders(cluster: Cluster, traffic: ShopTraffic, signal: AbortSignal): Promise<never> {
     for (;;) {
       await pause(HEALTHY_MS, undefined, { signal })
       const leaderId = await cluster.waitForLeader({ signal })

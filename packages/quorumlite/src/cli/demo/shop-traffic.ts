@@ -15,7 +15,7 @@ export class ShopTraffic {
     this.#shop = shop
   }
 
-  /** Resolves after the signal, when the last calls have ended. */
+  /** Until the signal. Its pauses do not keep the process alive. */
   async run(signal: AbortSignal): Promise<void> {
     await this.#shop.execute(`create table if not exists visit (
   id integer primary key,
@@ -26,7 +26,7 @@ export class ShopTraffic {
     const repeat = async (work: () => Promise<unknown>, pauseMs: () => number): Promise<void> => {
       while (!signal.aborted) {
         await work().catch(() => this.failed++)
-        await pause(pauseMs(), undefined, { signal }).catch(() => undefined)
+        await pause(pauseMs(), undefined, { ref: false })
       }
     }
     const wave = (): number => (40 + 18 * Math.sin(Date.now() / 7_000)) * (0.5 + Math.random())
