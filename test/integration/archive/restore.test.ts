@@ -229,7 +229,7 @@ test('an interrupted restore starts no node and can be repeated; a complete one 
 
 test('time travel reads a database that is larger than its memory', async () => {
   await using ql = await start('large')
-  const numbers = 'with recursive n(a) as (select 1 union all select a + 1 from n where a < 160)'
+  const numbers = 'with recursive n(a) as (select 1 union all select a + 1 from n where a < 120)'
   await ql.db.execute(`create table t as ${numbers} select a, zeroblob(500000) as b from n`, [], {
     timeoutMs: 120_000,
   })
@@ -239,8 +239,8 @@ test('time travel reads a database that is larger than its memory', async () => 
   expect(fs.readdirSync(scratchDirectory)).toEqual([])
   const { external } = process.memoryUsage()
   expect(past.get('pragma integrity_check')).toEqual({ integrity_check: 'ok' })
-  // It counts the memory of WebAssembly. The database has 80 MB.
-  expect(process.memoryUsage().external - external).toBeLessThan(50e6)
+  // It counts the memory of WebAssembly. The database has 60 MB.
+  expect(process.memoryUsage().external - external).toBeLessThan(40e6)
 })
 
 test('the commands archive, list, verify, query, restore and prune', async () => {
@@ -280,6 +280,9 @@ test('the commands archive, list, verify, query, restore and prune', async () =>
   expect(await run('archive', 'verify', url)).toContain('No damage')
   expect(await run('archive', 'prune', url, '--keep', '1d')).toContain('deleted 0 objects')
   expect(await run('sql', '--archive', url, ...before, 'select a from t')).toContain('4711')
+  expect((await quorumlite('sql', '--archive', url, ...before, 'drop table t')).err).toContain(
+    'only be read',
+  )
   await run('restore', url, ...before, '-o', at('shop.db'))
   await ql.client.importDatabase('from-file', fs.readFileSync(at('shop.db')))
   await run('restore', url, ...before, ...connection, '--as', 'added')

@@ -166,6 +166,7 @@ test('closing ends a waiting loop, and frees the stream on the node', async () =
   const events = stream[Symbol.asyncIterator]()
   await cluster.run(events.next())
   expect(await kinds()).toContain('commits')
+  expect(cluster.events.at(-1)!.event).toMatchObject({ kind: 'audit', action: 'commits' })
   const waiting = events.next()
   await stream.close()
   expect((await cluster.run(waiting)).done).toBe(true)

@@ -281,6 +281,8 @@ export class ClientConnection implements ActiveClient {
   }
 
   #auditWhenAnswered(body: ClientRequest['body'], responder: Responder): void {
+    // This stream has no end, and its reader must not stay unknown for so long.
+    if (body.kind === 'commits') return this.#audit.recordRequest(this.#login, body, DONE)
     const wasLeader = this.#replica.raft.role === 'leader'
     responder.whenAnswered((response) => {
       const isRedirect =
@@ -337,10 +339,10 @@ export class ClientConnection implements ActiveClient {
         return this.#transactions.handle(body, timeoutMs, responder)
       case 'cancel':
         this.#reads.cancel(body.value.requestId)
-        return responder.send({ kind: 'done', value: { position: undefined } })
+        return responder.send(DONE)
       case 'reportArchive':
         this.#archive.receive(body.value)
-        return responder.send({ kind: 'done', value: { position: undefined } })
+        return responder.send(DONE)
       case 'metrics':
         return this.#sendMetrics(responder)
       case 'activity':
@@ -391,6 +393,8 @@ export class ClientConnection implements ActiveClient {
       this.#replica.sql.send({ kind: 'withdrawStream', stream })
   }
 }
+
+const DONE = { kind: 'done', value: { position: undefined } } as const
 
 const REDIRECTS: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER'])
 

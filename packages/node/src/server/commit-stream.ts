@@ -1,4 +1,9 @@
-import { ALL_DATABASES, QuorumliteError, type CommitsRequest } from '@quorumlite/wire'
+import {
+  ALL_DATABASES,
+  QuorumliteError,
+  type ActivityWait,
+  type CommitsRequest,
+} from '@quorumlite/wire'
 import { CommitReader } from '../replica/feed/commit-reader.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -22,6 +27,10 @@ export class CommitStream extends CreditStream {
     super(replica, request.window, responder)
     this.#request = request
     this.#login = login
+  }
+
+  override get progress(): ActivityWait {
+    return super.progress ?? 'leader'
   }
 
   protected async run(timeoutMs: number): Promise<void> {

@@ -30,7 +30,8 @@ export interface PastDatabase extends LocalDatabase, Disposable {
   close(): void
 }
 
-const PAGE_MEMORY_BYTES = 32 << 20
+/** Little, since the operating system caches the file. */
+const PAGE_MEMORY_BYTES = 8 << 20
 /** The page store only hands a root to its source. All zeros would mean that there are no pages. */
 const ROOT = new Uint8Array(32).fill(1)
 /** Bytes 18 and 19 of page 1: the file is in rollback-journal mode, and the page store needs WAL mode. */

@@ -6,12 +6,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describeMoment } from '@quorumlite/archive'
 import type { ConnectOptions } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive } from '../archive/archive.ts'
 import { open } from '../open.ts'
 import { type PointFlags, showProgress } from './archive-flags.ts'
 import type { CommandIo } from './command.ts'
 
-/** Errors of writes name it. */
+/** In the shell, the errors of writes name it. */
 const PRINCIPAL = 'read-only-past'
 
 /** Calls `use` with the options of a client that sees the database as it was. */
@@ -31,8 +32,14 @@ export async function withPastNode<T>(
     await ql.cluster.access.grant(PRINCIPAL, 'read', name)
     const { token } = await ql.cluster.access.createToken(PRINCIPAL)
     io.err(`'${name}' as of ${describeMoment(state)}, read-only`)
-    return await use({ addresses: ql.node.addresses, token })
+    return await use({ addresses: ql.node.addresses, token }).catch(explainRefusal)
   } finally {
     await rm(dataDir, { recursive: true, force: true })
   }
+}
+
+function explainRefusal(cause: unknown): never {
+  if (!(cause instanceof QuorumliteError) || cause.code !== 'PERMISSION_DENIED') throw cause
+  const hint = "For a copy that can be changed, use 'quorumlite restore'."
+  throw new QuorumliteError('STATEMENT_REFUSED', 'the past can only be read', { cause, hint })
 }

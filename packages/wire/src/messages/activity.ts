@@ -19,7 +19,7 @@ export type ActivityState = 'running' | 'waiting' | 'idle'
 /**
  * - `writer`: its turn at the writer of the database, which a transaction may hold.
  * - `thread`: the SQL worker or a reader thread, which runs another statement.
- * - `leader`: until this node is as recent as the read requires, or the leader accepts writes.
+ * - `leader`: until this node is as recent as the read requires, or the leader accepts writes. A stream of commits waits for the next one.
  * - `majority`: the write has run, and waits until a majority has stored it.
  * - `client`: for the next statement of a transaction, or until the client has read rows.
  */
