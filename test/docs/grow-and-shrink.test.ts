@@ -132,7 +132,7 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   await expectNew(top, /"nodeId":5/)
   await nodes[0]!.stop()
   await expectNew(top, /"no answer".*"leader"/)
-  await sql('update t set a = a + 1')
+  input.write('update t set a = a + 1;\n')
   await expectArchived(4713)
   input.end('select a from t;\n')
   expect(await shell.exited, shell.lines.join('\n')).toBe(0)
