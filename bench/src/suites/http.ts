@@ -12,8 +12,9 @@ const LOAD = fileURLToPath(new URL('../load/http-load-process.js', import.meta.u
 const KEYS_PER_RUN = 100_000_000
 /** By the number of callers: the lowest rate through a gateway, as a part of the driver's. */
 const GOALS = new Map([
-  [1, 0.6],
+  // First, because one caller sends too few requests to get the code of the nodes compiled.
   [64, 0.5],
+  [1, 0.6],
 ])
 
 export const http: Suite = {

@@ -40,7 +40,7 @@ export interface GatewayContext {
 
 /** From the path, or else from the user of Basic authentication: some clients discard a path. @throws QuorumliteError INVALID_NAME */
 export function databaseOf(c: RequestContext, { database }: GatewayContext): string {
-  const name = c.req.param('database') ?? (c.var.user || database)
+  const name = c.req.param('database') ?? (c.get('user') || database)
   checkDatabaseName(name)
   return name
 }

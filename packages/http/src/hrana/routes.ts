@@ -47,7 +47,7 @@ class HranaEndpoints {
   }
 
   async pipeline(c: RequestContext): Promise<Response> {
-    const { baton, requests } = await c.var.body.json(PIPELINE_BODY)
+    const { baton, requests } = await c.get('body').json(PIPELINE_BODY)
     return this.#withStream(c, baton, async (turn) => {
       const pipeline = new Pipeline(requests, turn.stream)
       if (!pipeline.closesStream) turn.prepare(pipeline.steps)
@@ -58,7 +58,7 @@ class HranaEndpoints {
   }
 
   async cursor(c: RequestContext): Promise<Response> {
-    const { baton, batch } = await c.var.body.json(CURSOR_BODY)
+    const { baton, batch } = await c.get('body').json(CURSOR_BODY)
     return this.#withStream(c, baton, async (turn) => {
       const steps = turn.stream.toSteps(batch)
       turn.prepare(steps)
@@ -75,7 +75,7 @@ class HranaEndpoints {
     work: (turn: Turn) => Promise<Response>,
   ): Promise<Response> {
     const { limits } = this.#context
-    const owner: Owner = { caller: c.var.caller, database: databaseOf(c, this.#context) }
+    const owner: Owner = { caller: c.get('caller'), database: databaseOf(c, this.#context) }
     const stream = this.#batons.take(baton, owner)
     const scope = new RequestScope(c, limits.responseBytesMax)
     stream.startRequest(limits.bodyBytesMax)
