@@ -14,6 +14,9 @@ import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
 import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
 
+// The nodes end with an exit of this process, and not with its death by a signal.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+
 const NOT_RUN = 77
 const kept = process.env.QUORUMLITE_CLIENTS_DIR
 const project = kept ?? mkdtempSync(join(tmpdir(), 'quorumlite-clients-'))
