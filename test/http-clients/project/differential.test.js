@@ -158,7 +158,7 @@ async function call(db, [method, given, mode]) {
   return outcomes
 }
 
-test(`${CALLS} random calls have the same rows, types and error codes as in libSQL`, async () => {
+await test(`${CALLS} random calls have the same rows, types and error codes as in libSQL`, async () => {
   const remote = createClient({ ...CONFIG, intMode: 'bigint' })
   const local = createClient({ url: ':memory:', intMode: 'bigint' })
   for (const db of [remote, local]) await db.executeMultiple(SCHEMA)
@@ -184,7 +184,7 @@ test(`${CALLS} random calls have the same rows, types and error codes as in libS
     assert.ok(codes.has(code), code)
 })
 
-test('ALTER COLUMN gives the same table as in libSQL', async () => {
+await test('ALTER COLUMN gives the same table as in libSQL', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-libsql-'))
   const results = []
   for (const db of [createClient(CONFIG), createClient({ url: `file:${directory}/oracle.db` })]) {

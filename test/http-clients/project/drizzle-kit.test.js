@@ -52,7 +52,7 @@ const NOT_NULL = "text('name').notNull().default('nobody')"
 const nameColumn = () =>
   rowsOf(`select "notnull", dflt_value from pragma_table_info('author') where name = 'name'`)
 
-test('the dialect sqlite creates tables, and its rebuild is refused with a hint', async () => {
+await test('the dialect sqlite creates tables, and its rebuild is refused with a hint', async () => {
   assert.match(push('sqlite', {}).output, /Changes applied/)
   await db.executeMultiple(
     "insert into author values (1, 'ann'), (2, 'bob'); insert into book values (1, 1), (2, 1), (3, 2)",
@@ -64,14 +64,14 @@ test('the dialect sqlite creates tables, and its rebuild is refused with a hint'
   assert.deepEqual(await nameColumn(), [[0, null]])
 })
 
-test('the dialect turso alters a column', async () => {
+await test('the dialect turso alters a column', async () => {
   assert.match(push('turso', { name: NOT_NULL }).output, /Changes applied/)
   await assertRowsKept()
   assert.deepEqual(await nameColumn(), [[1, "'nobody'"]])
   assert.match(push('turso', { name: NOT_NULL }).output, /No changes detected/)
 })
 
-test('the dialect turso rebuilds a table', async () => {
+await test('the dialect turso rebuilds a table', async () => {
   const constraints = "check('short', sql`length(name) < 9`)"
   assert.match(push('turso', { name: NOT_NULL, constraints }).output, /Changes applied/)
   await assertRowsKept()

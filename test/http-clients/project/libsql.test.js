@@ -6,7 +6,7 @@ import { CONFIG } from './gateway.js'
 const db = createClient({ ...CONFIG, intMode: 'bigint' })
 const column = async (sql, from = db) => (await from.execute(sql)).rows.map((row) => row[0])
 
-test('all types of values', async () => {
+await test('all types of values', async () => {
   await db.execute('create table v (id integer primary key, value)')
   const blobs = [0, 1, 2, 3, 256].map(
     (length) => Uint8Array.from({ length }, (_, i) => 255 - i).buffer,
@@ -19,7 +19,7 @@ test('all types of values', async () => {
   assert.deepEqual((await db.execute('select * from v')).columnTypes, ['INTEGER', ''])
 })
 
-test('a batch is atomic, and names the statement that fails', async () => {
+await test('a batch is atomic, and names the statement that fails', async () => {
   const results = await db.batch([
     'create table b (n unique)',
     'insert into b values (1), (2)',
@@ -35,7 +35,7 @@ test('a batch is atomic, and names the statement that fails', async () => {
   assert.deepEqual(await column('select n from b'), [1n, 2n])
 })
 
-test('errors have the codes and messages of SQLite', async () => {
+await test('errors have the codes and messages of SQLite', async () => {
   const message = 'SQLITE_ERROR: no such table: missing'
   await assert.rejects(db.execute('select * from missing'), { code: 'SQLITE_ERROR', message })
   await assert.rejects(db.execute('select 1; select 2'), { code: 'SQL_MANY_STATEMENTS' })
@@ -46,7 +46,7 @@ test('errors have the codes and messages of SQLite', async () => {
   await assert.rejects(withoutSlash.execute('select 1'), /has to end with a slash/)
 })
 
-test('transactions are isolated, and commit or roll back', async () => {
+await test('transactions are isolated, and commit or roll back', async () => {
   await db.executeMultiple('create table t (n unique); insert into t values (1)')
   for (const [end, expected] of [
     ['rollback', [1n]],
@@ -63,7 +63,7 @@ test('transactions are isolated, and commit or roll back', async () => {
   }
 })
 
-test('after OR ROLLBACK, the rest of a transaction is not committed', async () => {
+await test('after OR ROLLBACK, the rest of a transaction is not committed', async () => {
   await db.executeMultiple('create table r (n unique); insert into r values (1)')
   const tx = await db.transaction('write')
   await assert.rejects(tx.execute('insert or rollback into r values (1)'), {

@@ -9,7 +9,7 @@ const db = new rqlite.DataApiClient(GATEWAY, options)
 const column = async (sql, how) =>
   (await db.query(sql, how)).toArray().map((row) => Object.values(row)[0])
 
-test('all types of values', async () => {
+await test('all types of values', async () => {
   await db.execute('create table v (id integer primary key, value)')
   const values = [null, 0, -Number.MAX_SAFE_INTEGER, -0.5, 1e300, '', 'ü"\\😀', [0, 255]]
   const results = await db.execute(
@@ -20,7 +20,7 @@ test('all types of values', async () => {
   assert.deepEqual(await column([['select :a + :b', { a: 1, b: 2 }]], { level: 'none' }), [3])
 })
 
-test('statements are independent, unless they are a transaction', async () => {
+await test('statements are independent, unless they are a transaction', async () => {
   await db.execute('create table b (n unique)')
   const inserts = [1, 1, 2].map((n) => ['insert into b values (?)', n])
   const atomic = await db.execute(inserts, { transaction: true })
@@ -34,7 +34,7 @@ test('statements are independent, unless they are a transaction', async () => {
   )
 })
 
-test('errors', async () => {
+await test('errors', async () => {
   assert.equal(
     (await db.query('select * from missing')).getFirstError().message,
     'no such table: missing',
@@ -46,7 +46,7 @@ test('errors', async () => {
   await assert.rejects(new rqlite.DataApiClient(GATEWAY).query('select 1'), /401/)
 })
 
-test('status, backup and load', async () => {
+await test('status, backup and load', async () => {
   assert.equal(
     (await new rqlite.StatusApiClient(GATEWAY, options).status()).body.store.nodes.length,
     3,

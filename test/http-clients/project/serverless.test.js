@@ -7,7 +7,7 @@ const db = connect(CONFIG)
 db.defaultSafeIntegers(true)
 const column = async (sql, from = db) => (await from.all(sql)).map((row) => Object.values(row)[0])
 
-test('all types of values', async () => {
+await test('all types of values', async () => {
   await db.exec('create table v (id integer primary key, value)')
   const blobs = [0, 1, 2, 3, 256].map((length) => Buffer.alloc(length, 0xfb))
   const values = [null, 0n, -(2n ** 63n), 2n ** 63n - 1n, -0.5, 1e300, '', 'ü\0"\\😀\n', ...blobs]
@@ -20,13 +20,13 @@ test('all types of values', async () => {
   assert.deepEqual(await select.get({ id: 2 }), { n: 2n })
 })
 
-test('a cursor returns more than one response may have', async () => {
+await test('a cursor returns more than one response may have', async () => {
   const many = 'with recursive n(i) as (values (1) union all select i + 1 from n limit 12000)'
   const rows = await db.all(`${many} select i, printf('%1000d', i) as text from n`)
   assert.deepEqual([rows.length, rows.at(-1).i, rows.at(-1).text.length], [12_000, 12_000n, 1000])
 })
 
-test('a batch with a mode is atomic, and has the results before its error', async () => {
+await test('a batch with a mode is atomic, and has the results before its error', async () => {
   await db.batch(['create table b (n unique)', 'insert into b values (1)'], 'immediate')
   const statements = [
     'insert into b values (2)',
@@ -44,7 +44,7 @@ test('a batch with a mode is atomic, and has the results before its error', asyn
   assert.deepEqual(await column('select n from b'), [1n, 2n])
 })
 
-test('errors have the codes and messages of SQLite', async () => {
+await test('errors have the codes and messages of SQLite', async () => {
   await assert.rejects(db.all('select * from missing'), {
     code: 'SQLITE_ERROR',
     message: 'no such table: missing',
@@ -53,7 +53,7 @@ test('errors have the codes and messages of SQLite', async () => {
   await assert.rejects(connect({ url: CONFIG.url }).all('select 1'), /has no token/)
 })
 
-test('transactions are isolated, and commit or roll back', async () => {
+await test('transactions are isolated, and commit or roll back', async () => {
   await db.exec('create table t (n)')
   const insert = db.transactionAsync(async (tx, n) => {
     await tx.run('insert into t values (?)', n)
@@ -72,7 +72,7 @@ test('transactions are isolated, and commit or roll back', async () => {
   assert.deepEqual([db.inTransaction, await column('select n from t')], [false, [2n, 3n]])
 })
 
-test('a setting lasts for its connection only', async () => {
+await test('a setting lasts for its connection only', async () => {
   const other = connect(CONFIG)
   await other.pragma('foreign_keys = off')
   assert.deepEqual(await column('pragma foreign_keys', other), [0])
