@@ -13,6 +13,7 @@ import {
   openArchive,
   type OpenOptions,
   type Quorumlite,
+  recover,
 } from 'quorumlite'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { valuesOf } from '../disaster/support.ts'
@@ -58,6 +59,24 @@ test('a node archives up to its stop and after its restart, and any commit can b
     expect(() => past.query('select 1')).toThrow(expect.objectContaining({ code: 'CLOSED' }))
   }
   expect((await stored.list())[0]!.ranges).toHaveLength(1)
+})
+
+test('after a recovery, the latest state is that of the new timeline', async () => {
+  const archive = { url: at('recovered-archive'), every: '50ms' }
+  const times = []
+  for (const life of [0, 1]) {
+    if (life > 0) await recover([at('recovered')], { confirm: () => true })
+    await using ql = await start('recovered', { archive })
+    await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
+    await ql.db.execute(`create table t${life} (a)`)
+    await untilArchived(ql)
+    times.push(new Date((await ql.cluster.status()).archive!.to!.timeMs))
+  }
+  const stored = await openArchive(archive.url)
+  for (const [i, point] of [...times, 'latest'].entries()) {
+    using past = await stored.open('main', { at: point })
+    expect(past.query('select name from sqlite_schema')).toHaveLength(Math.min(i + 1, 2))
+  }
 })
 
 test('the archiver moves with the leader, and the status names nodes that would not continue', async () => {

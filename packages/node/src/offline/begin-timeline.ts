@@ -106,6 +106,8 @@ function toTimeline(
       // At 1, the leader still has to create the first database.
       nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + gap : 1,
       nextNodeId: old.nextNodeId + gap,
+      // With the time of the last write, the new timeline would seem to have run beside the old one.
+      timeMs: undefined,
       sessions: [],
       drafts: [],
       // A join token works once, and its use may be among the lost writes.
