@@ -4,8 +4,9 @@ import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { gunzipSync } from 'node:zlib'
-import { open, openArchive } from 'quorumlite'
+import { backup as addBackup, open, openArchive } from 'quorumlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { valuesOf } from '../disaster/support.ts'
 
@@ -21,7 +22,7 @@ function unpack(): { backup: string; dataDir: string } {
 
 test('a backup of release 0.2 becomes a cluster, and other calls say what it is', async () => {
   const { backup, dataDir } = unpack()
-  const archive = await openArchive(backup)
+  const archive = await openArchive(pathToFileURL(backup).href)
   await expect(archive.list()).rejects.toThrow('a backup of release 0.2')
   await expect(archive.restoreCluster({ dataDir, at: new Date() })).rejects.toThrow('release 0.2')
   await archive.restoreCluster({ dataDir, keepTokens: true })
@@ -29,6 +30,11 @@ test('a backup of release 0.2 becomes a cluster, and other calls say what it is'
   expect(await valuesOf(ql.database('shop'))).toEqual([1])
   expect(await ql.client.databases()).toMatchObject([{}, { name: 'shop', pagesMax: 256 }])
   expect(await ql.cluster.access.tokens()).toMatchObject([{ principal: 'api' }])
+
+  // A later backup to the same directory is not hidden by the old one.
+  const { index } = await addBackup(ql.client, backup)
+  const later = await openArchive(backup)
+  expect(await later.restoreCluster({ dataDir: `${dataDir}-later` })).toMatchObject({ index })
 })
 
 const replaceText = (from: string, to: string) => (path: string) =>

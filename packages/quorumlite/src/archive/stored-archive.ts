@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { openArchive, type StoreOptions } from '@quorumlite/archive'
 import { QuorumliteError } from '@quorumlite/wire'
 import { isBackupDirectory, readBackupDirectory } from './backup-directory.ts'
@@ -8,7 +9,10 @@ import { restoreCluster } from './restore-cluster.ts'
 /** Implements `openArchive`. */
 export async function openStoredArchive(url: string, store?: StoreOptions): Promise<Archive> {
   const archive = await openArchive(url, store)
-  if (isBackupDirectory(url)) return openBackupDirectory(url)
+  const path = url.startsWith('file:///') ? fileURLToPath(url) : url
+  // An archive that was begun in the directory of such a backup has the later states.
+  if (isBackupDirectory(path) && (await archive.list()).length === 0)
+    return openBackupDirectory(path)
   return {
     url: archive.url,
     list: (options) => archive.list(options),
