@@ -3,6 +3,7 @@ import { checkOptions, type OptionRule } from '@quorumlite/wire'
 import type { Archive } from './api/archive.ts'
 import type { StoreOptions } from './api/options.ts'
 import { parseDuration } from './api/parse-time.ts'
+import type { ArchivedState } from './api/results.ts'
 import { RULES } from './check-options.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
@@ -74,9 +75,13 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       call(given, RULES.prune, async (store, { keep, timeline, dryRun = false }) => {
         const period = { nowMs: clock.wallMs(), keepMs: parseDuration(keep), jumpMsMin: YEAR_MS }
         let objects = 0
-        for (const { layout } of await requireTimelines(store, timeline))
-          objects += (await pruneTimeline(layout, period, dryRun)).objects
-        return { objects }
+        const oldest: ArchivedState[] = []
+        for (const { layout } of await requireTimelines(store, timeline)) {
+          const pruned = await pruneTimeline(layout, period, dryRun)
+          objects += pruned.objects
+          if (pruned.oldest) oldest.push(layout.stateAt(pruned.oldest))
+        }
+        return { objects, oldest }
       }),
   }
 }

@@ -1,9 +1,9 @@
-import { existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { checkArchive, openArchive, type ArchiveProgress } from '@quorumlite/archive'
 import { clusterOf } from '@quorumlite/cluster'
 import { describe, expect, test } from 'vitest'
-import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, sample, TABLE } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
@@ -289,9 +289,10 @@ test('retention keeps the snapshot of an idle database, and works with other cre
   await archiver.stop()
   const copy = s3.copy()
   const archive = await world.open(copy)
-  const { objects } = await archive.prune({ keep: '20s', dryRun: true })
+  const { objects, oldest } = await archive.prune({ keep: '20s', dryRun: true })
   expect(copy.objects.size).toBe(s3.objects.size)
-  expect(await archive.prune({ keep: '20s' })).toEqual({ objects })
+  expect(await archive.prune({ keep: '20s' })).toEqual({ objects, oldest })
+  expect(oldest).toMatchObject([(await archive.list())[0]!.ranges[0]!.from])
   expect(copy.objects.size).toBeLessThan(s3.objects.size / 2)
   expect(copy.keys(/dropped~/)).toEqual([])
   for (const { position, sha256 } of samples.slice(-20))
@@ -363,29 +364,30 @@ describe('a backup', () => {
   })
 })
 
-test('the caller chooses between two timelines that have the state', async () => {
-  const [world, other] = [
-    await ArchivedCluster.start(),
-    await ArchivedCluster.start({ seed: SEED + 1 }),
-  ]
-  const samples = []
-  for (const each of [world, other]) {
-    await each.backup()
-    await each.wait(10_000)
-    samples.push(await each.write('main'))
-    await each.backup()
-  }
-  for (const [key, bytes] of other.s3.objects) world.s3.objects.set(key, bytes)
+test('without the catalog of the last backup, the one before does not pass for the latest', async () => {
+  const world = await ArchivedCluster.start({ node: SHORT_LOG })
+  await world.write('main')
+  const { index } = await world.backup()
+  for (let i = 0; i < 20; i++) await world.write('main')
+  await world.wait(5_000)
+  await world.backup()
+  const catalogs = [...world.s3.objects.keys()].filter((key) => key.endsWith('.json.gz'))
+  world.s3.objects.delete(catalogs.toSorted().at(-1)!)
   const archive = await world.open()
-  for (const at of ['latest', '5s ago'])
-    await expect(world.restore(archive, 'main', { at })).rejects.toMatchObject({
-      code: 'ARCHIVE_AMBIGUOUS',
-    })
-  for (const { position, sha256 } of samples) {
-    const timeline = Buffer.from(position.timelineId).toString('hex', 0, 4)
-    expect(await world.restore(archive, 'main', { at: position })).toMatchObject({ sha256 })
-    expect(await world.restore(archive, 'main', { timeline })).toMatchObject({ sha256 })
-  }
+  const error = { code: 'ARCHIVE_DAMAGED', nearest: { before: { index } } }
+  await expect(world.restore(archive, 'main')).rejects.toMatchObject(error)
+  await expect(archive.verify()).rejects.toMatchObject(error)
+})
+
+test('a time before the archive names the first state of a later database', async () => {
+  const world = await ArchivedCluster.start()
+  const archiver = await world.follow()
+  await world.cluster.run(world.client.createDatabase('later'))
+  await archiver.stop()
+  const archive = await world.open()
+  const error = await world.restore(archive, 'later', { at: '1d ago' }).catch((cause) => cause)
+  expect(error.message).toMatch(/^the archive begins at [^N]*\. The nearest state/)
+  await world.restore(archive, 'later', { at: error.nearest.after })
 })
 
 test('a restore into a cluster keeps the size limit, and replaces only on request', async () => {
@@ -432,7 +434,13 @@ test('a restore leaves no file unless it succeeds, and overwrites none', async (
   await expect(archive.restoreFile('mian', path)).rejects.toMatchObject({
     hint: expect.stringContaining('then: main.'),
   })
+  await expect(archive.restoreFile('main', path, { databaseId: 9 })).rejects.toThrow(/the id 9/)
   expect(readdirSync(world.directory)).toEqual([])
+  symlinkSync(devNull, path)
+  await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(
+    /not a regular/,
+  )
+  rmSync(path)
   writeFileSync(`${path}-wal`, 'frames')
   await expect(archive.restoreFile('main', path, { replace: true })).rejects.toThrow(/-wal exists/)
   expect(existsSync(path)).toBe(false)

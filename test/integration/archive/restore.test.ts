@@ -277,6 +277,7 @@ test('the commands archive, list, verify, query, restore and prune', async () =>
 
   const before = ['--db', 'shop', '--at', `#${position.index}`]
   expect(await run('archive', 'list', url)).toMatch(/shop .* dropped/)
+  expect((await quorumlite('archive', 'list', `${url}-typo`)).err).toContain('no archive')
   expect(await run('archive', 'verify', url)).toContain('No damage')
   expect(await run('archive', 'prune', url, '--keep', '1d')).toContain('deleted 0 objects')
   expect(await run('sql', '--archive', url, ...before, 'select a from t')).toContain('4711')
@@ -286,6 +287,10 @@ test('the commands archive, list, verify, query, restore and prune', async () =>
   await run('restore', url, ...before, '-o', at('shop.db'))
   await ql.client.importDatabase('from-file', fs.readFileSync(at('shop.db')))
   await run('restore', url, ...before, ...connection, '--as', 'added')
+  await run('backup', url, ...connection)
+  expect(await run('archive', 'list', url)).toSatisfy(
+    (it) => /added/.test(it) && !/restoring/.test(it),
+  )
   for (const name of ['from-file', 'added'])
     expect(await valuesOf(ql.database(name))).toEqual([4711])
   expect(await run('restore', url, '--data', at('founded'))).toMatch(

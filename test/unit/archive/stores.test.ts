@@ -128,6 +128,8 @@ test('a restore point is read from a text', () => {
   expect(parseRestorePoint('2026-11-02T14:05:00.5+01:00')).toEqual(
     new Date('2026-11-02T13:05:00.500Z'),
   )
+  for (const text of ['14:05+01', '18:35 +0530', '09:35-03:30', '13:05 utc'])
+    expect(parseRestorePoint(`2026-11-02 ${text}`), text).toEqual(new Date('2026-11-02T13:05Z'))
   expect(parseRestorePoint('#47')).toEqual({ index: 47 })
   expect(parseRestorePoint('latest')).toBeUndefined()
   for (const text of ['47', 'yesterday', '2026-02-30 10:00', '2026-11-02', 'forever ago', '5 ago'])

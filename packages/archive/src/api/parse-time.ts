@@ -10,7 +10,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^(d|days?)$/, 86_400_000],
   [/^(w|weeks?)$/, 604_800_000],
 ]
-const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/i
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i
 
 /** NaN if it is none. */
 export function durationMsOf(duration: unknown): number {
@@ -56,5 +56,9 @@ function toDate(text: string): Date | undefined {
   const [, day, time, zone = ''] = TIME.exec(text) ?? []
   // Date would read February 30 as a day in March.
   if (!day || new Date(day).getUTCDate() !== Number(day.slice(8))) return undefined
-  return new Date(`${day}T${time}${zone.toUpperCase().replace('UTC', 'Z')}`)
+  // PostgreSQL prints an offset without its minutes.
+  const offset = /^[+-]/.test(zone)
+    ? `${zone.slice(0, 3)}:${zone.slice(3).slice(-2) || '00'}`
+    : zone && 'Z'
+  return new Date(`${day}T${time}${offset}`)
 }

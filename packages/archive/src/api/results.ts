@@ -137,4 +137,6 @@ export interface VerifyResult {
 export interface PruneResult {
   /** The number of deleted objects. */
   readonly objects: number
+  /** For each timeline, the oldest state that stays. */
+  readonly oldest: readonly ArchivedState[]
 }

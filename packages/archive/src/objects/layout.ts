@@ -1,6 +1,6 @@
 // The names of the objects of one timeline. Numbers have 16 hex digits, so that names sort as they do.
 
-import type { Moment } from '../api/results.ts'
+import type { ArchivedState, Moment } from '../api/results.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 
 export interface CatalogName extends Moment {
@@ -61,12 +61,23 @@ export class Layout {
     this.#catalog = `${id}/catalog/${GROUP}/`
   }
 
+  /** What a caller is told of a state of this timeline. */
+  stateAt({ index, timeMs }: Moment): ArchivedState {
+    const { id: timeline, clusterId, timelineId } = this
+    return { timeline, clusterId, timelineId, index, timeMs }
+  }
+
   segment(after: number): string {
     return `${this.#log}${hex(after)}.seg`
   }
 
   catalog({ index, timeMs, generation }: CatalogName): string {
     return `${this.#catalog}${hex(index)}-${hex(timeMs)}-${hex(generation)}.json.gz`
+  }
+
+  /** For a message about a catalog of which only the index is known. */
+  catalogPattern(index: number): string {
+    return `${this.#catalog}${hex(index)}-*.json.gz`
   }
 
   idleMark({ index, timeMs }: Moment): string {

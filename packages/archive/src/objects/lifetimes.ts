@@ -2,6 +2,13 @@ import type { Moment, RestorableRange } from '../api/results.ts'
 import type { ArchiveCatalog, Lifetime } from './catalog.ts'
 import type { LogEvent } from './segment.ts'
 
+/** A restore into a cluster loads a database under such a name, copies it, and drops it. */
+export const STAGED_PREFIX = 'restoring-'
+
+export function isStaged(name: string): boolean {
+  return name.startsWith(STAGED_PREFIX) && /^[\da-f-]{36}$/.test(name.slice(STAGED_PREFIX.length))
+}
+
 /** When each database of a catalog, and of the events after it, was created and dropped. By id. */
 export function lifetimesOf(
   catalog: ArchiveCatalog | undefined,

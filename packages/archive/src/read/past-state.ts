@@ -86,6 +86,7 @@ export class PastState {
         if (isPassed) break
       }
       const isLatest = target.index === undefined && target.timeMs === undefined
+      if (isLatest && gap) reader.checkCatalogAfter(gap)
       const isSeen = (target.timeMs ?? Infinity) <= reader.lastSeen(moment).timeMs
       if (!(isPassed || isLatest || isSeen || target.index === moment.index))
         obstacle = gap ? lacksCommits(gap) : endsAt(reader.lastSeen(moment))

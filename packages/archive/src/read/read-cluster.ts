@@ -65,7 +65,7 @@ export async function readCluster(
       }
     }
     return {
-      ...restorer.describe(state.moment),
+      ...reader.layout.stateAt(state.moment),
       databases,
       databasePagesMax,
       policy,

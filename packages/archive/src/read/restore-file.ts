@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import type { Stats } from 'node:fs'
 import { rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { syncDirectory, type Clock } from '@quorumlite/runtime'
@@ -6,7 +7,7 @@ import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
 import { ArchiveError } from '../api/archive-error.ts'
 import type { RestoreFileOptions } from '../api/options.ts'
 import { describeMoment } from '../api/parse-time.ts'
-import type { ArchivedDatabase, RestoredDatabase } from '../api/results.ts'
+import type { ArchivedDatabase, RestorableRange, RestoredDatabase } from '../api/results.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
@@ -57,8 +58,10 @@ async function restoreByName(
     const isVisible = found && !(found.provisional && (await state.describe(found.id)).provisional)
     return isVisible ? [found.id] : undefined
   }
+  const existence = async (): Promise<RestorableRange[]> =>
+    (await describeTimeline(reader)).databases.filter(isWanted).flatMap(({ ranges }) => ranges)
   const restore = (at: Target): Promise<RestoredDatabase | PastState> => {
-    const restorer = new Restorer(reader, at)
+    const restorer = new Restorer(reader, at, existence)
     return restorer.run(select, async (state) => {
       const [id] = (await select(state)) ?? []
       if (id === undefined) return state
@@ -66,7 +69,11 @@ async function restoreByName(
       await runPlan(reader, plan, file, options)
       const { sequence, pageCount, checksum, pagesMax } = plan.database
       const facts = { id, name, sequence, pageCount, checksum, pagesMax }
-      return { ...restorer.describe(state.moment), ...facts, damaged: [...reader.damage.keys()] }
+      return {
+        ...reader.layout.stateAt(state.moment),
+        ...facts,
+        damaged: [...reader.damage.keys()],
+      }
     })
   }
   const result = await restore(target)
@@ -76,17 +83,19 @@ async function restoreByName(
   const last = namesakes.at(-1)?.ranges.at(-1)!.to
   const dropped = isLatest && last && (await restore({ index: last.index }))
   if (dropped && 'name' in dropped) return dropped
-  throw notFound(name, result, namesakes)
+  throw notFound(name, options.databaseId, result, namesakes)
 }
 
 function notFound(
   name: string,
+  id: number | undefined,
   { moment, databases }: PastState,
   namesakes: readonly ArchivedDatabase[],
 ): ArchiveError {
   const names = [...databases.values()].filter((it) => !it.provisional).map((it) => it.name)
   const others = names.slice(0, 10).join(', ') + (names.length > 10 ? ', ...' : '')
-  const message = `there was no database '${name}' at ${describeMoment(moment)}`
+  const withId = id === undefined ? '' : ` with the id ${id}`
+  const message = `there was no database '${name}'${withId} at ${describeMoment(moment)}`
   const hint = `The databases then: ${others || 'none'}. 'quorumlite archive list' shows all, also dropped ones.`
   const error = new ArchiveError('DATABASE_NOT_FOUND', message, { hint })
   const ranges = namesakes.flatMap((database) => database.ranges)
@@ -97,10 +106,15 @@ function notFound(
 
 /** SQLite would apply the journal of an earlier file to the restored one. */
 async function checkFree(path: string, { replace }: RestoreFileOptions): Promise<void> {
-  const statOf = (file: string): Promise<{ size: number } | undefined> =>
-    stat(file).catch(() => undefined)
-  if (!replace && (await statOf(path))) {
-    const hint = "Name a new file, or overwrite this one with 'replace'."
+  const statOf = (file: string): Promise<Stats | undefined> => stat(file).catch(() => undefined)
+  const existing = await statOf(path)
+  // The rename would put a file in the place of a device such as /dev/null.
+  if (existing && !existing.isFile()) {
+    const hint = 'Name the path of a file. A restore cannot write to a pipe or a device.'
+    throw new QuorumliteError('INVALID_ARGUMENT', `${path} is not a regular file`, { hint })
+  }
+  if (existing && !replace) {
+    const hint = "Name a new file, or overwrite this one with the option 'replace' (--replace)."
     throw new QuorumliteError('INVALID_ARGUMENT', `${path} exists`, { hint })
   }
   for (const journal of [`${path}-wal`, `${path}-journal`]) {

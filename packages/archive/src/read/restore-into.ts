@@ -6,6 +6,7 @@ import type { Clock } from '@quorumlite/runtime'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import type { RestoreIntoOptions } from '../api/options.ts'
 import type { RestoredDatabase } from '../api/results.ts'
+import { STAGED_PREFIX } from '../objects/lifetimes.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { restoreFile } from './restore-file.ts'
 import { createScratchDirectory } from './scratch-directory.ts'
@@ -22,7 +23,7 @@ export async function restoreInto(
   const exists = (await client.databases(call)).some((each) => each.name === name)
   if (exists && !replace) {
     throw new QuorumliteError('DATABASE_EXISTS', `database '${name}' exists`, {
-      hint: "Choose another name with the option 'as', or overwrite it with 'replace'.",
+      hint: "Choose another name with the option 'as' (--as), or overwrite it with 'replace' (--replace).",
     })
   }
   await using scratch = await createScratchDirectory(options.scratchDirectory)
@@ -39,7 +40,7 @@ export async function restoreInto(
     return restored
   }
   // Unlike an import, a copy fails if another client has taken the name meanwhile.
-  const staged = `restoring-${randomUUID()}`
+  const staged = STAGED_PREFIX + randomUUID()
   await client.createDatabase(staged)
   try {
     // A limit may have been set below the size of its database.

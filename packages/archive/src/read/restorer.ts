@@ -1,6 +1,6 @@
-import { ArchiveError, isDamage, type NearestStates } from '../api/archive-error.ts'
+import { ArchiveError, isDamage, unlessDamaged, type NearestStates } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
-import type { ArchivedState, Moment } from '../api/results.ts'
+import type { Moment, RestorableRange } from '../api/results.ts'
 import type { CatalogName } from '../objects/layout.ts'
 import { lastCatalogOf, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
@@ -16,8 +16,15 @@ export class Restorer {
   readonly reader: TimelineReader
   readonly #target: Target
   readonly #last: number
+  readonly #existence: (() => Promise<readonly RestorableRange[]>) | undefined
 
-  constructor(reader: TimelineReader, target: Target) {
+  /** `existence`: when the selected databases existed, if that was not always. */
+  constructor(
+    reader: TimelineReader,
+    target: Target,
+    existence?: () => Promise<readonly RestorableRange[]>,
+  ) {
+    this.#existence = existence
     this.reader = reader
     this.#target = target
     this.#last = lastCatalogOf(reader.catalogs, target)
@@ -60,13 +67,25 @@ export class Restorer {
       const name = catalogs[this.#last + 1 + step]!
       return this.#try(name, name, select)
     })
-    return { before: before?.moment, after: after?.moment }
+    if (before?.moment || after?.moment) return { before: before?.moment, after: after?.moment }
+    return this.#nearestOfExistence(select)
   }
 
-  /** What the caller of a restore is told. */
-  describe({ index, timeMs }: Moment): ArchivedState {
-    const { id: timeline, clusterId, timelineId } = this.reader.layout
-    return { timeline, clusterId, timelineId, index, timeMs }
+  /** For a database that did not exist near the target: its last state before that, and its first one after. */
+  async #nearestOfExistence(select: Selection): Promise<NearestStates> {
+    const { catalogs } = this.reader
+    const { index = Infinity, timeMs = Infinity } = this.#target
+    const isLater = (moment: Moment): boolean => moment.index > index || moment.timeMs > timeMs
+    const ranges = (await this.#existence?.().catch(unlessDamaged)) ?? []
+    const check = async (moment: Moment | undefined): Promise<Moment | undefined> => {
+      const target = moment && { index: moment.index }
+      const name = target && catalogs[lastCatalogOf(catalogs, target)]
+      return name && (await this.#try(name, target, select))?.moment
+    }
+    return {
+      before: await check(ranges.findLast(({ to }) => !isLater(to))?.to),
+      after: await check(ranges.find(({ from }) => isLater(from))?.from),
+    }
   }
 
   #direct(): Promise<PastState> {

@@ -25,7 +25,8 @@ export function toWriteError(path: string, cause: unknown): unknown {
   const { code, message, syscall } = cause as NodeJS.ErrnoException
   if (!syscall) return cause
   if (SPACE_CODES.has(code)) {
-    const hint = 'Free space on that disk, or write to another one. Incomplete files were removed.'
+    const hint =
+      "Free space on that disk, or write to another one: temporary files go to $TMPDIR or the option 'scratchDirectory'. Incomplete files were removed."
     const why = `there is not enough disk space for ${path}: ${message}`
     return new QuorumliteError('DISK_FULL', why, { cause, hint })
   }

@@ -37,6 +37,18 @@ export class TimelineReader {
     return { index, timeMs: Math.max(timeMs, mark?.timeMs ?? 0) }
   }
 
+  /**
+   * A mark is written after the catalog of its index. Without that catalog, the state before the gap
+   * would pass for the latest one.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED
+   */
+  checkCatalogAfter({ through }: Segment): void {
+    const { knownIndex } = this
+    if (this.catalogs.at(-1)!.index < through.index && through.index <= knownIndex)
+      throw this.note(damaged(this.layout.catalogPattern(knownIndex), 'is missing'))
+  }
+
   catalog(name: CatalogName): Promise<ArchiveCatalog> {
     return this.checked(this.layout.catalog(name), () => readCatalog(this.layout, name))
   }

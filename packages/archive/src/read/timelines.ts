@@ -5,9 +5,9 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
-import type { ArchivedDatabase, ArchivedTimeline, Moment } from '../api/results.ts'
+import type { ArchivedDatabase, ArchivedTimeline, Moment, RestorableRange } from '../api/results.ts'
 import { Layout, TIMELINE_ID } from '../objects/layout.ts'
-import { clip, lifetimesOf } from '../objects/lifetimes.ts'
+import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { locateTime } from './locate-time.ts'
 import { PastState, type Target } from './past-state.ts'
@@ -72,14 +72,30 @@ async function chooseTimeline(
   // The latest state is ambiguous if another timeline was written after the last one began.
   const wanted = target[key] ?? startMs(readers.at(-1)!)
   const begun = readers.filter((reader) => reader.catalogs[0]![key] <= wanted)
-  const covering: TimelineReader[] = []
-  for (const reader of begun) if ((await endOf(reader))[key] >= wanted) covering.push(reader)
-  if (covering.length <= 1) return { reader: covering[0] ?? begun.at(-1) ?? readers[0]!, target }
-  const choices = covering.map(
-    (it) => `${it.layout.timelineId} from ${describeMoment(it.catalogs[0]!)}`,
+  const spans: Span[] = []
+  for (const reader of begun)
+    spans.push({ reader, from: reader.catalogs[0]!, to: await endOf(reader) })
+  const hasState = ({ to }: Span): boolean => to[key] >= wanted
+  const chosen = spans.find(hasState) ?? spans.at(-1)
+  // A cluster that has run beside the chosen one may be meant also if its log ends earlier: it is idle, or lost.
+  const rivals = spans.filter((span) => hasState(span) || isConcurrent(span, chosen!))
+  if (rivals.length <= 1) return { reader: chosen?.reader ?? readers[0]!, target }
+  const choices = rivals.map(
+    ({ reader, from, to }) =>
+      `${reader.layout.timelineId} from ${describeMoment(from)} to ${describeMoment(to)}`,
   )
-  const message = `${covering.length} timelines have this state: ${choices.join(', ')}`
-  throw new ArchiveError('ARCHIVE_AMBIGUOUS', message)
+  const message = `${rivals.length} timelines could be meant: ${choices.join(', ')}`
+  throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, {
+    hint: "Choose one with the option 'timeline' (--timeline). 'quorumlite archive list' shows their databases.",
+  })
+}
+
+interface Span extends RestorableRange {
+  readonly reader: TimelineReader
+}
+
+function isConcurrent(a: Span, b: Span): boolean {
+  return a.from.timeMs <= b.to.timeMs && b.from.timeMs <= a.to.timeMs
 }
 
 /** As far as the log can be read. A listing should work with damaged objects, too. */
@@ -107,6 +123,7 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
   const databases: ArchivedDatabase[] = []
   for (const { id, name, pageCount, created, last } of lifetimesOf(catalog, events).values()) {
     if (state.databases.get(id)?.provisional && (await state.describe(id)).provisional) continue
+    if (last && isStaged(name)) continue
     const own = clip(ranges, created, last)
     const path = withFiles.has(id) && !last ? layout.database({ id, name }) : undefined
     const litestreamUrl = path && layout.store.urlOf(path)

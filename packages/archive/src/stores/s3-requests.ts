@@ -182,7 +182,7 @@ export class S3Requests {
         if (cause instanceof QuorumliteError) return reject(cause)
         // fetch says only "fetch failed".
         const inner = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException
-        const message = `${this.#describe(request)} has failed: ${inner.message || inner.code}`
+        const message = `${this.#describe(request)} has failed: ${inner.message?.trim() || inner.code}`
         reject(new QuorumliteError('ARCHIVE_UNAVAILABLE', message))
       }
       const abort = (): void => fail(new Error('aborted'))

@@ -45,12 +45,13 @@ ${URL_HELP}`)
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
     .action(async (url, { db, timeline }) => {
       const all = await (await openArchive(url)).list({ timeline, signal: io.signal })
+      if (all.length === 0) throw nothingToList(timeline)
       const timelines = all.map((each) => {
         return { ...each, databases: each.databases.filter(({ name }) => name === (db ?? name)) }
       })
       if (isJson()) return io.out(toJson({ timelines }))
       const texts = timelines.map((each) => describeTimeline(each, db !== undefined))
-      io.out(texts.join('\n\n') || 'the archive is empty')
+      io.out(texts.join('\n\n'))
     })
   command
     .command('verify')
@@ -75,14 +76,26 @@ ${URL_HELP}`)
       archiveDuration,
     )
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
-    .option('--dry-run', 'only counts')
+    .option('--dry-run', 'only counts, and shows the oldest state that would stay')
     .action(async (url, { keep, timeline, dryRun }) => {
       if (keep === undefined) throw usage('--keep DURATION is missing')
       const archive = await openArchive(url)
       const result = await archive.prune({ keep, timeline, dryRun, signal: io.signal })
       const verb = dryRun ? 'would delete' : 'deleted'
-      io.out(isJson() ? toJson(result) : `${verb} ${counted(result.objects, 'object')}`)
+      if (isJson()) return io.out(toJson(result))
+      io.out(`${verb} ${counted(result.objects, 'object')}`)
+      for (const state of result.oldest)
+        io.out(`timeline ${state.timeline} stays restorable from ${describeMoment(state)}`)
     })
+}
+
+/** Usually a mistyped URL, which must not look like an archive that has lost its content. */
+function nothingToList(timeline: string | undefined): QuorumliteError {
+  const what = timeline
+    ? `no timeline ${timeline}`
+    : 'no archive, or none whose first round has ended'
+  const hint = 'Name the URL that the archiver was given, without the folder of a timeline.'
+  return new QuorumliteError('NOT_IN_ARCHIVE', `this URL has ${what}`, timeline ? {} : { hint })
 }
 
 function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void {
