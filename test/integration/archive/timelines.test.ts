@@ -69,3 +69,25 @@ test('a timeline that begins after the end of another one needs no choice', asyn
   }
   expect(await second.restore(archive, 'main')).toMatchObject({ timeline: after.timeline })
 })
+
+test('a timeline does not pass for a later one that has lost its catalogs', async () => {
+  const [old, later] = [
+    await ArchivedCluster.start(),
+    await ArchivedCluster.start({ seed: SEED + 1 }),
+  ]
+  const { position, sha256 } = await old.write('main')
+  await old.backup()
+  await later.wait(20_000)
+  await later.write('main')
+  await later.backup()
+  for (const [key, bytes] of later.s3.objects)
+    if (!key.includes('/catalog/')) old.s3.objects.set(key, bytes)
+  const archive = await old.open()
+  await expect(old.restore(archive, 'main')).rejects.toMatchObject({
+    code: 'ARCHIVE_DAMAGED',
+    objects: [expect.stringContaining('/catalog/')],
+  })
+  const timeline = Buffer.from(position.timelineId).toString('hex')
+  expect(await old.restore(archive, 'main', { timeline })).toMatchObject({ sha256 })
+  expect(await old.restore(archive, 'main', { at: position })).toMatchObject({ sha256 })
+})

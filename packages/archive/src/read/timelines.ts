@@ -8,6 +8,7 @@ import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
 import type { ArchivedDatabase, ArchivedTimeline, Moment, RestorableRange } from '../api/results.ts'
 import { Layout, TIMELINE_ID } from '../objects/layout.ts'
 import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
+import { readSegment } from '../objects/segment.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { locateTime } from './locate-time.ts'
 import { PastState, type Target } from './past-state.ts'
@@ -47,6 +48,8 @@ export async function locate(
   nowMs: number,
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
   const { reader, target } = await chooseTimeline(store, options, nowMs)
+  if (!options.timeline && target.index === undefined)
+    await checkSuccessors(reader, target.timeMs ?? Infinity)
   if (target.timeMs === undefined) return { reader, target }
   const clockSteps = (await lastStateOf(reader).catch(unlessDamaged))?.clockSteps ?? []
   return { reader, target: await locateTime(reader, clockSteps, target.timeMs, nowMs) }
@@ -88,6 +91,38 @@ async function chooseTimeline(
   throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, {
     hint: "Choose one with the option 'timeline' (--timeline). 'quorumlite archive list' shows their databases.",
   })
+}
+
+/**
+ * A later timeline without a catalog cannot be chosen, so this one would pass for it.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED if such a timeline had begun at that time
+ */
+async function checkSuccessors(reader: TimelineReader, timeMs: number): Promise<void> {
+  const { store, id: own, timelineId } = reader.layout
+  for await (const folder of store.list('')) {
+    const id = folder.slice(0, -1)
+    if (!TIMELINE_ID.test(id) || id === own) continue
+    const layout = new Layout(store, id)
+    if ((await layout.listCatalogs()).catalogs.length > 0) continue
+    const began = await firstMomentOf(layout)
+    if (!began || began.timeMs < startMs(reader) || began.timeMs > timeMs) continue
+    const key = layout.catalogPattern(began.index)
+    const message = `${key} is missing: the later timeline ${layout.timelineId} has lost its catalogs, or its first round has not ended`
+    throw new ArchiveError('ARCHIVE_DAMAGED', message, {
+      objects: [key],
+      nearest: { before: await endOf(reader) },
+      hint: `To restore the timeline before it, pass the option 'timeline' (--timeline ${timelineId}).`,
+    })
+  }
+}
+
+async function firstMomentOf(layout: Layout): Promise<Moment | undefined> {
+  for await (const after of layout.listSegments(0)) {
+    const segment = await readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
+    if (segment) return segment.through
+  }
+  return undefined
 }
 
 interface Span extends RestorableRange {
