@@ -4,7 +4,7 @@ import { type BodyAccount, BodyReader } from './body-reader.ts'
 import type { GatewayEnv } from './context.ts'
 import { HttpError } from './http-error.ts'
 import type { GatewayLimits } from './options.ts'
-import type { TokenClients } from './token-clients.ts'
+import { type TokenClients, tooMany } from './token-clients.ts'
 
 /** Gives a request the client of its token. No byte of the body is read before that. */
 export function createAuthentication(
@@ -24,6 +24,9 @@ export function createAuthentication(
     c.set('user', user)
     c.set('body', body)
     try {
+      // A client may send any number of requests on one connection before it reads a response.
+      if (entry.users > limits.connectionsMax + limits.streamsPerTokenMax)
+        throw tooMany('the token has too many unanswered requests (limit connectionsMax)')
       await next()
     } finally {
       body.release()
@@ -46,8 +49,9 @@ function parseAuthorization(header = ''): { user: string; token: string } {
   if (scheme === 'bearer') return { user: '', token: value }
   if (scheme === 'basic') {
     const pair = Buffer.from(value, 'base64').toString()
+    // The driver ignores white space around a token, and each spelling would get limits of its own.
     const colon = pair.indexOf(':')
-    return { user: pair.slice(0, Math.max(colon, 0)), token: pair.slice(colon + 1) }
+    return { user: pair.slice(0, Math.max(colon, 0)), token: pair.slice(colon + 1).trim() }
   }
   throw new HttpError(
     401,

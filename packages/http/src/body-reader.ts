@@ -57,12 +57,24 @@ export class BodyReader {
     return toText(await this.#collect(Readable.from(chunks)))
   }
 
-  /**
-   * Counts a response until the returned function is called. Undefined if the token or the gateway
-   * is beyond its limit already.
-   */
+  /** What this request counts: its body, and what `hold` has added. */
+  get heldBytes(): number {
+    return this.#bytes
+  }
+
+  /** Whether the other requests of the token and the gateway are within their limits. */
+  get hasRoom(): boolean {
+    return this.#fits(-this.#bytes)
+  }
+
+  /** After the body is read: counts more memory, until the request is answered. */
+  hold(bytes: number): void {
+    this.#charge(bytes)
+  }
+
+  /** Counts a response until the returned function is called. Undefined without `hasRoom`. */
   holdResponse(bytes: number): (() => void) | undefined {
-    if (!this.#fits(0)) return undefined
+    if (!this.hasRoom) return undefined
     const charge = (amount: number): void => {
       this.#ofGateway.bodyBytes += amount
       this.#ofToken.bodyBytes += amount

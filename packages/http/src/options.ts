@@ -6,7 +6,9 @@ import type { GatewayArchive } from './api/gateway-archive.ts'
 export interface GatewayLimits {
   /** One request body, except the file of a load. Default: 16 MiB. */
   readonly bodyBytesMax: number
-  /** The bodies of all unanswered requests and unread responses. One token gets half of it. Default: 128 MiB. */
+  /** The statements of one request, also those in scripts. Default: 100,000. */
+  readonly statementsMax: number
+  /** Unanswered requests with their results so far, and unread responses. One token gets half of it. Default: 128 MiB. */
   readonly bodiesBytesMax: number
   /** The time in which a body has to arrive; for a loaded file, each chunk. Default: 30 s. */
   readonly bodyTimeoutMs: number
@@ -24,12 +26,13 @@ export interface GatewayLimits {
   readonly streamIdleMs: number
   /** The time after which a transaction that holds the writer is rolled back without a request. Default: 10 s. */
   readonly transactionIdleMs: number
-  /** Open connections to the server of `serveGateway`. Default: 4,096. */
+  /** Open connections to the server of `serveGateway`, and unanswered requests of one token. Default: 4,096. */
   readonly connectionsMax: number
 }
 
 export const DEFAULT_LIMITS: GatewayLimits = {
   bodyBytesMax: 16 << 20,
+  statementsMax: 100_000,
   bodiesBytesMax: 128 << 20,
   bodyTimeoutMs: 30_000,
   responseBytesMax: 10 << 20,

@@ -4,6 +4,7 @@ import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { SMALL_BODY_BYTES, tooManyBodies } from './body-reader.ts'
 import type { RequestContext } from './context.ts'
 import { describeError } from './http-error.ts'
+import { signalOf } from './sql/request-scope.ts'
 
 /** Without a charset: the clients of libSQL compare the whole header. */
 const JSON_TYPE = 'application/json'
@@ -43,7 +44,8 @@ export async function respondChunks(
     text += next.value
   }
   try {
-    holdUntilRead(c, text.length, hasWritten)
+    // The producer keeps the statements of the request, and their results so far.
+    holdUntilRead(c, text.length + c.var.body.heldBytes, hasWritten)
   } catch (error) {
     await chunks.return()
     throw error
@@ -70,8 +72,19 @@ export function toBodyStream(
 function holdUntilRead(c: RequestContext, bytes: number, hasWritten: boolean): void {
   const { outgoing } = c.env
   if (bytes <= SMALL_BODY_BYTES || !outgoing || outgoing.destroyed) return
+  const signal = signalOf(c)
+  if (signal.aborted) return
   const release = c.var.body.holdResponse(bytes)
-  if (release) return void outgoing.once('close', release)
+  if (release) {
+    const end = (): void => {
+      outgoing.off('close', end)
+      signal.removeEventListener('abort', end)
+      release()
+    }
+    outgoing.on('close', end)
+    // A response that waits behind another one of its connection gets no event when that closes.
+    return signal.addEventListener('abort', end)
+  }
   if (!hasWritten) throw tooManyBodies()
   const message = `the request has run and written, but ${tooManyBodies().message}`
   throw new QuorumliteError('RESULT_NOT_KEPT', message)

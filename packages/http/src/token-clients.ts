@@ -177,6 +177,6 @@ function notAToken(text: string): HttpError {
   return new HttpError(401, 'AUTHENTICATION_FAILED', message, hint)
 }
 
-function tooMany(message: string): HttpError {
+export function tooMany(message: string): HttpError {
   return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Try again in some seconds.')
 }

@@ -1,14 +1,15 @@
 import { execFile, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, existsSync } from 'node:fs'
-import { connect as connectTcp } from 'node:net'
+import { createServer } from 'node:http'
+import { type AddressInfo, connect as connectTcp } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { promisify } from 'node:util'
 import { type Dialer, generateToken, openLibp2pTransport } from '@quorumlite/transport'
 import { open } from 'quorumlite'
-import { type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
+import { createGateway, type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
 import { read } from '../../architecture/sources.ts'
@@ -116,6 +117,91 @@ describe('limits', () => {
       'ok',
       'FRAME_TOO_LARGE',
     ])
+  })
+
+  test('no form of a request has more statements than the limit', async () => {
+    const url = await serve({ limits: { statementsMax: 10 } })
+    const inserts = Array.from({ length: 11 }, () => 'insert into t values (1)')
+    const [script, steps] = [inserts.join(';'), inserts.map((sql) => ({ stmt: { sql } }))]
+    const half = { type: 'sequence', sql: 'select 1;'.repeat(5) }
+    const bodies = [
+      ['v2/pipeline', { requests: steps.map((step) => ({ type: 'execute', ...step })) }],
+      ['v2/pipeline', { requests: [{ type: 'batch', batch: { steps } }] }],
+      ['v2/pipeline', { requests: [{ type: 'sequence', sql: script }] }],
+      ['v2/pipeline', { requests: [half, half] }],
+      ['v3/cursor', { batch: { steps } }],
+      ['db/execute', inserts],
+      ['db/execute', [script]],
+      ['db/load', script],
+    ] as const
+    for (const [path, body] of bodies)
+      expect(await (await send(`${url}/${path}`, token, body)).text()).toContain('statementsMax')
+    expect(await count()).toBe(0)
+    await send(`${url}/db/load`, token, inserts.slice(1).join(';'))
+    expect(await count()).toBe(10)
+  })
+
+  test('column names and indentation cannot multiply a response', async () => {
+    const sql = `select 1 as ${'a'.repeat(20_000)} from json_each('[${'0,'.repeat(999)}0]')`
+    const response = await send(`${fixture.url}/db/query?associative&pretty`, token, [sql, sql])
+    const body = await response.text()
+    expect(body.slice(-200)).toContain('leave out ?associative')
+    expect(body.includes('\n')).toBe(false)
+  })
+
+  const post = (path: string, body: unknown): string =>
+    head(path, `content-length: ${JSON.stringify(body).length}`) + JSON.stringify(body)
+  const endless = 'with recursive n(i) as (values (1) union all select i from n) select i from n'
+  const large = 'select zeroblob(150000)'
+  const cursor = (...texts: string[]): string =>
+    post('/v3/cursor', { batch: { steps: texts.map((sql) => ({ stmt: { sql } })) } })
+
+  test.each([
+    ['results wait for a statement', () => [post('/db/request', [large, 'delete from t'])]],
+    [
+      'a response waits behind a cursor',
+      () => [cursor('select zeroblob(50000)', endless), post('/db/query', [large])],
+    ],
+    [
+      'a cursor is not read',
+      () => [cursor('select zeroblob(50000)', large, 'pragma recursive_triggers = on', endless)],
+    ],
+  ])('memory is counted while %s, until the connection closes', async (_, requests) => {
+    const url = await serve({ limits: { bodyBytesMax: 100_000, bodiesBytesMax: 200_000 } })
+    const status = async (): Promise<number> =>
+      (await send(`${url}/db/query`, token, ['select zeroblob(20000)'])).status
+    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
+    await using writer = await fixture.ql.db.begin()
+    await writer.execute('insert into t values (1)')
+    for (const [i, request] of requests().entries()) {
+      if (i > 0) await once(socket, 'readable')
+      socket.write(request)
+    }
+    await expect.poll(status).toBe(429)
+    socket.destroy()
+    await expect.poll(status).toBe(200)
+  })
+
+  test('one connection cannot have any number of unanswered requests', async () => {
+    const url = await serve({ limits: { connectionsMax: 3, streamsPerTokenMax: 1 } })
+    await using writer = await fixture.ql.db.begin()
+    await writer.execute('insert into t values (1)')
+    const answer = async (): Promise<string> => (await send(`${url}/api/me`, token)).text()
+    expect(await answer()).toContain('grants')
+    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
+    socket.write(post('/db/execute', ['delete from t']).repeat(5))
+    await expect.poll(answer).toContain('too many unanswered requests')
+    socket.destroy()
+  })
+
+  test('white space makes no other token of a token', async () => {
+    let logins = 0
+    const url = await serve({ createTransport: () => (logins++, openLibp2pTransport()) })
+    for (const password of [token, `${token} `, `\n${token}`]) {
+      const headers = { authorization: `Basic ${btoa(`:${password}`)}` }
+      expect((await fetch(`${url}/api/me`, { headers })).status).toBe(200)
+    }
+    expect(logins).toBe(1)
   })
 
   test('an idle transaction frees the writer, and its later statements fail', async () => {
@@ -285,6 +371,20 @@ describe('listening', () => {
       await allowed(fixture.url, origin),
     ]).toEqual([null, null])
     expect(await (await send(`${url}/db/query?q=select+1`, token)).text()).toContain('[[1]]')
+  })
+
+  test('under a prefix, as Express mounts it, each entrance leads to the console', async () => {
+    await using gateway = createGateway({ addresses: fixture.ql.node.addresses })
+    const server = createServer((request, response) => {
+      const originalUrl = request.url!
+      const url = originalUrl.replace(/^\/sql\/?/, '/')
+      gateway.listener(Object.assign(request, { originalUrl, url }), response)
+    })
+    onTestFinished(() => void server.close())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const root = `http://127.0.0.1:${(server.address() as AddressInfo).port}/sql`
+    for (const path of ['', '/', '/console'])
+      expect((await fetch(root + path)).url).toBe(`${root}/console/`)
   })
 
   test('the classes of the process stay as they are', () => {

@@ -47,8 +47,8 @@ export class StatementSplitter {
     return this.#text
   }
 
-  /** Adds complete lines. Returns the statements that end in them. */
-  push(lines: string): SplitStatement[] {
+  /** Adds complete lines. Returns the statements that end in them. Text after `limit` statements is discarded. */
+  push(lines: string, limit: number = Infinity): SplitStatement[] {
     const statements: SplitStatement[] = []
     const text = this.#unclosed + lines
     let from = this.#unclosed.length
@@ -58,7 +58,7 @@ export class StatementSplitter {
         this.#text += text.slice(from, token.start)
         from = token.start + 1
         const statement = this.#reset()
-        if (statement) statements.push(statement)
+        if (statement && statements.push(statement) >= limit) return statements
       } else if (token.kind !== 'blank') this.#onToken(token)
     }
     this.#text += text.slice(from)
@@ -113,10 +113,10 @@ export class StatementSplitter {
   }
 }
 
-/** Splits a complete text. Its last statement needs no semicolon. */
-export function splitStatements(text: string): SplitStatement[] {
+/** Splits a complete text, or returns its first `limit` statements. The last one needs no semicolon. */
+export function splitStatements(text: string, limit: number = Infinity): SplitStatement[] {
   const splitter = new StatementSplitter()
-  const statements = splitter.push(`${text}\n`)
+  const statements = splitter.push(`${text}\n`, limit)
   const rest = splitter.pending.trim()
   const last = splitter.end()
   // SQLite reports the error in an incomplete statement.

@@ -38,7 +38,12 @@ export function createConsoleRoutes(): Hono<GatewayEnv> {
   let loading: Promise<Map<string, StaticFile>> | undefined
   const routes = new Hono<GatewayEnv>()
   // Relative, so that they also work where a server has mounted the gateway under a prefix.
-  routes.on('GET', ['/', '/console'], (c) => c.redirect('console/'))
+  routes.on('GET', ['/', '/console'], (c) => {
+    // Express passes `/prefix` on as `/`, and a browser would replace that last segment.
+    const { originalUrl = '' } = (c.env.incoming ?? {}) as { originalUrl?: string }
+    const prefix = c.req.path === '/' && originalUrl.split('?')[0]!.split('/').at(-1)
+    return c.redirect(prefix ? `./${prefix}/console/` : 'console/')
+  })
   return routes.on('GET', ['/console/', '/console/:file'], async (c) => {
     loading ??= loadFiles().catch((error: unknown) => {
       loading = undefined

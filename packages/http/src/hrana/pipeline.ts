@@ -30,16 +30,17 @@ export class Pipeline {
   readonly #stream: Stream
   readonly #requests: readonly Planned[]
 
-  /** Stores and looks up all texts first, so that a statement can be judged by those after it. @throws HttpError 400 */
-  constructor(requests: readonly StreamRequest[], stream: Stream) {
+  /** Stores and looks up all texts first, so that a statement can be judged by those after it. @throws HttpError 400, 413, 429 */
+  constructor(requests: readonly StreamRequest[], stream: Stream, scope: RequestScope) {
     const close = requests.findIndex(({ type }) => type === 'close')
     if (close >= 0 && close < requests.length - 1)
       throw badRequest('close has to be the last request')
     this.closesStream = close >= 0
+    scope.countStatements(requests.length)
     this.#stream = stream
     this.#requests = requests.map((request) => {
       try {
-        return this.#plan(request)
+        return this.#plan(request, scope)
       } catch (error) {
         return { type: 'error', error: toSqlError(error) }
       }
@@ -63,15 +64,15 @@ export class Pipeline {
     return `[${results.join()}]`
   }
 
-  #plan(request: StreamRequest): Planned {
+  #plan(request: StreamRequest, scope: RequestScope): Planned {
     const stream = this.#stream
     switch (request.type) {
       case 'execute':
         return { type: 'execute', steps: [stream.toStep(request.stmt)] }
       case 'batch':
-        return { type: 'batch', steps: stream.toSteps(request.batch) }
+        return { type: 'batch', steps: stream.toSteps(request.batch, scope) }
       case 'sequence':
-        return { type: 'sequence', steps: stream.toScript(request) }
+        return { type: 'sequence', steps: stream.toScript(request, scope) }
       case 'describe':
         return { type: 'describe', parsed: stream.resolve(request) }
       case 'store_sql':
@@ -107,11 +108,9 @@ export class Pipeline {
     scope.bytesLeft()
     const { columns, parameters, readOnly } = await this.#stream.session.describe(parsed, scope)
     const names = columns.map(({ name }) => name)
-    scope.keep({ columns: names, rows: [parameters] })
-    const cols = encodeColumns(
-      names,
-      columns.map(({ type }) => type),
-    )
+    const columnTypes = columns.map(({ type }) => type)
+    scope.keep({ columns: names, columnTypes, rows: [parameters] })
+    const cols = encodeColumns(names, columnTypes)
     const params = JSON.stringify(parameters.map((name) => ({ name })))
     const isExplain = firstWord(parsed.sql) === 'explain'
     return `{"params":${params},"cols":${cols},"is_explain":${isExplain},"is_readonly":${readOnly}}`

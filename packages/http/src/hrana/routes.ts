@@ -49,7 +49,7 @@ class HranaEndpoints {
   async pipeline(c: RequestContext): Promise<Response> {
     const { baton, requests } = await c.get('body').json(PIPELINE_BODY)
     return this.#withStream(c, baton, async (turn) => {
-      const pipeline = new Pipeline(requests, turn.stream)
+      const pipeline = new Pipeline(requests, turn.stream, turn.scope)
       if (!pipeline.closesStream) turn.prepare(pipeline.steps)
       const results = await pipeline.run(turn.scope)
       const next = pipeline.closesStream ? '"baton":null,"base_url":null' : turn.keepStream()
@@ -60,7 +60,7 @@ class HranaEndpoints {
   async cursor(c: RequestContext): Promise<Response> {
     const { baton, batch } = await c.get('body').json(CURSOR_BODY)
     return this.#withStream(c, baton, async (turn) => {
-      const steps = turn.stream.toSteps(batch)
+      const steps = turn.stream.toSteps(batch, turn.scope)
       turn.prepare(steps)
       const cursor = new Cursor(steps, turn.stream.session, turn.scope)
       await cursor.start()
@@ -77,7 +77,7 @@ class HranaEndpoints {
     const { limits } = this.#context
     const owner: Owner = { caller: c.get('caller'), database: databaseOf(c, this.#context) }
     const stream = this.#batons.take(baton, owner)
-    const scope = new RequestScope(c, limits.responseBytesMax)
+    const scope = new RequestScope(c, limits)
     stream.startRequest(limits.bodyBytesMax)
     let next: string | undefined
     const prepare = (steps: readonly Step[]): void => {

@@ -1,5 +1,6 @@
 import { HttpError } from '../http-error.ts'
 import { type ParsedSql, parseSql } from '../sql/parse-sql.ts'
+import type { RequestScope } from '../sql/request-scope.ts'
 import type { SqlSession } from '../sql/sql-session.ts'
 import { type Condition, type Step, toScriptSteps } from '../sql/step-runner.ts'
 import type { Batch, SqlReference, Stmt } from './messages.ts'
@@ -63,7 +64,8 @@ export class Stream {
     return { parsed, params, condition, wantsRows: stmt.want_rows ?? true, refusal }
   }
 
-  toSteps({ steps }: Batch): Step[] {
+  toSteps({ steps }: Batch, scope: RequestScope): Step[] {
+    scope.countStatements(steps.length)
     return steps.map(({ stmt, condition }, index) => {
       if (condition && !refersBefore(condition, index))
         throw invalid('BATCH_COND_BAD_STEP', `the condition of step ${index} names no earlier step`)
@@ -71,10 +73,11 @@ export class Stream {
     })
   }
 
-  toScript(reference: SqlReference): Step[] {
+  toScript(reference: SqlReference, scope: RequestScope): Step[] {
     const { sql, sql_id: id } = reference
     return toScriptSteps(
       typeof sql === 'string' && typeof id !== 'number' ? sql : this.resolve(reference).sql,
+      scope,
     )
   }
 

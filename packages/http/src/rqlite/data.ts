@@ -33,6 +33,8 @@ const BEGIN = parseSql('BEGIN')
 const COMMIT = parseSql('COMMIT')
 /** Nothing is weaker than `linearizable` here, except `none`. */
 const LEVELS = ['none', 'weak', 'strong', 'linearizable', 'auto']
+/** Indentation can multiply a text by 15. */
+const PRETTY_CHARS_MAX = 1 << 20
 const UNITS_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
@@ -49,8 +51,12 @@ export async function answerStatements(
 ): Promise<Response> {
   const startMs = systemClock.nowMs()
   const flags = c.req.query()
-  const scope = new RequestScope(c, context.limits.responseBytesMax, toReadOptions(flags))
-  const statements = (await readStatements(c)).filter(({ parsed }) => parsed.kind !== 'empty')
+  const scope = new RequestScope(c, context.limits, toReadOptions(flags))
+  const statements = (await readStatements(c, scope)).filter(
+    ({ parsed }) => parsed.kind !== 'empty',
+  )
+  // The driver splits a script, too.
+  for (const { parsed } of statements) if (parsed.kind === 'script') scope.parseScript(parsed.sql)
   const steps = statements.map(({ parsed, params }): Step => {
     const refusal = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
     // As in rqlite, the rows of RETURNING are sent, and those of a query are not.
@@ -62,10 +68,11 @@ export async function answerStatements(
     : runSteps(steps, session, scope))
   throwIfNothingRan(outcomes[0]?.error ?? error, scope)
   const format = { associative: 'associative' in flags, blobArray: 'blob_array' in flags }
+  const keys = { chars: 0 }
   const results = outcomes.flatMap((outcome, i) => {
     if (!outcome) return []
     if (outcome.error) return JSON.stringify({ error: errorText(outcome.error) })
-    return steps[i]!.wantsRows ? encodeResult(outcome.result, format) : '{}'
+    return steps[i]!.wantsRows ? encodeResult(outcome.result, format, keys) : '{}'
   })
   const fields = [
     `"results":[${results.join()}]`,
@@ -74,7 +81,7 @@ export async function answerStatements(
     'queue' in flags ? `"sequence_number":${c.var.client.position?.index ?? 0}` : '',
   ]
   const json = `{${fields.filter(Boolean).join()}}`
-  const text = 'pretty' in flags ? indent(json) : json
+  const text = 'pretty' in flags && json.length <= PRETTY_CHARS_MAX ? indent(json) : json
   // A result with an error means to clients that its statement had no effect.
   if (mayBeCommitted(error)) return c.body(text, 409, { 'content-type': 'application/json' })
   return respondJson(c, text, scope.hasWritten)
@@ -144,7 +151,7 @@ function failLast(outcomes: readonly Outcome[], error: SqlError): RunOutcome {
   return { outcomes: [...outcomes.slice(0, -1), { error }], error }
 }
 
-async function readStatements(c: RequestContext): Promise<Statement[]> {
+async function readStatements(c: RequestContext, scope: RequestScope): Promise<Statement[]> {
   if (c.req.method !== 'POST') {
     const sql = c.req.query('q')
     if (!sql) throw badRequest('the parameter q is missing', 'Send /db/query?q=SELECT+1.')
@@ -152,7 +159,7 @@ async function readStatements(c: RequestContext): Promise<Statement[]> {
   }
   const text = await c.var.body.text()
   const isPlain = c.req.header('content-type')?.startsWith('text/plain') && !/^\s*\[/.test(text)
-  return isPlain ? [{ parsed: parseSql(text) }] : parseStatements(text)
+  return isPlain ? [{ parsed: parseSql(text) }] : parseStatements(text, scope)
 }
 
 function refusalOfQuery({ kind }: ParsedSql): QuorumliteError | undefined {

@@ -18,10 +18,15 @@ const TIME_TYPES: ReadonlySet<string> = new Set(['date', 'datetime', 'timestamp'
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/
 /** As in go-sqlite3, a larger number is in milliseconds. */
 const SECONDS_MAX = 1e12
-/** The names that all rows of a result repeat. The limit of its size does not count them. */
+/** The names that all rows of a response repeat. The limit of its size does not count them. */
 const KEYS_CHARS_MAX = 32 << 20
 
-export function encodeResult(result: SqlResult, format: ResultFormat): string {
+/** @param repeated counts the column names in the rows of the response so far */
+export function encodeResult(
+  result: SqlResult,
+  format: ResultFormat,
+  repeated: { chars: number },
+): string {
   const { columns, columnTypes, rows, changes, lastInsertRowid } = result
   if (columns.length === 0) {
     const fields = [
@@ -39,8 +44,10 @@ export function encodeResult(result: SqlResult, format: ResultFormat): string {
     return `{"columns":${JSON.stringify(columns)},"types":${JSON.stringify(types)}${values && `,"values":[${values}]`}}`
   }
   const keys = columns.map((name) => `${JSON.stringify(name)}:`)
-  if (keys.join('').length * rows.length > KEYS_CHARS_MAX)
+  const chars = repeated.chars + keys.join('').length * rows.length
+  if (chars > KEYS_CHARS_MAX)
     return '{"error":"the statement has run, but its rows are too large with their column names: leave out ?associative"}'
+  repeated.chars = chars
   const toObject = (values: readonly string[]): string =>
     `{${values.map((value, i) => keys[i] + value).join()}}`
   const objects = rows.map((row) => toObject(valuesOf(row)))

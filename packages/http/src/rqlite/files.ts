@@ -49,9 +49,9 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
     await client.importDatabase(database, whole(), { create: false, signal: signalOf(c) })
     return respondJson(c, '{"results":[]}', true)
   }
-  const steps = toScriptSteps(await body.textOf(whole()))
+  const scope = new RequestScope(c, context.limits)
+  const steps = toScriptSteps(await body.textOf(whole()), scope)
   if (steps.length === 0) throw badRequest('the body is neither an SQLite file nor SQL')
-  const scope = new RequestScope(c, context.limits.responseBytesMax)
   const ran = await runSteps(steps, new SqlSession(client, database), scope)
   const error = ran.error ?? ran.outcomes.find((outcome) => outcome?.error)?.error
   throwIfNothingRan(error, scope)

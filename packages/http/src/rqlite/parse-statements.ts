@@ -2,21 +2,25 @@
 
 import { real, type SqlParameter, type SqlParameters } from '@quorumlite/wire'
 import { parseJson } from '../body-reader.ts'
-import { badRequest } from '../http-error.ts'
+import { badRequest, HttpError } from '../http-error.ts'
 import { parseSql } from '../sql/parse-sql.ts'
+import type { RequestScope } from '../sql/request-scope.ts'
 import type { Statement } from '../sql/sql-session.ts'
 
 const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]].'
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
 const INTEGER = /^-?\d{1,19}$/
+/** Each takes 200 bytes of memory for as few as 4 of the body. */
+const MARKS_MAX = 1_000_000
 
-/** @throws HttpError 400 */
-export function parseStatements(text: string): Statement[] {
+/** @throws HttpError 400, 413, 429 */
+export function parseStatements(text: string, scope: RequestScope): Statement[] {
   let body = parseJson(text)
   const marked = markNumbers(text)
   if (marked !== text) body = JSON.parse(marked)
   if (!Array.isArray(body) || body.length === 0)
     throw badRequest('the body has no statements', SHAPE)
+  scope.countStatements(body.length)
   return body.map((item: unknown, index) => {
     const [sql, ...values] = Array.isArray(item) ? (item as unknown[]) : [item]
     if (typeof sql !== 'string') throw badRequest(`statement ${index} has no SQL text`, SHAPE)
@@ -35,7 +39,11 @@ function markNumbers(json: string): string {
   for (let match; (match = token.exec(json));) {
     const [text] = match
     if (text === '"') token.lastIndex = endOfString(json, token.lastIndex)
-    else if (text.length > 15 || !INTEGER.test(text)) {
+    else if (INTEGER.test(text) ? text.length > 15 : Number.isInteger(Number(text))) {
+      if (parts.length === 2 * MARKS_MAX) {
+        const message = `the request has more than ${MARKS_MAX} whole reals and long integers`
+        throw new HttpError(413, 'FRAME_TOO_LARGE', message, 'Send less at once.')
+      }
       parts.push(json.slice(copied, match.index), `[null,"${text}"]`)
       copied = token.lastIndex
     }

@@ -7,6 +7,8 @@ import { unquote } from './parse-sql.ts'
 
 /** The rows wait here. A rename of the table would also change the texts that refer to it. */
 const SCRATCH = 'temp.quorumlite_altered_rows'
+/** All tokens of the statement are in memory at once. */
+const STATEMENT_CHARS_MAX = 64 * 1024
 const TABLE_CONSTRAINT = /^(constraint|primary|unique|check|foreign)$/i
 
 /**
@@ -18,6 +20,8 @@ export async function alterColumn(
   sql: string,
   hasForeignKeys: boolean,
 ): Promise<void> {
+  if (sql.length > STATEMENT_CHARS_MAX)
+    throw refused(`ALTER COLUMN has more than ${STATEMENT_CHARS_MAX} characters`)
   const tokens = firstTokens(sql, Infinity).slice(2)
   const schema = tokens[1]!.text === '.' ? unquote(tokens.splice(0, 2)[0]!.text) : 'main'
   if (schema.toLowerCase() !== 'main') throw refused(`cannot alter a column in schema ${schema}`)

@@ -30,13 +30,13 @@ const ACTING_PRAGMA = /^(optimize|incremental_vacuum|wal_checkpoint|shrink_memor
 export function parseSql(sql: string): ParsedSql {
   const common = sql.includes(';') ? null : COMMON.exec(sql)
   if (common) return { sql, kind: common[1] ? 'read' : 'write' }
-  const [first, second] = splitStatements(sql)
+  const [first, second] = splitStatements(sql, 2)
   if (!first || second) return { sql, kind: first ? 'script' : 'empty' }
   return parseStatement(first.text, first.verb)
 }
 
-export function parseScript(sql: string): ParsedSql[] {
-  return splitStatements(sql).map(({ text, verb }) => parseStatement(text, verb))
+export function parseScript(sql: string, limit?: number): ParsedSql[] {
+  return splitStatements(sql, limit).map(({ text, verb }) => parseStatement(text, verb))
 }
 
 /** The name that a token stands for. */

@@ -29,8 +29,8 @@ export type Outcome =
   | undefined
 
 /** The statements of a script. The first error ends it. */
-export function toScriptSteps(sql: string): Step[] {
-  return parseScript(sql).map((parsed, i) => ({
+export function toScriptSteps(sql: string, scope: RequestScope): Step[] {
+  return scope.parseScript(sql).map((parsed, i) => ({
     parsed,
     condition: i > 0 ? { type: 'ok', step: i - 1 } : undefined,
     wantsRows: false,
@@ -43,6 +43,7 @@ export function toScriptSteps(sql: string): Step[] {
  */
 export function refuseUnusedOff(steps: readonly Step[]): void {
   for (const step of steps.toReversed()) {
+    if (step.refusal) continue
     const { kind, sql } = step.parsed
     for (const parsed of kind === 'script' ? parseScript(sql).reverse() : [step.parsed]) {
       if (USES_SETTINGS.has(parsed.kind)) return
