@@ -218,6 +218,14 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     const lines = Array.from({ length: 25_000 }, (_, i) => `${i + 1},row ${i + 1}\r\n`)
     expect(csv.toString()).toBe(`id,label\r\n${lines.join('')}`)
 
+    await run(`select '=1+1' as a`)
+    await tab.see('1 row')
+    await tab.click('CSV')
+    expect(String(await tab.download(() => tab.confirm('Download')))).toBe("a\r\n'=1+1\r\n")
+
+    await run('pragma foreign_keys = off')
+    await tab.see('would have no effect')
+
     await run(`begin; delete from "${MARKUP}"`)
     await tab.confirm('Run')
     await tab.see('The transaction was rolled back')

@@ -2,7 +2,13 @@ import { splitStatements } from '@quorumlite/client'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { toCsvLine } from '../../../packages/console/src/sql/csv.ts'
-import { isDestructive, splitScript, verbOf } from '../../../packages/console/src/sql/script.ts'
+import {
+  hasUnusedOff,
+  isDestructive,
+  splitScript,
+  verbOf,
+} from '../../../packages/console/src/sql/script.ts'
+import { parseEdit } from '../../../packages/console/src/sql/values.ts'
 import { SEED } from '../../support/seed.ts'
 
 const PARTS = [
@@ -47,5 +53,31 @@ test.each([
 
 test('CSV tells NULL from empty text, and keeps numbers exact', () => {
   const values = [null, '', 'a,"b"\n', 2n ** 63n - 1n, 2, Uint8Array.of(0, 255)]
-  expect(toCsvLine(values)).toBe(',"","a,""b""\n",9223372036854775807,2.0,00ff\r\n')
+  expect(toCsvLine(values, false)).toBe(',"","a,""b""\n",9223372036854775807,2.0,00ff\r\n')
+})
+
+test('CSV for a spreadsheet has no formula', () => {
+  const values = ['=1', ' @a', '+a', '-1+1', 'a;=1', '-5', -5n]
+  expect(toCsvLine(values, true)).toBe(`'=1,' @a,'+a,'-1+1,"a;=1",-5,-5\r\n`)
+  expect(toCsvLine(values, false)).toBe(`=1, @a,+a,-1+1,"a;=1",-5,-5\r\n`)
+})
+
+test.each([
+  ['PRAGMA foreign_keys=OFF', true],
+  ["drop table t; pragma main.foreign_keys('no'); pragma foreign_keys; select 1", true],
+  ['pragma foreign_keys = 0; drop table t', false],
+  ['pragma foreign_keys = 0; pragma foreign_keys = on', false],
+  ['pragma defer_foreign_keys = off', false],
+])('%s turns foreign keys off for nothing: %s', (text, expected) => {
+  expect(hasUnusedOff(splitScript(text))).toBe(expected)
+})
+
+test.each([
+  ['integer', '', 5n, null],
+  ['', '', 5n, null],
+  ['text', '', null, ''],
+  ['', '007', null, '007'],
+  ['', '0.5', null, 0.5],
+])('in a column of type "%s", typing "%s" over %s means %s', (type, text, before, value) => {
+  expect(parseEdit(type, text, before)).toBe(value)
 })

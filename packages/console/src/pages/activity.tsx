@@ -155,7 +155,9 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
   )
 }
 
-function State({ of: { state, waitsFor, blockedBy, progress } }: { of: Activity }) {
+function State({ of: { kind, state, waitsFor, blockedBy, progress } }: { of: Activity }) {
+  // Such a stream is up to date, and waits for the next commit.
+  if (kind === 'commits' && waitsFor === 'leader') return <Badge dot>idle</Badge>
   const tone = state === 'running' ? 'good' : state === 'waiting' ? 'warning' : 'neutral'
   return (
     <>

@@ -49,6 +49,19 @@ export function isRead(statement: ScriptStatement): boolean {
   return ['select', 'values', 'explain'].includes(verbOf(statement))
 }
 
+const FOREIGN_KEYS = /\bforeign_keys["'`\]]?\s*[=(]\s*["'`[]?(\w+)/i
+
+/** Whether the script turns foreign keys off for no write. The next run would have them on again. */
+export function hasUnusedOff(statements: readonly ScriptStatement[]): boolean {
+  for (const statement of statements.toReversed()) {
+    if (isRead(statement)) continue
+    if (verbOf(statement) !== 'pragma') return false
+    const value = FOREIGN_KEYS.exec(statement.sql)?.[1]
+    if (value) return /^(0+|off|no|false)$/i.test(value)
+  }
+  return false
+}
+
 /** It drops something, or changes all rows of a table. */
 export function isDestructive(statement: ScriptStatement): boolean {
   const verb = verbOf(statement)

@@ -71,14 +71,22 @@ const DECIMAL = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i
 
 /**
  * The value that a user means by what was typed for a column: a number if it looks like one, but
- * text in a text column, and where a column without affinity had text.
+ * text in a text column, and where a column without affinity had text or would lose leading zeros.
  * https://sqlite.org/datatype3.html#determination_of_column_affinity
  */
 export function parseFor(declaredType: string, text: string, before: Cell = null): Value {
   const isText = !/int/i.test(declaredType) && /char|clob|text/i.test(declaredType)
   const hasNoAffinity = /^(any)?$|blob/i.test(declaredType)
-  if (isText || (hasNoAffinity && typeOf(before) === 'text')) return text
+  if (isText || (hasNoAffinity && (typeOf(before) === 'text' || /^\+|^0\d/.test(text)))) return text
   return parseAs('integer', text) ?? parseAs('real', text) ?? text
+}
+
+/** As `parseFor`, for a cell. A number that was cleared is NULL, and not an empty text. */
+export function parseEdit(declaredType: string, text: string, before: Cell = null): Value {
+  const isNumeric = typeof parseFor(declaredType, '0', before) !== 'string'
+  return text === '' && isNumeric && typeOf(before) !== 'text'
+    ? null
+    : parseFor(declaredType, text, before)
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))

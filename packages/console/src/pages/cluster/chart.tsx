@@ -22,6 +22,7 @@ interface ChartProps {
 }
 
 const HEIGHT = 112
+const LABEL_HALF_WIDTH = 22
 const SPAN_MIN_SECONDS = 30
 const BINARY_STEPS = Array.from({ length: 44 }, (_, power) => 2 ** power)
 
@@ -102,8 +103,13 @@ function toOptions(
         gap: 4,
         space: 80,
         grid: { show: false },
-        values: (_, times, _axis, _space, step) =>
-          times.map((time) => formatTime(time * 1000).slice(11, step < 60 ? 19 : 16)),
+        // A label near the right edge would be cut off.
+        values: (chart, times, _axis, space, step) =>
+          times.map((time) =>
+            ((chart.scales['x']!.max! - time) / step) * space < LABEL_HALF_WIDTH
+              ? null
+              : formatTime(time * 1000).slice(11, step < 60 ? 19 : 16),
+          ),
       },
       {
         ...axis,

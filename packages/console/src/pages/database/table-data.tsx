@@ -7,7 +7,7 @@ import { hasRole, useSession } from '../../session.ts'
 import type { Table } from '../../sql/schema.ts'
 import { StagedEdits } from '../../sql/staged-edits.ts'
 import { type Filter, type Order, TableQuery } from '../../sql/table-query.ts'
-import { Excerpt, parseFor, toText, type Value } from '../../sql/values.ts'
+import { Excerpt, parseEdit, toText, type Value } from '../../sql/values.ts'
 import { Button, CodeBlock } from '../../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../../ui/dialogs.tsx'
 import { formatCount, plural } from '../../ui/format.ts'
@@ -116,7 +116,7 @@ export function TableData(props: { client: SqlClient; database: string; table: T
       text={toText((cell ?? null) as Value)}
       onDone={(text) => {
         setEditing(false)
-        if (text !== undefined) stage(parseFor(column.type, text, cell))
+        if (text !== undefined) stage(parseEdit(column.type, text, cell))
       }}
     />
   )

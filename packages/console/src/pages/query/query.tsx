@@ -77,7 +77,10 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
     if (destructive.length === 0) return start()
     showDialog(
       <Dialog title={`Run this in ${database}?`} action="Run" danger wide onSubmit={start}>
-        <p>It drops something, or changes all rows of a table.</p>
+        <p>
+          It drops something, or changes all rows of a table. Each run begins with foreign keys on,
+          so rows that refer to these may be deleted, too.
+        </p>
         <CodeBlock label="Statements">
           <SqlText sql={destructive.join('\n')} />
         </CodeBlock>

@@ -3,14 +3,17 @@ import { useState } from 'preact/hooks'
 import { saveFile } from '../../api/file-transfer.ts'
 import { Grid } from '../../grid/grid.tsx'
 import { ValueDialog } from '../../grid/value-dialog.tsx'
+import { isFormula } from '../../sql/csv.ts'
 import { isRead, verbOf } from '../../sql/script.ts'
 import { toText } from '../../sql/values.ts'
-import { Badge, Button } from '../../ui/controls.tsx'
+import { Badge, Button, Choice } from '../../ui/controls.tsx'
 import { Dialog, showDialog } from '../../ui/dialogs.tsx'
 import { formatCount, formatDuration, plural } from '../../ui/format.ts'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, ErrorNotice, Notice } from '../../ui/states.tsx'
 import { queryAsCsv, type Result, type ScriptRun, toCsv } from './script-run.ts'
+
+const CSV_NAME = 'result.csv'
 
 export function Results({ run }: { run: ScriptRun }) {
   const { results, statements, error, failed } = run
@@ -81,24 +84,53 @@ function isPlan({ words }: Result['statement']): boolean {
   return words.slice(0, 3).join(' ') === 'explain query plan'
 }
 
-function saveCsv({ client, statements }: ScriptRun, result: Result): void {
-  const name = 'result.csv'
-  if (!result.isCut) return saveFile(name, toCsv(result))
+function saveCsv(run: ScriptRun, result: Result): void {
+  const hasFormula = [result.columns.map(({ name }) => name), ...result.rows].some((row) =>
+    row.some(isFormula),
+  )
+  if (result.isCut || hasFormula) showDialog(<CsvDialog run={run} result={result} />)
+  else saveFile(CSV_NAME, toCsv(result, false))
+}
+
+function CsvDialog({ run: { client, statements }, result }: { run: ScriptRun; result: Result }) {
+  const [isForSpreadsheet, setForSpreadsheet] = useState(true)
   // A write must not run twice, and a query of a script may depend on its transaction.
-  const canRepeat = statements.every(isRead)
+  const repeats = result.isCut && statements.every(isRead)
   const save = async (): Promise<void> =>
-    saveFile(name, canRepeat ? await queryAsCsv(client, result.statement) : toCsv(result))
-  showDialog(
+    saveFile(
+      CSV_NAME,
+      repeats
+        ? await queryAsCsv(client, result.statement, isForSpreadsheet)
+        : toCsv(result, isForSpreadsheet),
+    )
+  return (
     <Dialog
       title="Download as CSV"
-      action={canRepeat ? 'Download all rows' : 'Download these rows'}
+      action={repeats ? 'Download all rows' : result.isCut ? 'Download these rows' : 'Download'}
       onSubmit={save}
     >
+      {result.isCut && (
+        <p>
+          Only the first {formatCount(result.rows.length)} rows are loaded.{' '}
+          {repeats ? 'The query runs again, for all of them.' : 'For all, run a query by itself.'}
+        </p>
+      )}
+      <Choice
+        label="Use of the file"
+        value={isForSpreadsheet}
+        options={[
+          [true, 'For a spreadsheet'],
+          [false, 'Exact texts'],
+        ]}
+        onChange={setForSpreadsheet}
+      />
       <p>
-        Only the first {formatCount(result.rows.length)} rows are loaded.{' '}
-        {canRepeat ? 'The query runs again, for all of them.' : 'For all, run a query by itself.'}
+        A spreadsheet runs a text that begins with =, +, - or @ as a formula.{' '}
+        {isForSpreadsheet
+          ? 'Such texts get an apostrophe before them.'
+          : 'Do not open this file in one.'}
       </p>
-    </Dialog>,
+    </Dialog>
   )
 }
 

@@ -1,11 +1,19 @@
+import { GatewayError } from '../../api/gateway.ts'
 import { type SqlClient, StatementError } from '../../api/sql-client.ts'
 import { toCsvLine } from '../../sql/csv.ts'
-import { isRead, type ScriptStatement } from '../../sql/script.ts'
+import { hasUnusedOff, isRead, type ScriptStatement } from '../../sql/script.ts'
 import type { Value } from '../../sql/values.ts'
 
 const ROWS_MAX = 10_000
 /** Of the texts and blobs of one result. */
 const BYTES_MAX = 64 << 20
+
+const UNUSED_OFF = {
+  code: 'STATEMENT_REFUSED',
+  message:
+    'PRAGMA foreign_keys = OFF would have no effect: it ends with this run, and no write follows it.',
+  hint: 'Nothing has run. Run it together with the statements that need it.',
+}
 
 export interface Result {
   readonly statement: ScriptStatement
@@ -44,6 +52,8 @@ export async function runScript(
   // A write must run to its end, and so must a script that may have opened a transaction.
   const mayStopEarly = statements.every(isRead)
   try {
+    // The gateway cannot refuse it: a cursor does not say that its stream ends.
+    if (hasUnusedOff(statements)) throw new GatewayError(UNUSED_OFF)
     for await (const event of client.script(statements, signal)) {
       if (event.kind === 'rolled back') isRolledBack = true
       else if (event.kind === 'begin') {
@@ -77,17 +87,25 @@ export async function runScript(
   return { client, statements, results, error, failed, isRolledBack, isStopped, durationMs }
 }
 
-export function toCsv({ columns, rows }: Result): Blob {
-  return new Blob([columns.map(({ name }) => name), ...rows].map(toCsvLine), { type: 'text/csv' })
+export function toCsv({ columns, rows }: Result, isForSpreadsheet: boolean): Blob {
+  const lines = [columns.map(({ name }) => name), ...rows]
+  return new Blob(
+    lines.map((line) => toCsvLine(line, isForSpreadsheet)),
+    { type: 'text/csv' },
+  )
 }
 
 /** Runs a query again, for all of its rows. */
-export async function queryAsCsv(client: SqlClient, statement: ScriptStatement): Promise<Blob> {
+export async function queryAsCsv(
+  client: SqlClient,
+  statement: ScriptStatement,
+  isForSpreadsheet: boolean,
+): Promise<Blob> {
   const parts: Blob[] = []
   const lines: string[] = []
   for await (const event of client.script([statement], new AbortController().signal)) {
-    if (event.kind === 'begin') lines.push(toCsvLine(event.columns))
-    if (event.kind === 'row') lines.push(toCsvLine(event.values))
+    if (event.kind === 'begin') lines.push(toCsvLine(event.columns, isForSpreadsheet))
+    if (event.kind === 'row') lines.push(toCsvLine(event.values, isForSpreadsheet))
     // A browser moves blobs to disk, and strings not.
     if (lines.length === ROWS_MAX) parts.push(new Blob([lines.splice(0).join('')]))
   }
