@@ -10,14 +10,17 @@ import { type TokenClients, tooMany } from './token-clients.ts'
 export function createAuthentication(
   clients: TokenClients,
   limits: GatewayLimits,
+  trustsProxy: boolean,
 ): MiddlewareHandler<GatewayEnv> {
   const bodies: BodyAccount = { bodyBytes: 0 }
   return async (c, next) => {
     const { incoming } = c.env
     const header = incoming ? incoming.headers.authorization : c.req.header('authorization')
     const { user, token } = parseAuthorization(header)
-    const entry =
-      clients.acquire(token) ?? (await clients.login(token, incoming?.socket.remoteAddress ?? ''))
+    // Earlier entries are those that the client has sent.
+    const forwarded = trustsProxy && c.req.header('x-forwarded-for')?.split(',').at(-1)?.trim()
+    const address = forwarded || (incoming?.socket.remoteAddress ?? '')
+    const entry = clients.acquire(token) ?? (await clients.login(token, address))
     const body = new BodyReader(c.req.raw, incoming, limits, bodies, entry)
     c.set('client', entry.client)
     c.set('caller', entry)

@@ -44,7 +44,7 @@ export function createGateway(options: GatewayOptions): Gateway {
     options,
     limits,
     database: options.database ?? 'main',
-    authenticate: createAuthentication(clients, limits),
+    authenticate: createAuthentication(clients, limits, options.trustProxy ?? false),
     closing: closing.signal,
   })
   // By default the library replaces the classes Request and Response of the whole process.

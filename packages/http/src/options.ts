@@ -65,6 +65,11 @@ export interface GatewaySettings {
    */
   readonly url?: string | undefined
   /**
+   * Whether all requests come through a proxy that appends the address of its client to
+   * `X-Forwarded-For`. Otherwise the failed logins of one client would count for all. Default: false.
+   */
+  readonly trustProxy?: boolean | undefined
+  /**
    * The archive of this cluster, from `openArchive`. Tokens with the role `admin` for all databases
    * can then list it, and restore from it. Default: none, or that of the node's option `archive`.
    */
@@ -89,6 +94,7 @@ const ORIGIN_RULE = rule.where(
 export const SETTINGS_RULES: OptionRules<GatewaySettings> = {
   database: DATABASE_NAME_RULE,
   console: rule.boolean,
+  trustProxy: rule.boolean,
   cors: rule.array(ORIGIN_RULE),
   url: rule.where(
     'a URL that begins with http:// or https://',

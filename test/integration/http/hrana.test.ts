@@ -63,6 +63,15 @@ describe('settings', () => {
     })
   })
 
+  test('a pool that has left foreign_keys = OFF on another stream drops no table', async () => {
+    const drop = 'drop table parent'
+    await stream().run('pragma foreign_keys = off')
+    for (const request of [drop, sequence(`select 1; ${drop}`), transactionOf(drop)])
+      expect(JSON.stringify(await stream().send(request, CLOSE))).toContain('on another stream')
+    expect([await count('parent'), await count('child')]).toEqual([1, 1])
+    expect(await stream().run('pragma foreign_keys = on', drop)).toEqual(['ok', 'ok'])
+  })
+
   test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
     const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'drop table parent']
     expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual([

@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { type Dialer, generateToken, openLibp2pTransport } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { createGateway, type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
 import { read } from '../../architecture/sources.ts'
 import { quorumlite } from '../../support/command-line.ts'
@@ -238,6 +238,23 @@ describe('limits', () => {
     await send(url, token)
     await expect.poll(async () => (await send(url, generateToken())).status).toBe(429)
     expect((await send(url, token)).status).toBe(200)
+  })
+
+  test.each([
+    [true, 200],
+    [false, 429],
+  ])('with trustProxy %s, failed logins of another client give %i', async (trustProxy, status) => {
+    // The count of failures begins again at an interval.
+    vi.useFakeTimers({ toFake: ['setInterval'] })
+    const url = `${await serve({ trustProxy, limits: { failedLoginsMax: 1 } })}/db/query?q=select+1`
+    vi.useRealTimers()
+    const from = async (forwarded: string, bearer: string): Promise<number> => {
+      const headers = { authorization: `Bearer ${bearer}`, 'x-forwarded-for': forwarded }
+      return (await fetch(url, { headers })).status
+    }
+    expect(await from('10.0.0.2, 10.0.0.1', generateToken())).toBe(401)
+    expect(await from('10.0.0.3, 10.0.0.1', generateToken())).toBe(429)
+    expect(await from('10.0.0.2', token)).toBe(status)
   })
 })
 

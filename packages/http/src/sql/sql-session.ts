@@ -11,6 +11,7 @@ import { alterColumn } from './alter-column.ts'
 import { type BeginMode, type ParsedSql, parseScript } from './parse-sql.ts'
 import { NO_RESULT, type RequestScope, type SqlResult } from './request-scope.ts'
 import { SessionSettings } from './session-settings.ts'
+import { checkStrandedSetting } from './stranded-setting.ts'
 
 export type SqlError = QuorumliteError | HttpError
 
@@ -75,6 +76,7 @@ export class SqlSession {
 
   /** @throws SqlError */
   async run({ parsed, params }: Statement, scope: RequestScope): Promise<SqlResult> {
+    this.#checkStranded(parsed, this.isAutocommit)
     if (parsed.kind === 'begin') await this.begin(parsed.mode, scope)
     else if (parsed.kind === 'commit') await this.#commit(scope)
     else if (parsed.kind === 'rollback') await this.#rollback()
@@ -113,6 +115,7 @@ export class SqlSession {
     end: 'commit' | 'rollback',
     scope: RequestScope,
   ): Promise<SqlResult[]> {
+    for (const { parsed } of statements) this.#checkStranded(parsed, false)
     const texts = statements.map(({ parsed: { sql, kind }, params = [] }) => ({
       sql: kind === 'setting' ? this.settings.withinTransaction(sql) : sql,
       params,
@@ -160,6 +163,12 @@ export class SqlSession {
       this.settings.endTransaction()
     }
     this.#transaction = undefined
+  }
+
+  #checkStranded(parsed: ParsedSql, isAutocommit: boolean): void {
+    const { hasForeignKeys } = this.settings
+    const [client, database] = [this.#client, this.#database]
+    checkStrandedSetting(parsed, { client, database, hasForeignKeys, isAutocommit })
   }
 
   async #runAlone(statement: Statement, scope: RequestScope): Promise<SqlResult> {

@@ -7,6 +7,7 @@ type HttpFlags = {
   tlsCert?: string
   tlsKey?: string
   insecure?: true
+  trustProxy?: true
   httpUrl?: string
   httpDb?: string
   cors?: string[]
@@ -25,6 +26,7 @@ export function withHttpFlags<Flags extends OptionValues>(
     )
     .option('--tls-key <FILE>', 'its private key')
     .option('--insecure', 'allows plain HTTP beyond loopback, as behind a proxy that ends TLS')
+    .option('--trust-proxy', 'takes the address of a client from X-Forwarded-For')
     .option('--http-url <URL>', 'the URL of this gateway alone, if a load balancer has several')
     .option(
       '--http-db <NAME>',
@@ -48,9 +50,9 @@ export function toHttpOptions(
   listen: string | undefined,
   flags: HttpFlags,
 ): HttpOptions | undefined {
-  const { tlsCert, tlsKey, insecure, httpUrl, httpDb, cors, httpLimit } = flags
+  const { tlsCert, tlsKey, insecure, trustProxy, httpUrl, httpDb, cors, httpLimit } = flags
   if (listen === undefined) {
-    const given = [tlsCert, tlsKey, insecure, httpUrl, httpDb, cors, httpLimit]
+    const given = [tlsCert, tlsKey, insecure, trustProxy, httpUrl, httpDb, cors, httpLimit]
     if (flags.console && given.every((flag) => flag === undefined)) return undefined
     throw usage('the options of the gateway need --http ADDRESS')
   }
@@ -65,6 +67,7 @@ export function toHttpOptions(
     listen,
     tls: tlsCert === undefined ? undefined : { cert: { file: tlsCert }, key: { file: tlsKey! } },
     insecure,
+    trustProxy,
     url: httpUrl,
     database: httpDb,
     cors,

@@ -1,0 +1,43 @@
+// A pool of connections, such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and
+// DROP TABLE on the next. That would delete the rows of the table's children.
+
+import type { Client } from '@quorumlite/client'
+import { systemClock } from '@quorumlite/runtime'
+import { firstWords, QuorumliteError } from '@quorumlite/wire'
+import { type ParsedSql, parseScript } from './parse-sql.ts'
+
+const WINDOW_MS = 60_000
+
+/** For the client of each token: its last OFF, until a write has used that. */
+const unused = new WeakMap<Client, { readonly database: string; readonly atMs: number }>()
+
+export interface SessionState {
+  readonly client: Client
+  readonly database: string
+  readonly hasForeignKeys: boolean
+  readonly isAutocommit: boolean
+}
+
+/** Called before each statement. @throws QuorumliteError STATEMENT_REFUSED */
+export function checkStrandedSetting(parsed: ParsedSql, session: SessionState): void {
+  const { client, database } = session
+  const isSetting = parsed.kind === 'setting' && parsed.name === 'foreign_keys'
+  if (isSetting && !parsed.on && session.isAutocommit)
+    return void unused.set(client, { database, atMs: systemClock.nowMs() })
+  const last = unused.get(client)
+  if (last?.database !== database) return
+  const isUsed = !session.hasForeignKeys && parsed.kind !== 'read' && parsed.kind !== 'setting'
+  if (isSetting || isUsed || systemClock.nowMs() > last.atMs + WINDOW_MS) unused.delete(client)
+  else if (parsed.kind === 'write' && firstWords(parsed.sql, 2) === 'drop table') throw stranded()
+  else if (parsed.kind === 'script')
+    for (const each of parseScript(parsed.sql))
+      if (each.kind !== 'script') checkStrandedSetting(each, { ...session, isAutocommit: false })
+}
+
+function stranded(): QuorumliteError {
+  const message =
+    'DROP TABLE would run with foreign keys on: this token has turned them off on another stream'
+  const hint =
+    'Send the pragma and its statements on one connection, in Go through db.Conn(). To drop the table with foreign keys on, send PRAGMA foreign_keys = ON first.'
+  return new QuorumliteError('STATEMENT_REFUSED', message, { hint })
+}
