@@ -28,6 +28,7 @@ export type {
 } from './api/page-stream.ts'
 export type { Database } from './api/database.ts'
 export type {
+  AttachOptions,
   BeginOptions,
   ChunkedReadOptions,
   ClientOptions,

@@ -25,6 +25,7 @@ export type {
   VerifyResult,
 } from '@quorumlite/archive'
 export {
+  type AttachOptions,
   type BeginOptions,
   type Catalog,
   type ChunkedReadOptions,

@@ -92,6 +92,20 @@ export interface ReadOptions {
   readonly readFrom?: ReadFrom
 }
 
+export interface AttachOptions {
+  /**
+   * Up to 10 other databases, by the alias under which the SQL names them. All are read at one
+   * position of the log, and each needs the role `read`. An alias is a letter or underscore followed
+   * by letters, digits and underscores, and neither `main` nor `temp`. Only for reads: writes
+   * change one database.
+   *
+   * @example
+   * const text = 'select name, total from customer join billing.invoice using (customer_id)'
+   * await db.query(text, [], { attach: { billing: 'tenant-7' } })
+   */
+  readonly attach?: Readonly<Record<string, string>> | undefined
+}
+
 export interface RowOptions {
   /** Returns rows as arrays of values. Values of columns with the same name are then all included. */
   readonly values?: boolean
@@ -101,7 +115,7 @@ export interface RowOptions {
   readonly integers?: IntegerMode
 }
 
-export interface QueryOptions extends OperationOptions, ReadOptions, RowOptions {
+export interface QueryOptions extends OperationOptions, ReadOptions, AttachOptions, RowOptions {
   /** Default: as in the options of `connect`. */
   readonly rowsBytesMax?: number
 }
@@ -118,7 +132,7 @@ export interface ChunkedReadOptions extends ReadOptions {
   readonly window?: number
 }
 
-export interface StreamOptions extends ChunkedReadOptions, RowOptions {}
+export interface StreamOptions extends ChunkedReadOptions, AttachOptions, RowOptions {}
 
 export type ExportOptions = ChunkedReadOptions
 
@@ -148,8 +162,8 @@ export interface ExecuteManyOptions extends OperationOptions {
   readonly onCommit?: (rowCount: number) => void
 }
 
-/** The options of {@link ReadOptions} apply to read-only transactions. Others run on the leader. */
-export interface BeginOptions extends ReadOptions {
+/** The options of {@link ReadOptions} and `attach` apply to read-only transactions. Others run on the leader. */
+export interface BeginOptions extends ReadOptions, AttachOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */
   readonly readOnly?: boolean
   /**
