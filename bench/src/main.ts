@@ -19,6 +19,7 @@ import { compare } from './suites/compare.ts'
 import { databases } from './suites/databases.ts'
 import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
+import { feed } from './suites/feed.ts'
 import { fork } from './suites/fork.ts'
 import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
@@ -79,6 +80,7 @@ const SUITES: readonly Suite[] = [
   rejoin,
   access,
   http,
+  feed,
   hostile,
 ]
 

@@ -86,7 +86,13 @@ export { type Real, real } from '@quorumlite/wire'
 export { CLIENT_RULES } from './api/check-options.ts'
 export { toRow } from './encoding/decode-result.ts'
 export { MIGRATION_TIMEOUT_MS } from './limits.ts'
-export { accessRequestsOf, administer, nodeRequestsOf, queryInProcess } from './remote-client.ts'
+export {
+  accessRequestsOf,
+  administer,
+  nodeRequestsOf,
+  originOf,
+  queryInProcess,
+} from './remote-client.ts'
 export {
   type AdapterOptions,
   type AdapterSettings,

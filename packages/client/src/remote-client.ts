@@ -69,6 +69,8 @@ export interface RemoteClientOptions extends ClientContext {
   readonly ownTransport: Dialer | undefined
 }
 
+const CLIENTS = new WeakMap<ClientContext, Client>()
+
 /** The client, which is also its default database. */
 export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
@@ -79,6 +81,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     super(database, options)
     this.#options = options
     this.#closeBegun = new Deadline({ clock: options.clock })
+    CLIENTS.set(options, this)
   }
 
   get position(): LogPosition | undefined {
@@ -336,6 +339,26 @@ export function accessRequestsOf(
 ): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   return client
+}
+
+/** The client of a database, with its settings. */
+export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
+  readonly client: Client
+}
+
+/**
+ * For @quorumlite/feed, whose functions take a database.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT for any other object
+ */
+export function originOf(database: Database): DatabaseOrigin {
+  const context = RemoteDatabase.contextOf(database)
+  const client = context && CLIENTS.get(context)
+  if (!client) {
+    const message = 'expected a database of open() or connect(), such as ql.db or a client'
+    throw new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+  return { client, clock: context.clock, integers: context.integers, timeoutMs: context.timeoutMs }
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

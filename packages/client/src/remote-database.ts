@@ -87,6 +87,11 @@ export class RemoteDatabase implements Database {
     return database instanceof RemoteDatabase ? database.context.integers : undefined
   }
 
+  /** What a database shares with the others of its client; undefined for an object that only wraps one. */
+  static contextOf(database: Database): ClientContext | undefined {
+    return database instanceof RemoteDatabase ? database.context : undefined
+  }
+
   /** New settings for an adapter, which inherit those of its database. */
   static deriveSettings(database: Database): HandleSettings {
     return new HandleSettings(database instanceof RemoteDatabase ? database.#settings : undefined)

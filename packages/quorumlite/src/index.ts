@@ -108,6 +108,24 @@ export {
   openCluster,
 } from '@quorumlite/cluster'
 export type {
+  Change,
+  ChangeBatch,
+  ChangesOptions,
+  ChangeStream,
+  ColumnInfo,
+  Cursor,
+  DeleteChange,
+  InsertChange,
+  ReloadChange,
+  ResetChange,
+  RowChange,
+  SchemaChange,
+  SchemaObject,
+  TableChange,
+  TableInfo,
+  UpdateChange,
+} from '@quorumlite/feed'
+export type {
   AuditEvent,
   LimitOptions,
   LogFields,

@@ -258,6 +258,24 @@ export const ERROR_CODES = {
     hint: 'Ask another node, or allow staler reads. This one had no recent contact to a leader.',
   },
 
+  // The change feed.
+  CHANGES_NOT_ENABLED: {
+    retryable: false,
+    hint: 'Turn the change feed of the database on: `enableChanges(db)`, or `quorumlite changes enable`.',
+  },
+  CURSOR_TOO_OLD: {
+    retryable: false,
+    hint: "Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`). Raise `keep` of the feed, so that consumers may lag for longer.",
+  },
+  CURSOR_DIVERGED: {
+    retryable: false,
+    hint: "The cursor is of another database, or of this one before it was loaded, restored, created again or had its feed disabled. Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`).",
+  },
+  WEBHOOK_FAILED: {
+    retryable: true,
+    hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',
+  },
+
   // Nodes and their disks.
   DISK_FULL: {
     retryable: false,

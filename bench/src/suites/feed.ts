@@ -1,0 +1,18 @@
+import type { Result, Suite } from '../suite.ts'
+
+/** Each part is a file in feed/. It starts no cluster unless `--only` selects one of its rows. */
+const PARTS: readonly Suite['run'][] = [
+  // Capture.
+  // Live queries.
+  // Read replicas.
+]
+
+export const feed: Suite = {
+  name: 'feed',
+  summary: 'the cost of the change feed and of live queries, and reads on a read replica',
+  async run(options) {
+    const results: Result[] = []
+    for (const part of PARTS) results.push(...(await part(options)))
+    return results
+  },
+}

@@ -1,0 +1,131 @@
+// What the change feed yields.
+
+import type { Row } from '@quorumlite/client'
+import type { LogPosition } from '@quorumlite/wire'
+
+/**
+ * A place in the change feed of one database, valid on every node. It is opaque, and consists of
+ * letters, digits, `-` and `_`. Store it as text.
+ */
+export type Cursor = string
+
+/**
+ * Changes of one commit, or rows of a snapshot. A batch has about 1 MiB at most, or one larger row.
+ * One commit may hold several transactions.
+ */
+export interface ChangeBatch {
+  /** Pass it as `after` to continue with the next batch. That works for every batch. */
+  readonly cursor: Cursor
+  /** When the leader made the commit, in milliseconds since 1970. */
+  readonly timeMs: number
+  /** In the order in which they happened. It is empty if only the cursor has moved. */
+  readonly changes: readonly Change[]
+  /** False if the next batch has more changes of the same commit. */
+  readonly last: boolean
+  /**
+   * Whether a copy that has applied this batch equals a state that the database had: the commit is
+   * complete, and no rows of a snapshot or a reload are outstanding.
+   */
+  readonly consistent: boolean
+  /** A read with this `position` and `session` consistency sees these changes, and maybe later ones. */
+  readonly position: LogPosition
+}
+
+export type Change = RowChange | SchemaChange | ReloadChange | ResetChange
+export type RowChange = InsertChange | UpdateChange | DeleteChange
+
+interface RowChangeBase {
+  readonly table: string
+  /** The table at this point of the feed. The changes of a batch share the object. */
+  readonly tableInfo: TableInfo
+  /**
+   * The primary key of `before`, or for an insert that of `after`. It is `{ rowid }` if the table has
+   * no primary key, or that has a NULL.
+   */
+  readonly key: Row
+  /** Set if no statement made this change: the row is copied for a snapshot or a reload. */
+  readonly snapshot?: true
+}
+
+/** Rows have all columns but virtual generated ones. Rowids are undefined in a table WITHOUT ROWID. */
+export interface InsertChange extends RowChangeBase {
+  readonly op: 'insert'
+  readonly before?: undefined
+  readonly after: Row
+  readonly rowidBefore?: undefined
+  readonly rowidAfter: number | bigint | undefined
+}
+
+/** It may change the key. */
+export interface UpdateChange extends RowChangeBase {
+  readonly op: 'update'
+  readonly before: Row
+  readonly after: Row
+  readonly rowidBefore: number | bigint | undefined
+  readonly rowidAfter: number | bigint | undefined
+}
+
+export interface DeleteChange extends RowChangeBase {
+  readonly op: 'delete'
+  readonly before: Row
+  readonly after?: undefined
+  readonly rowidBefore: number | bigint | undefined
+  readonly rowidAfter?: undefined
+}
+
+/** A statement has changed the schema. */
+export interface SchemaChange {
+  readonly op: 'schema'
+  readonly sql: string
+  /** The captured tables that it has created, altered or dropped. */
+  readonly tables: readonly TableChange[]
+}
+
+/** `before` is null for a new table, and `after` for a dropped one. */
+export interface TableChange {
+  readonly before: TableInfo | null
+  readonly after: TableInfo | null
+}
+
+/**
+ * Delete all rows of this table from your copy. They follow again as inserts with `snapshot`, between
+ * other changes, until a batch is `consistent`. A table may get several of these before its rows.
+ */
+export interface ReloadChange {
+  readonly op: 'reload'
+  readonly table: string
+  readonly tableInfo: TableInfo
+}
+
+/** The start of a snapshot. Drop everything from your copy, and create this schema. */
+export interface ResetChange {
+  readonly op: 'reset'
+  /** The captured tables. */
+  readonly tables: readonly TableInfo[]
+  /** All of `sqlite_schema` that has SQL, in an order in which it can be run. */
+  readonly schema: readonly SchemaObject[]
+}
+
+export interface SchemaObject {
+  readonly type: 'table' | 'index' | 'view' | 'trigger'
+  readonly name: string
+  /** The table or view that it belongs to, or its own name. */
+  readonly table: string
+  readonly sql: string
+}
+
+export interface TableInfo {
+  readonly name: string
+  /** In the order of the table. */
+  readonly columns: readonly ColumnInfo[]
+  /** The names of its columns, in the order of the key. Empty if the table has none. */
+  readonly primaryKey: readonly string[]
+  readonly withoutRowid: boolean
+}
+
+export interface ColumnInfo {
+  readonly name: string
+  /** As declared; empty if it has none. */
+  readonly type: string
+  readonly generated: false | 'stored' | 'virtual'
+}

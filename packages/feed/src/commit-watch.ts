@@ -1,0 +1,102 @@
+// One stream of notices for each client, which change feeds and live queries share.
+
+import {
+  type Client,
+  type CommitNotice,
+  type CommitStream,
+  type Database,
+  type DatabaseNotice,
+  originOf,
+} from '@quorumlite/client'
+import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+
+/** Its methods must not throw. The client has observed each position, so a `session` read sees it. */
+export interface CommitListener {
+  /** The database was created, changed or dropped. */
+  notice(notice: DatabaseNotice): void
+  /** A new stream has begun. Anything up to this position may have changed without a notice. */
+  gap(position: LogPosition): void
+  /** No more notices follow, for example because the client was closed, or its token revoked. */
+  failed(error: unknown): void
+}
+
+/** A new stream continues after these. */
+const GAP_CODES: ReadonlySet<ErrorCode> = new Set(['POSITION_TOO_OLD', 'TIMELINE_CHANGED'])
+
+const watches = new WeakMap<Client, CommitWatch>()
+
+/**
+ * Reports the commits of a database until it is disposed, and outlasts outages. Call it before the
+ * first read: each commit that the read lacks is then followed by a `notice` or a `gap`.
+ */
+export function watchCommits(db: Database, listener: CommitListener): Disposable {
+  const { client } = originOf(db)
+  let watch = watches.get(client)
+  if (!watch) watches.set(client, (watch = new CommitWatch(client)))
+  return watch.add(db.name, listener)
+}
+
+class CommitWatch {
+  readonly #client: Client
+  readonly #listeners = new Map<string, Set<CommitListener>>()
+  #stream: CommitStream<CommitNotice> | undefined
+  /** The only database of the stream. Undefined: it has all. */
+  #database: string | undefined
+
+  constructor(client: Client) {
+    this.#client = client
+  }
+
+  add(name: string, listener: CommitListener): Disposable {
+    const listeners = this.#listeners.get(name) ?? new Set()
+    this.#listeners.set(name, listeners.add(listener))
+    if (!this.#stream || (this.#database ?? name) !== name) this.#open()
+    return { [Symbol.dispose]: () => this.#remove(name, listener) }
+  }
+
+  #remove(name: string, listener: CommitListener): void {
+    const listeners = this.#listeners.get(name)
+    if (!listeners?.delete(listener)) return
+    if (listeners.size === 0) this.#listeners.delete(name)
+    if (this.#listeners.size === 0) this.#close()
+  }
+
+  #open(): void {
+    this.#close()
+    const [first, second] = this.#listeners.keys()
+    this.#database = second === undefined ? first : undefined
+    const options = { database: this.#database, pages: false, timeoutMs: Infinity } as const
+    this.#stream = this.#client.commits(options)
+    void this.#read(this.#stream)
+  }
+
+  #close(): void {
+    void this.#stream?.close()
+    this.#stream = undefined
+  }
+
+  async #read(stream: CommitStream<CommitNotice>): Promise<void> {
+    let hasBegun = false
+    try {
+      for await (const notice of stream) {
+        if (stream !== this.#stream) return
+        if (!hasBegun) for (const listener of this.#all()) listener.gap(notice.position)
+        hasBegun = true
+        if (notice.kind === 'progress') continue
+        for (const listener of this.#listeners.get(notice.name) ?? []) listener.notice(notice)
+      }
+    } catch (error) {
+      if (stream !== this.#stream) return
+      if (hasBegun && error instanceof QuorumliteError && GAP_CODES.has(error.code))
+        return this.#open()
+      const listeners = this.#all()
+      this.#listeners.clear()
+      this.#close()
+      for (const listener of listeners) listener.failed(error)
+    }
+  }
+
+  #all(): CommitListener[] {
+    return [...this.#listeners.values()].flatMap((listeners) => [...listeners])
+  }
+}

@@ -1,0 +1,4 @@
+// @quorumlite/feed: the change feed, its sinks, and live queries, on top of the driver.
+
+export type * from './change.ts'
+export type { ChangesOptions, ChangeStream } from './change-stream.ts'
