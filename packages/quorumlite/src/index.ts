@@ -178,6 +178,14 @@ export {
   type DryRunResult,
   type TableRows,
 } from './migrations/dry-run.ts'
+export {
+  type FailedDatabase,
+  migrateAll,
+  type MigrateAllOptions,
+  type MigrateAllProgress,
+  type MigrateAllResult,
+  type MigratedDatabase,
+} from './migrations/migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
 export type { HttpOptions } from './node-gateway.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'

@@ -6,8 +6,8 @@ import {
   type OperationOptions,
 } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { MigrationSource } from './load-migrations.ts'
-import { migrate, type MigrateOptions, type MigrateResult } from './migrate.ts'
+import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
+import { applyMissing, type MigrateOptions, type MigrateResult } from './migrate.ts'
 
 export interface DryRunOptions extends MigrateOptions {
   /** Default: the default database of the client. */
@@ -41,13 +41,26 @@ export async function dryRunMigrations(
   source: MigrationSource,
   { database = client.name, ...options }: DryRunOptions = {},
 ): Promise<DryRunResult> {
+  return applyToCopy(client, database, await loadMigrations(source), options)
+}
+
+export function isCopyOfDryRun(name: string): boolean {
+  return /^dry-run-[\da-f-]{36}$/.test(name)
+}
+
+export async function applyToCopy(
+  client: Client,
+  database: string,
+  migrations: readonly LoadedMigration[],
+  options: MigrateOptions,
+): Promise<DryRunResult> {
   const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = options
   const call = { timeoutMs, ...(signal && { signal }) }
   const copy = client.database(`dry-run-${randomUUID()}`)
   try {
     await client.copyDatabase(database, copy.name, call)
     const before = await countRows(copy, call)
-    const result = await migrate(copy, source, options)
+    const result = await applyMissing(copy, migrations, options)
     const after = await countRows(copy, call)
     const tables = [...new Set([...before.keys(), ...after.keys()])].toSorted().map((name) => ({
       name,

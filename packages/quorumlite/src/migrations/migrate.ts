@@ -47,11 +47,18 @@ export interface MigrateResult {
 export async function migrate(
   db: Database,
   source: MigrationSource,
-  { onApplied, baseline, ...given }: MigrateOptions = {},
+  options: MigrateOptions = {},
 ): Promise<MigrateResult> {
   checkDatabase(db)
+  return applyMissing(db, await loadMigrations(source), options)
+}
+
+export async function applyMissing(
+  db: Database,
+  migrations: readonly LoadedMigration[],
+  { onApplied, baseline, ...given }: MigrateOptions,
+): Promise<MigrateResult> {
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
-  const migrations = await loadMigrations(source)
   const applied: string[] = []
   let records = await readRecords(db, options)
   if (records.length === 0) {
@@ -84,7 +91,7 @@ export async function migrate(
   return { applied, version: records.filter(({ name }) => !isRepeatable(name)).length }
 }
 
-function upTo(baseline: string, migrations: readonly LoadedMigration[]): LoadedMigration[] {
+export function upTo(baseline: string, migrations: readonly LoadedMigration[]): LoadedMigration[] {
   if (baseline === 'none') return []
   const index = migrations.findIndex(({ name }) => name === baseline)
   if (index >= 0) return migrations.slice(0, index + 1)

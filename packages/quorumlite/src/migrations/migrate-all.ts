@@ -1,0 +1,183 @@
+import { type Client, MIGRATION_TIMEOUT_MS, type OperationOptions } from '@quorumlite/client'
+import { checkOptions, DATABASE_NAME_RULE, QuorumliteError, rule } from '@quorumlite/wire'
+import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
+import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
+import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
+
+/** `timeoutMs` applies to each migration of each database. Default: one hour. */
+export interface MigrateAllOptions extends OperationOptions {
+  /**
+   * Names, or a test of each name. Default: all that the client has a role for, which includes
+   * `main` and copies that were kept from before a migration.
+   */
+  readonly databases?: readonly string[] | ((name: string) => boolean)
+  /** How many databases are migrated at a time. Default: 4. */
+  readonly concurrency?: number
+  /** No further database is begun when this many have failed. Default: no limit. */
+  readonly stopAfterFailures?: number
+  /** As for `migrate`. A database without tables gets all migrations instead. */
+  readonly baseline?: string
+  /** Migrates a copy of each database, and drops it, as `dryRunMigrations` does. */
+  readonly dryRun?: boolean
+  /** Called when a database is done, has failed, or was dropped meanwhile. */
+  readonly onProgress?: (progress: MigrateAllProgress) => void
+}
+
+export interface MigrateAllProgress {
+  /** Databases that have ended, this one included. */
+  readonly done: number
+  /** It grows if databases are created meanwhile. */
+  readonly total: number
+  /** Undefined for a database that was dropped. */
+  readonly outcome: MigratedDatabase | FailedDatabase | undefined
+}
+
+export interface MigratedDatabase extends MigrateResult {
+  readonly database: string
+  /** Only in a dry run. */
+  readonly tables?: readonly TableRows[]
+}
+
+export interface FailedDatabase {
+  readonly database: string
+  /** The migrations that this call has applied before the one that failed. They stay applied. */
+  readonly applied: readonly string[]
+  readonly error: QuorumliteError
+}
+
+/** Each list is sorted by name. */
+export interface MigrateAllResult {
+  /** The databases that have all migrations now. `applied` is empty for those that had them already. */
+  readonly migrated: readonly MigratedDatabase[]
+  readonly failed: readonly FailedDatabase[]
+  /** The databases that were not begun, because of `stopAfterFailures`. */
+  readonly skipped: readonly string[]
+}
+
+export const CONCURRENCY = 4
+
+const NAMES_RULE = rule.array(DATABASE_NAME_RULE)
+const OPTIONS_RULE = rule.object<MigrateAllOptions>({
+  databases: rule.where(
+    'a list of names of databases, or a function',
+    (it) =>
+      typeof it === 'function' ||
+      (NAMES_RULE.accepts(it) && (it as unknown[]).every(DATABASE_NAME_RULE.accepts)),
+  ),
+  concurrency: rule.integer(1, 256),
+  stopAfterFailures: rule.integer(1),
+  baseline: rule.text,
+  dryRun: rule.boolean,
+  onProgress: rule.callback,
+  timeoutMs: rule.number(0),
+  signal: rule.signal,
+})
+
+/**
+ * Runs `migrate` on many databases, a few at a time. One that fails stops no other: look at `failed`.
+ *
+ * Each database records its own migrations. So another call continues where this one was stopped,
+ * and all processes of a service may call it at once. Databases that are created meanwhile are
+ * migrated too, since they may be copies of one that was not migrated yet.
+ *
+ * @throws QuorumliteError INVALID_MIGRATIONS if the source is wrong for any database; ABORTED,
+ *   CLOSED; the errors of `Client.databases`
+ * @example
+ * const { failed } = await migrateAll(client, './migrations', { databases: (name) => name.startsWith('tenant-') })
+ * for (const { database, error } of failed) console.error(`${database}: ${error.message}`)
+ */
+export async function migrateAll(
+  client: Client,
+  source: MigrationSource,
+  options: MigrateAllOptions = {},
+): Promise<MigrateAllResult> {
+  if (typeof client?.databases !== 'function') {
+    const hint = 'Pass the result of connect(), or `client` of the result of open().'
+    throw new QuorumliteError('INVALID_ARGUMENT', 'migrateAll needs a client', { hint })
+  }
+  checkOptions(options, OPTIONS_RULE)
+  const { concurrency = CONCURRENCY, stopAfterFailures = Infinity } = options
+  const migrations = await loadMigrations(source)
+  if (options.baseline !== undefined) upTo(options.baseline, migrations)
+
+  const outcomes = new Map<string, MigratedDatabase | FailedDatabase>()
+  const seen = new Set<number | string>()
+  const waiting: string[] = []
+  const errors: unknown[] = []
+  let done = 0
+  let failures = 0
+  let hasApplied = false
+
+  const mayContinue = (): boolean => failures < stopAfterFailures && errors.length === 0
+  async function work(): Promise<void> {
+    while (waiting.length > 0 && mayContinue()) {
+      const name = waiting.shift()!
+      const outcome = await migrateOne(client, name, migrations, options)
+      if (outcome) outcomes.set(name, outcome)
+      if (outcome && 'error' in outcome) failures++
+      if (outcome?.applied.length) hasApplied = true
+      options.onProgress?.({ done: ++done, total: seen.size, outcome })
+    }
+  }
+
+  do {
+    for (const { id, name } of await select(client, options)) {
+      if (!seen.has(id)) waiting.push(name)
+      seen.add(id)
+    }
+    hasApplied = false
+    // All workers end before an error is thrown, so that nothing runs after the call.
+    await Promise.all(
+      Array.from({ length: concurrency }, () => work().catch((e) => errors.push(e))),
+    )
+    if (errors.length > 0) throw errors[0]
+  } while (hasApplied && !options.dryRun && mayContinue())
+
+  const sorted = [...outcomes.keys()].toSorted().map((name) => outcomes.get(name)!)
+  return {
+    migrated: sorted.filter((it) => 'version' in it),
+    failed: sorted.filter((it) => 'error' in it),
+    skipped: waiting.toSorted(),
+  }
+}
+
+/** The id tells a database from an earlier one with its name. */
+async function select(
+  client: Client,
+  { databases = () => true, signal }: MigrateAllOptions,
+): Promise<{ id: number | string; name: string }[]> {
+  if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))
+  const all = await client.databases({ ...(signal && { signal }) })
+  return all.filter(({ name }) => !isCopyOfDryRun(name) && databases(name))
+}
+
+async function migrateOne(
+  client: Client,
+  database: string,
+  migrations: readonly LoadedMigration[],
+  { databases, baseline, dryRun, timeoutMs = MIGRATION_TIMEOUT_MS, signal }: MigrateAllOptions,
+): Promise<MigratedDatabase | FailedDatabase | undefined> {
+  const db = client.database(database)
+  const call = { timeoutMs, ...(signal && { signal }) }
+  const applied: string[] = []
+  try {
+    const hasBaseline = baseline !== undefined && (await db.query(FIND_TABLE, [], call)).length > 0
+    const options = {
+      ...call,
+      ...(hasBaseline && { baseline }),
+      onApplied: (name: string) => void applied.push(name),
+    }
+    const result = dryRun
+      ? await applyToCopy(client, database, migrations, options)
+      : await applyMissing(db, migrations, options)
+    return { database, ...result }
+  } catch (error) {
+    if (!(error instanceof QuorumliteError) || signal?.aborted || error.code === 'CLOSED')
+      throw error
+    if (error.code === 'DATABASE_NOT_FOUND' && !Array.isArray(databases)) return undefined
+    return { database, applied, error }
+  }
+}
+
+const FIND_TABLE =
+  "select 1 from sqlite_schema where type = 'table' and name not glob 'sqlite_*' limit 1"
