@@ -6,7 +6,7 @@ import { checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './body-reader.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
-import type { TokenClient } from './token-clients.ts'
+import type { TokenClient, TokenClients } from './token-clients.ts'
 
 /** The variables are set by `authenticate`. The bindings are missing in `gateway.fetch()`. */
 export interface GatewayEnv {
@@ -34,7 +34,10 @@ export interface GatewayContext {
   readonly database: string
   /** Refuses a request without a token that the cluster accepts. */
   readonly authenticate: MiddlewareHandler<GatewayEnv>
-  /** Aborted when the gateway begins to close. Responses that have no end must stop then. */
+  readonly clients: TokenClients
+  /** Aborted when its server waits for the requests in progress. Responses that have no end must stop then. */
+  readonly draining: AbortSignal
+  /** Aborted when the gateway begins to close. */
   readonly closing: AbortSignal
 }
 

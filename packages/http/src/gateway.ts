@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import { checkOptions, rule } from '@quorumlite/wire'
@@ -36,6 +37,12 @@ export interface Gateway extends AsyncDisposable {
  * https.createServer({ cert, key }, gateway.listener).listen(4180)
  */
 export function createGateway(options: GatewayOptions): Gateway {
+  return createDrainedGateway(options, new AbortController())
+}
+
+/** As `createGateway`. A server aborts `draining` before it waits for the responses in progress. */
+export function createDrainedGateway(options: GatewayOptions, draining: AbortController): Gateway {
+  setMaxListeners(0, draining.signal)
   checkOptions(options, rule.object(GATEWAY_RULES))
   const limits = limitsOf(options)
   const clients = new TokenClients(options, limits)
@@ -45,11 +52,14 @@ export function createGateway(options: GatewayOptions): Gateway {
     limits,
     database: options.database ?? 'main',
     authenticate: createAuthentication(clients, limits, options.trustProxy ?? false),
+    clients,
+    draining: draining.signal,
     closing: closing.signal,
   })
   // By default the library replaces the classes Request and Response of the whole process.
   const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false })
   const close = (): Promise<void> => {
+    draining.abort()
     closing.abort()
     return clients.close()
   }

@@ -26,6 +26,8 @@ export interface GatewayLimits {
   readonly streamIdleMs: number
   /** The time after which a transaction that holds the writer is rolled back without a request. Default: 10 s. */
   readonly transactionIdleMs: number
+  /** Streams of server-sent events of one token. Default: 256. */
+  readonly eventStreamsPerTokenMax: number
   /** Open connections to the server of `serveGateway`, and unanswered requests of one token. Default: 4,096. */
   readonly connectionsMax: number
 }
@@ -42,6 +44,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   streamsPerTokenMax: 256,
   streamIdleMs: 60_000,
   transactionIdleMs: 10_000,
+  eventStreamsPerTokenMax: 256,
   connectionsMax: 4096,
 }
 

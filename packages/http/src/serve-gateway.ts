@@ -12,7 +12,7 @@ import {
   rule,
 } from '@quorumlite/wire'
 import { Certificate, TLS_RULE, type TlsOptions } from './certificate.ts'
-import { createGateway, type Gateway } from './gateway.ts'
+import { createDrainedGateway, type Gateway } from './gateway.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
 
 export interface ListenOptions {
@@ -79,10 +79,12 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
     throw new OptionError('listen', problem)
   }
   const certificate = tls && (await Certificate.load(tls, options.logger))
-  const gateway = createGateway(gatewayOptions)
+  const draining = new AbortController()
+  const gateway = createDrainedGateway(gatewayOptions, draining)
   const server = createHttpServer(gateway, certificate, options)
   const stop = async (drainMs: number): Promise<void> => {
     certificate?.close()
+    draining.abort()
     await drain(server, drainMs)
     server.closeAllConnections()
     await gateway.close()

@@ -21,6 +21,8 @@ export interface TokenClient extends BodyAccount {
   readonly transport: Dialer | undefined
   /** Requests and streams that use the client. */
   users: number
+  /** Those of them that are streams of server-sent events. */
+  eventStreams: number
   usedAtMs: number
 }
 
@@ -129,7 +131,15 @@ export class TokenClients {
         signal: login.signal,
         ...(transport && { transport }),
       })
-      return { token, client, transport, users: 0, usedAtMs: systemClock.nowMs(), bodyBytes: 0 }
+      return {
+        token,
+        client,
+        transport,
+        users: 0,
+        eventStreams: 0,
+        usedAtMs: systemClock.nowMs(),
+        bodyBytes: 0,
+      }
     } catch (error) {
       await transport?.close()
       // The errors of the driver name the addresses of nodes, and this caller is not known yet.

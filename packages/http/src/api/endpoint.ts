@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import type { BodyReader } from '../body-reader.ts'
 import type { GatewayContext, RequestContext } from '../context.ts'
 import { badRequest } from '../http-error.ts'
+import { type OpenEvents, respondEvents } from './event-stream.ts'
 
 /** Stands for a body that is an SQLite file. */
 export const FILE = 'application/vnd.sqlite3'
@@ -11,8 +12,15 @@ export const FILE = 'application/vnd.sqlite3'
 type Schema = v.GenericSchema<unknown, unknown>
 export type QuerySchema = v.ObjectSchema<v.ObjectEntries, undefined>
 
+type AnyResult = Schema | typeof FILE | Events
+
+/** Stands for a stream of server-sent events, with the schema of their data. */
+export interface Events {
+  readonly events: Schema
+}
+
 /** What OpenAPI says of an endpoint. The same schemas check its requests and type its responses. */
-export interface Description<Body = Schema, Query = QuerySchema, Result = Schema | typeof FILE> {
+export interface Description<Body = Schema, Query = QuerySchema, Result = AnyResult> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   /** Below `/api`, with `:name` for a variable segment. */
   readonly path: string
@@ -37,16 +45,18 @@ export interface Call<Body, Query> {
   readonly signal: AbortSignal
   readonly timeLimit: OperationOptions
   readonly param: (name: string) => string
+  readonly header: (name: string) => string | undefined
   readonly query: Query
   readonly body: Body
   readonly file: BodyReader
+  readonly respondEvents: (open: OpenEvents) => Promise<Response>
   readonly gateway: GatewayContext
 }
 
 type Output<Result> = Result extends Schema ? v.InferOutput<Result> : Response
 
 export function endpoint<
-  Result extends Schema | typeof FILE,
+  Result extends AnyResult,
   Body extends Schema = v.UndefinedSchema<undefined>,
   Query extends QuerySchema = v.ObjectSchema<Record<never, never>, undefined>,
 >(
@@ -66,9 +76,11 @@ export function endpoint<
       signal: c.req.raw.signal,
       timeLimit: { timeoutMs: gateway.limits.timeoutMs },
       param: (name) => c.req.param(name)!,
+      header: (name) => c.req.header(name),
       query: parsed.output,
       body: typeof body === 'object' ? await c.var.body.json(body) : undefined,
       file: c.var.body,
+      respondEvents: (open) => respondEvents(c, gateway, open),
       gateway,
     })
     return result instanceof Response

@@ -1,6 +1,7 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import * as v from 'valibot'
 import { type Description, FILE } from './endpoint.ts'
+import { EVENTS } from './event-stream.ts'
 
 const Failure = v.object({
   code: v.pipe(v.string(), v.description('Stable. docs/errors.md lists the codes.')),
@@ -61,8 +62,10 @@ function toOperation(endpoint: Description): object {
   }
 }
 
-function toContent(body: v.GenericSchema | typeof FILE): object {
-  return body === FILE ? { [FILE]: {} } : { 'application/json': { schema: toSchema(body) } }
+function toContent(body: Description['result']): object {
+  if (body === FILE) return { [FILE]: {} }
+  if ('events' in body) return { [EVENTS]: { schema: toSchema(body.events) } }
+  return { 'application/json': { schema: toSchema(body) } }
 }
 
 function toSchema(schema: v.GenericSchema): object {
