@@ -37,6 +37,7 @@ export type {
   ConsistencyLevel,
   CopyDatabaseOptions,
   CreateDatabaseOptions,
+  DescribeOptions,
   DropDatabaseOptions,
   ExecuteManyOptions,
   ExecuteOptions,
@@ -83,12 +84,14 @@ export { connect } from './connect.ts'
 export { type Real, real } from '@quorumlite/wire'
 
 // For the other packages of quorumlite, which do not export these again.
-export { CLIENT_RULES } from './api/check-options.ts'
-export { toRow } from './encoding/decode-result.ts'
+export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
+export { toRow, toRows } from './encoding/decode-result.ts'
+export { encodeQuery } from './encoding/encode-statement.ts'
 export { MIGRATION_TIMEOUT_MS } from './limits.ts'
 export {
   accessRequestsOf,
   administer,
+  type DatabaseOrigin,
   nodeRequestsOf,
   originOf,
   queryInProcess,

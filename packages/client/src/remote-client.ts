@@ -69,7 +69,7 @@ export interface RemoteClientOptions extends ClientContext {
   readonly ownTransport: Dialer | undefined
 }
 
-const CLIENTS = new WeakMap<ClientContext, Client>()
+const CLIENTS = new WeakMap<ClientContext, RemoteClient>()
 
 /** The client, which is also its default database. */
 export class RemoteClient extends RemoteDatabase implements Client {
@@ -256,6 +256,19 @@ export class RemoteClient extends RemoteDatabase implements Client {
     await this.close()
   }
 
+  background(): BackgroundReads {
+    const reads = this.context.reads.inBackground()
+    const context = { ...this.context, reads }
+    return {
+      database: (name) => new RemoteDatabase(name, context),
+      notices: (options) =>
+        openCommitStream(
+          { ...this.#feedContext(), reads },
+          { ...options, pages: false },
+        ) as CommitStream<CommitNotice>,
+    }
+  }
+
   #feedContext(): FeedContext {
     const { reads, router, topology } = this.#options
     const timeoutsOf: FeedContext['timeoutsOf'] = (options) => this.streamTimeouts(options)
@@ -341,9 +354,16 @@ export function accessRequestsOf(
   return client
 }
 
+/** Reads that do not take the client's one TIMELINE_CHANGED away from the application. */
+export interface BackgroundReads {
+  database(name: string): Pick<Database, 'query' | 'describe'>
+  notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
+}
+
 /** The client of a database, with its settings. */
 export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
   readonly client: Client
+  readonly background: BackgroundReads
 }
 
 /**
@@ -358,7 +378,8 @@ export function originOf(database: Database): DatabaseOrigin {
     const message = 'expected a database of open() or connect(), such as ql.db or a client'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
-  return { client, clock: context.clock, integers: context.integers, timeoutMs: context.timeoutMs }
+  const { clock, integers, timeoutMs } = context
+  return { client, background: client.background(), clock, integers, timeoutMs }
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

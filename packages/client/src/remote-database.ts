@@ -15,12 +15,12 @@ import type { Database } from './api/database.ts'
 import type {
   BeginOptions,
   ChunkedReadOptions,
+  DescribeOptions,
   ExecuteManyOptions,
   ExecuteOptions,
   ExportOptions,
   OperationOptions,
   QueryOptions,
-  ReadOptions,
   RowOptions,
   StreamOptions,
   TransactionOptions,
@@ -200,16 +200,14 @@ export class RemoteDatabase implements Database {
     )
   }
 
-  async describe(
-    sql: string,
-    options: OperationOptions & ReadOptions = {},
-  ): Promise<StatementDescription> {
+  async describe(sql: string, options: DescribeOptions = {}): Promise<StatementDescription> {
     using deadline = this.createDeadline(options)
     try {
-      const statement = { ...encodeStatement(sql), describe: true }
+      const { tables: describeTables = false } = options
+      const statement = { ...encodeStatement(sql), describe: true, describeTables }
       const format = this.toQueryFormat({})
       const [row] = await this.context.reads.query(this.name, statement, options, format, deadline)
-      return toDescription(row?.['description'])
+      return toDescription(row?.['description'], describeTables)
     } catch (error) {
       throw callError(error, this.context, sql)
     }

@@ -6,6 +6,7 @@ import {
   type CommitStream,
   type Database,
   type DatabaseNotice,
+  type DatabaseOrigin,
   originOf,
 } from '@quorumlite/client'
 import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/wire'
@@ -14,10 +15,18 @@ import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/w
 export interface CommitListener {
   /** The database was created, changed or dropped. */
   notice(notice: DatabaseNotice): void
-  /** A new stream has begun. Anything up to this position may have changed without a notice. */
+  /**
+   * The stream has begun, or is on another connection. Anything up to this position may have changed
+   * without a notice, also the right to read: a stream of all databases just leaves one out then.
+   */
   gap(position: LogPosition): void
   /** No more notices follow, for example because the client was closed, or its token revoked. */
   failed(error: unknown): void
+}
+
+export interface CommitSubscription extends Disposable {
+  /** By the client's clock, when a node has last sent something: once a second or more. Undefined before the first `gap`. */
+  readonly heardAtMs: number | undefined
 }
 
 /** A new stream continues after these. */
@@ -29,29 +38,37 @@ const watches = new WeakMap<Client, CommitWatch>()
  * Reports the commits of a database until it is disposed, and outlasts outages. Call it before the
  * first read: each commit that the read lacks is then followed by a `notice` or a `gap`.
  */
-export function watchCommits(db: Database, listener: CommitListener): Disposable {
-  const { client } = originOf(db)
+export function watchCommits(db: Database, listener: CommitListener): CommitSubscription {
+  const origin = originOf(db)
+  const { client } = origin
   let watch = watches.get(client)
-  if (!watch) watches.set(client, (watch = new CommitWatch(client)))
+  if (!watch) watches.set(client, (watch = new CommitWatch(origin)))
   return watch.add(db.name, listener)
 }
 
 class CommitWatch {
-  readonly #client: Client
+  readonly #origin: DatabaseOrigin
   readonly #listeners = new Map<string, Set<CommitListener>>()
   #stream: CommitStream<CommitNotice> | undefined
   /** The only database of the stream. Undefined: it has all. */
   #database: string | undefined
+  #heardAtMs: number | undefined
 
-  constructor(client: Client) {
-    this.#client = client
+  constructor(origin: DatabaseOrigin) {
+    this.#origin = origin
   }
 
-  add(name: string, listener: CommitListener): Disposable {
+  add(name: string, listener: CommitListener): CommitSubscription {
     const listeners = this.#listeners.get(name) ?? new Set()
     this.#listeners.set(name, listeners.add(listener))
     if (!this.#stream || (this.#database ?? name) !== name) this.#open()
-    return { [Symbol.dispose]: () => this.#remove(name, listener) }
+    const heardAtMs = (): number | undefined => this.#heardAtMs
+    return {
+      get heardAtMs() {
+        return heardAtMs()
+      },
+      [Symbol.dispose]: () => this.#remove(name, listener),
+    }
   }
 
   #remove(name: string, listener: CommitListener): void {
@@ -62,26 +79,31 @@ class CommitWatch {
   }
 
   #open(): void {
-    this.#close()
+    void this.#stream?.close()
     const [first, second] = this.#listeners.keys()
     this.#database = second === undefined ? first : undefined
-    const options = { database: this.#database, pages: false, timeoutMs: Infinity } as const
-    this.#stream = this.#client.commits(options)
-    void this.#read(this.#stream)
+    void this.#read()
   }
 
   #close(): void {
     void this.#stream?.close()
-    this.#stream = undefined
+    this.#stream = this.#heardAtMs = undefined
   }
 
-  async #read(stream: CommitStream<CommitNotice>): Promise<void> {
+  async #read(): Promise<void> {
+    const { background, clock } = this.#origin
     let hasBegun = false
+    let isGap = true
+    const onResume = (): void => void (isGap = true)
+    const stream = background.notices({ database: this.#database, timeoutMs: Infinity, onResume })
+    this.#stream = stream
     try {
       for await (const notice of stream) {
         if (stream !== this.#stream) return
-        if (!hasBegun) for (const listener of this.#all()) listener.gap(notice.position)
+        this.#heardAtMs = clock.nowMs()
+        if (isGap) for (const listener of this.#all()) listener.gap(notice.position)
         hasBegun = true
+        isGap = false
         if (notice.kind === 'progress') continue
         for (const listener of this.#listeners.get(notice.name) ?? []) listener.notice(notice)
       }

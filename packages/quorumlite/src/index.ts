@@ -46,6 +46,7 @@ export {
   type Database,
   type DatabaseInfo,
   type DropDatabaseOptions,
+  type DescribeOptions,
   type ExecuteManyOptions,
   type ExecuteManyResult,
   type ExecuteOptions,
@@ -125,6 +126,7 @@ export type {
   TableInfo,
   UpdateChange,
 } from '@quorumlite/feed'
+export { type LiveQuery, liveQuery, type LiveQueryOptions } from '@quorumlite/feed'
 export type {
   AuditEvent,
   LimitOptions,

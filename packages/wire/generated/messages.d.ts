@@ -295,6 +295,8 @@ export interface Statement {
    * encoded StatementDescription. From protocol 4 on.
    */
   readonly describe?: boolean | undefined
+  /** With `describe`: the description has `tables`. */
+  readonly describeTables?: boolean | undefined
   /**
    * In a step, and in the first statement of a write: the request fails if the cells of all its
    * results take more. 0: the driver takes only a result that fits into one frame. Nodes ignore it
@@ -310,6 +312,8 @@ export interface StatementDescription {
   /** By position, with their prefixes. Empty for a plain `?`. */
   readonly parameters: readonly string[]
   readonly readOnly: boolean
+  /** Those on which the result depends, as in a Commit. Absent: any. */
+  readonly tables?: string | undefined
 }
 
 export declare const StatementDescription: MessageCodec<StatementDescription>
@@ -1185,6 +1189,8 @@ export interface CommitRecord {
   readonly draftOf: number
   /** The source of a copy, the adopted draft, or the discarded ones. */
   readonly others: readonly number[]
+  /** Of a notice 'changed': as in a Commit, for all commits that it stands for. */
+  readonly tables?: string | undefined
 }
 
 export declare const CommitRecord: MessageCodec<CommitRecord>
@@ -1647,6 +1653,11 @@ export interface Commit {
    * ResultList.
    */
   readonly count: number
+  /**
+   * The tables whose rows it may have changed; a NUL follows each name. Absent: it may have changed
+   * anything, also the schema. From cluster version 3 on.
+   */
+  readonly tables?: string | undefined
 }
 
 export declare const Commit: MessageCodec<Commit>

@@ -2021,6 +2021,7 @@ export const Statement = {
     if (m.parameters != null) Parameters.encode(m.parameters, w.uint32(18).fork(), q + 1).ldelim()
     if (m.columnTypes != null && m.columnTypes !== false) w.uint32(24).bool(m.columnTypes)
     if (m.describe != null && m.describe !== false) w.uint32(32).bool(m.describe)
+    if (m.describeTables != null && m.describeTables !== false) w.uint32(40).bool(m.describeTables)
     if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
@@ -2070,6 +2071,12 @@ export const Statement = {
           else delete m.describe
           continue
         }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.describeTables = v
+          else delete m.describeTables
+          continue
+        }
         case 15: {
           if (u !== 0) break
           if ((v = r.uint32())) m.rowsBytesMax = v
@@ -2093,7 +2100,7 @@ export const Statement = {
 }
 
 export const StatementDescription = {
-  create: () => ({ columns: [], parameters: [], readOnly: false }),
+  create: () => ({ columns: [], parameters: [], readOnly: false, tables: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -2106,6 +2113,7 @@ export const StatementDescription = {
       for (var i = 0; i < m.parameters.length; ++i) w.uint32(18).string(m.parameters[i])
     }
     if (m.readOnly != null && m.readOnly !== false) w.uint32(24).bool(m.readOnly)
+    if (m.tables != null) w.uint32(34).string(m.tables)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2147,6 +2155,12 @@ export const StatementDescription = {
           if (u !== 0) break
           if ((v = r.bool())) m.readOnly = v
           else m.readOnly = false
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.tables = r.stringVerify()
+
           continue
         }
       }
@@ -8303,6 +8317,7 @@ export const CommitRecord = {
     database: undefined,
     draftOf: 0,
     others: [],
+    tables: undefined,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -8342,6 +8357,7 @@ export const CommitRecord = {
     if (m.others != null && m.others.length) {
       w.uint32(82).uint64s(m.others)
     }
+    if (m.tables != null) w.uint32(90).string(m.tables)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -8430,6 +8446,12 @@ export const CommitRecord = {
           if (u !== 0) break
           if (!(m.others && m.others.length)) m.others = []
           m.others.push(r.uint64())
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          m.tables = r.stringVerify()
+
           continue
         }
       }
@@ -11673,6 +11695,7 @@ export const Commit = {
     fragments: 0,
     commitId: 0,
     count: 0,
+    tables: undefined,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -11702,6 +11725,7 @@ export const Commit = {
     )
       w.uint32(64).uint64(m.commitId)
     if (m.count != null && m.count !== 0) w.uint32(72).uint32(m.count)
+    if (m.tables != null) w.uint32(82).string(m.tables)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -11778,6 +11802,12 @@ export const Commit = {
           if (u !== 0) break
           if ((v = r.uint32())) m.count = v
           else m.count = 0
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          m.tables = r.stringVerify()
+
           continue
         }
       }

@@ -35,6 +35,9 @@ export const DRAFTS_CLUSTER_VERSION = 3
 /** From this version on, entries have the time of their leader. */
 export const ENTRY_TIMES_CLUSTER_VERSION = 3
 
+/** From this version on, commits name the tables that they have written. */
+export const WRITTEN_TABLES_CLUSTER_VERSION = 3
+
 /** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
 export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 

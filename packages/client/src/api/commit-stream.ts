@@ -28,6 +28,11 @@ export interface CommitStreamOptions {
   readonly signal?: AbortSignal
   /** Chunks of up to 256 KiB that are sent ahead of the reader, and kept in memory. 1 to 64; default: 8. */
   readonly window?: number
+  /**
+   * Called when the stream continues on another connection. No event is lost by that, but the
+   * rights of the client may have changed.
+   */
+  readonly onResume?: () => void
 }
 
 /**
@@ -161,4 +166,11 @@ export interface DatabaseNotice extends EventPosition {
   readonly name: string
   /** The number of its commits up to this position. */
   readonly sequence: number
+  /**
+   * Of `changed`: the tables whose rows may have changed since the notice before it, also through
+   * triggers and foreign keys. A virtual table stands for its shadow tables, and tables that SQLite
+   * or quorumlite maintain are left out. Null if anything may have changed: after a change of the
+   * schema, a load or a very large commit, before cluster version 3, and for the other kinds.
+   */
+  readonly tables: readonly string[] | null
 }

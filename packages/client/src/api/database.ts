@@ -1,12 +1,12 @@
 import type { LogPosition, SqlParameters, SqlValue } from '@quorumlite/wire'
 import type {
   BeginOptions,
+  DescribeOptions,
   ExecuteManyOptions,
   ExecuteOptions,
   ExportOptions,
   OperationOptions,
   QueryOptions,
-  ReadOptions,
   StreamOptions,
   TransactionOptions,
 } from './options.ts'
@@ -137,7 +137,7 @@ export interface Database {
    * const { columns, parameters, readOnly } = await db.describe('select id from account where owner = :owner')
    * // [{ name: 'id', type: 'INTEGER', table: 'account', column: 'id' }], [':owner'], true
    */
-  describe(sql: string, options?: OperationOptions & ReadOptions): Promise<StatementDescription>
+  describe(sql: string, options?: DescribeOptions): Promise<StatementDescription>
 
   /**
    * A snapshot of the whole database as an SQLite file. Writers are not blocked.

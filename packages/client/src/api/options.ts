@@ -120,6 +120,11 @@ export interface QueryOptions extends OperationOptions, ReadOptions, AttachOptio
   readonly rowsBytesMax?: number
 }
 
+export interface DescribeOptions extends OperationOptions, ReadOptions, AttachOptions {
+  /** Adds `tables` to the description. */
+  readonly tables?: boolean
+}
+
 export interface ChunkedReadOptions extends ReadOptions {
   /**
    * The time limit for each chunk, in milliseconds. The time that the reader needs does not count.

@@ -27,6 +27,11 @@ export interface StatementDescription {
   readonly parameters: readonly (string | null)[]
   /** Whether `query()` can run it. */
   readonly readOnly: boolean
+  /**
+   * With the option `tables`: those whose rows the result of a query depends on, also through views
+   * and virtual tables. Null if any commit may change it, and for a statement that writes.
+   */
+  readonly tables?: readonly string[] | null
 }
 
 /** The rows of a query: an array with additional properties, which are not enumerable. */

@@ -4,6 +4,7 @@ import {
   decodeDescription,
   decodeRows,
   failureToError,
+  fromTableList,
   type IntegerMode,
   type LogPosition,
   malformed,
@@ -79,9 +80,12 @@ export function toColumnTypes(types: readonly string[]): ColumnTypes {
 }
 
 /** Decodes the only value of the result of `describe`. @throws QuorumliteError MALFORMED */
-export function toDescription(value: SqlValue | undefined): StatementDescription {
+export function toDescription(
+  value: SqlValue | undefined,
+  hasTables: boolean = false,
+): StatementDescription {
   if (!isUint8Array(value)) throw malformed('the description of a statement is missing')
-  const { columns, parameters, readOnly } = decodeDescription(value)
+  const { columns, parameters, readOnly, tables } = decodeDescription(value)
   return {
     columns: columns.map(({ name, type, table, column }) => ({
       name,
@@ -91,6 +95,7 @@ export function toDescription(value: SqlValue | undefined): StatementDescription
     })),
     parameters: parameters.map((name) => name || null),
     readOnly,
+    ...(hasTables && { tables: tables === undefined ? null : fromTableList(tables) }),
   }
 }
 

@@ -48,11 +48,12 @@ const SINCE_RULE = rule.where(
 
 export function openCommitStream(
   context: FeedContext,
-  { after, database, pages = true, ...call }: CommitStreamOptions,
+  { after, database, pages = true, onResume, ...call }: CommitStreamOptions,
 ): RemoteCommitStream {
   const timeouts = context.timeoutsOf(call)
   checkOption('after', after, POSITION_RULE)
   checkOption('pages', pages, rule.boolean)
+  checkOption('onResume', onResume, rule.callback)
   if (database !== undefined) checkDatabaseName(database)
   const { reads, router } = context
   const { readFrom, window = STREAM_WINDOW } = call
@@ -80,7 +81,8 @@ export function openCommitStream(
     })
   const canMove = (error: unknown): boolean =>
     error instanceof QuorumliteError && !FINAL_CODES.has(error.code)
-  return new RemoteCommitStream({ after, pages, open, canMove, observe: (it) => reads.observe(it) })
+  const observe = (position: LogPosition): LogPosition => reads.observe(position)
+  return new RemoteCommitStream({ after, pages, open, canMove, observe, onResume })
 }
 
 export function openPageStream(

@@ -2,6 +2,7 @@ import {
   checksumAt,
   type CommitRecord,
   type CommitsChunk,
+  fromTableList,
   type LogPosition,
   malformed,
   QuorumliteError,
@@ -21,6 +22,7 @@ export interface CommitSource {
   /** Whether another node may continue after this error of one that has served the stream. */
   readonly canMove: (error: unknown) => boolean
   readonly observe: (position: LogPosition) => LogPosition
+  readonly onResume: (() => void) | undefined
 }
 
 /** In an encoded commit: see docs/formats.md. */
@@ -66,7 +68,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
   async *#events(): AsyncGenerator<CommitEvent | CommitNotice, undefined> {
     let fragments: Uint8Array[] = []
     try {
-      for (let isServed = false; ;) {
+      for (let isServed = false, hasMoved = false; ;) {
         let chunk: CommitsChunk
         try {
           chunk = (await this.#chunks.peek())!
@@ -74,9 +76,10 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
           if (this.#isClosed) return undefined
           if (!isServed || this.#chunks.reason || !this.#source.canMove(error)) throw error
           this.#chunks = this.#source.open(this.#after)
-          ;[isServed, fragments] = [false, []]
+          ;[isServed, hasMoved, fragments] = [false, true, []]
           continue
         }
+        if (hasMoved && !isServed) this.#source.onResume?.()
         isServed = true
         this.#chunks.consume()
         const end = this.#source.observe(chunk.position)
@@ -101,7 +104,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
   ): CommitEvent | CommitNotice {
     const { kind, timeMs, databaseId, sequence, name, others } = record
     if (!this.#source.pages && (kind === 'created' || kind === 'changed' || kind === 'dropped'))
-      return { kind, position, timeMs, databaseId, name, sequence }
+      return { kind, position, timeMs, databaseId, name, sequence, tables: tablesOf(record) }
     if (kind === 'commit') {
       const data = joinCommit(record.data, fragments)
       const pageCount = readUint32(data, PAGE_COUNT_AT)
@@ -119,6 +122,10 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
     if (kind === 'dropped') return { kind, ...event }
     throw malformed(`an event has the unknown kind '${kind}'`)
   }
+}
+
+function tablesOf({ tables }: CommitRecord): string[] | null {
+  return tables === undefined ? null : fromTableList(tables)
 }
 
 /** The header of a fragmented commit counts all its records and bytes already. */

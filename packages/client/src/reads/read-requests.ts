@@ -43,11 +43,19 @@ export class ReadRequests {
   readonly #router: Router
   readonly #positions: PositionTracker
   readonly #topology: ClusterTopology
+  #reportsLoss = true
 
   constructor(router: Router, positions: PositionTracker, topology: ClusterTopology) {
     this.#router = router
     this.#positions = positions
     this.#topology = topology
+  }
+
+  /** For reads that the application does not await: they leave `throwIfLost` to its next call. */
+  inBackground(): ReadRequests {
+    const reads = new ReadRequests(this.#router, this.#positions, this.#topology)
+    reads.#reportsLoss = false
+    return reads
   }
 
   requirement({ consistency, position, maxStalenessMs }: ReadOptions): ReadRequirement {
@@ -124,7 +132,7 @@ export class ReadRequests {
 
   /** @throws QuorumliteError TIMELINE_CHANGED, once after a recovery that may have lost what this client has seen */
   throwIfLost(): void {
-    const loss = this.#positions.takeLoss()
+    const loss = this.#reportsLoss && this.#positions.takeLoss()
     if (loss) throw loss
   }
 

@@ -1,0 +1,152 @@
+import {
+  type AttachOptions,
+  type Database,
+  type ReadFrom,
+  type Row,
+  type RowOptions,
+  type Rows,
+  type StatementInput,
+  toRow,
+  toRows,
+} from '@quorumlite/client'
+import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { defineQuery, type QueryDefinition } from './query-definition.ts'
+import { joinQuery, type QueryReader, type ValueRows } from './shared-query.ts'
+
+export interface LiveQueryOptions extends RowOptions, AttachOptions {
+  /** The node that runs the query. Default: as for {@link Database.query}. */
+  readonly readFrom?: ReadFrom
+  /** The time limit of each run, in milliseconds. Default: the client's. */
+  readonly timeoutMs?: number
+  /** Default: as in the options of `connect`. */
+  readonly rowsBytesMax?: number
+  /**
+   * Ends the query with STALE if the cluster could not confirm its last result for so long, in
+   * milliseconds. At least 3,000. Default: no limit, it outlasts any outage.
+   */
+  readonly maxStalenessMs?: number
+  /** Ends the query with ABORTED. */
+  readonly signal?: AbortSignal
+}
+
+/** The results of a query, without an end. It can be read once; leaving the loop ends it. */
+export interface LiveQuery<T = Row> extends AsyncIterable<Rows<T>, undefined>, AsyncDisposable {
+  /** A loop that waits for a result ends without an error. Idempotent. */
+  close(): Promise<void>
+}
+
+/** With `values: true`, each row is an array in the order of the columns. */
+export function liveQuery(
+  db: Database,
+  statement: StatementInput,
+  params: SqlParameters | undefined,
+  options: LiveQueryOptions & { readonly values: true },
+): LiveQuery<SqlValue[]>
+/**
+ * Yields the rows of a query, and again whenever a commit of any process has changed them.
+ *
+ * Each result is complete, and was read linearizably. A loop that is slow gets the latest result,
+ * and skips those before it. The query runs again only after a commit that may have written one of
+ * its tables, and equal queries of a client share their runs. After its first result it outlasts
+ * failovers and outages.
+ *
+ * @throws QuorumliteError at once for invalid arguments. In the loop: the errors of
+ * {@link Database.query}, such as STATEMENT_REFUSED for a write; later SQL_ERROR if a table was
+ * dropped, DATABASE_NOT_FOUND, PERMISSION_DENIED, TIMEOUT if the query has become too slow, CLOSED
+ * @example
+ * for await (const jobs of liveQuery(db, 'select * from job where state = ?', ['new'])) show(jobs)
+ */
+export function liveQuery<T = Row>(
+  db: Database,
+  statement: StatementInput,
+  params?: SqlParameters,
+  options?: LiveQueryOptions,
+): LiveQuery<T>
+export function liveQuery(
+  db: Database,
+  statement: StatementInput,
+  params?: SqlParameters,
+  options: LiveQueryOptions = {},
+): LiveQuery<unknown> {
+  return new LiveResults(defineQuery(db, statement, params, options), options)
+}
+
+const DONE = { done: true, value: undefined } as const
+
+/** Not a generator, whose `return` would wait for the next result. */
+class LiveResults implements LiveQuery<unknown> {
+  readonly #definition: QueryDefinition
+  readonly #asValues: boolean
+  readonly #signal: AbortSignal | undefined
+  #reader: QueryReader | undefined
+  #isRead = false
+  #isClosed = false
+  /** Calls of `next` are answered in their order. */
+  #lastCall: Promise<unknown> = Promise.resolve()
+
+  constructor(definition: QueryDefinition, { values = false, signal }: LiveQueryOptions) {
+    this.#definition = definition
+    this.#asValues = values
+    this.#signal = signal
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Rows<unknown>, undefined> {
+    if (this.#isRead)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a live query can be read only once')
+    this.#isRead = true
+    return {
+      next: () => {
+        const call = this.#lastCall.then(() => this.#next())
+        this.#lastCall = call.catch(() => undefined)
+        return call
+      },
+      return: () => this.close().then(() => DONE),
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    this.#leave()
+    return Promise.resolve()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #next(): Promise<IteratorResult<Rows<unknown>, undefined>> {
+    if (this.#isClosed) return DONE
+    try {
+      const rows = this.#signal?.aborted ? undefined : await this.#join().next()
+      if (this.#isClosed) return DONE
+      if (rows) return { done: false, value: this.#copy(rows) }
+      const cause: unknown = this.#signal?.reason
+      throw new QuorumliteError('ABORTED', 'the live query was aborted', { cause })
+    } catch (error) {
+      void this.close()
+      throw error
+    }
+  }
+
+  #join(): QueryReader {
+    if (!this.#reader) this.#signal?.addEventListener('abort', this.#leave)
+    return (this.#reader ??= joinQuery(this.#definition))
+  }
+
+  readonly #leave = (): void => {
+    this.#signal?.removeEventListener('abort', this.#leave)
+    this.#reader?.leave()
+  }
+
+  /** The caller may change what it gets, for example sort it. */
+  #copy(rows: ValueRows): Rows<unknown> {
+    const { position, nodeId } = rows
+    const columns = [...rows.columns]
+    const copies = rows.map((row) => {
+      const values = row.map((it) => (it instanceof Uint8Array ? new Uint8Array(it) : it))
+      return this.#asValues ? values : toRow(columns, values)
+    })
+    const columnTypes = rows.columnTypes?.map((type) => type ?? '')
+    return toRows(copies, { columns, columnTypes, position, nodeId })
+  }
+}
