@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 17                   /* changes when a signature or a layout below does */
+#define QL_ABI 18                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -367,6 +367,11 @@ int QL_EXPORT(ql_conn_set)(sqlite3 *conn, uint32_t setting, int on);
 ** last_insert_rowid() keeps its value. */
 void QL_EXPORT(ql_conn_next_statement)(sqlite3 *conn);
 
+/* The tables whose rows the statements may write that were compiled since the last call, or since the last ql_prepare began.
+** Sets `names` to their names, each followed by a 0, and returns their bytes; -1 if they may write anything. Leaves out temporary
+** tables, and what is compiled with QL_PROFILE_INTERNAL. The names are valid until the next call for the connection. */
+int32_t QL_EXPORT(ql_conn_take_written)(sqlite3 *conn, const char **names);
+
 /* The size limit that a write has exceeded since the last call, or 0. SQLITE_FULL has other causes, too. */
 #define QL_LIMIT_DATABASE 1
 #define QL_LIMIT_TRANSACTION 2
@@ -438,7 +443,7 @@ int QL_EXPORT(ql_bind)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t lengt
 **          unless it is SQLITE_ROW
 **    4 u32 rows n                     16 i64 last_insert_rowid
 **    8 u32 bytes used, header incl.   24 u32 changes (as in ql_conn_state), at most 2^32 - 1
-**   12 u32 columns                    28 u32 bit 0: autocommit, bit 1: doomed
+**   12 u32 columns                    28 u32 bit 0: autocommit, bit 1: doomed, bit 2: ql_conn_take_written has something
 **   32 cells of n rows
 ** `params` = 0: keep the bindings as they are. */
 #define QL_OUTPUT_HEADER 32

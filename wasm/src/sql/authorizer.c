@@ -116,6 +116,7 @@ static int authorize_pragma(ql_conn *conn, const char *name, const char *argumen
     if (rule->use == OPTIMIZE && conn->profile == QL_PROFILE_READER) {
       return deny(conn, "PRAGMA %s writes, and this is a read", name, 0);
     }
+    if (rule->use == WRITE || rule->use == OPTIMIZE) ql_written_note_any(&conn->written);
     if (rule->use == DESCRIBE) conn->statement_kind = QL_STATEMENT_DESCRIBES_SCHEMA;
     return rule->use == WRITE && argument && is_temp(schema) ? authorize_temp(conn) : SQLITE_OK;
   }
@@ -147,6 +148,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
   ql_conn *conn = context;
   (void)trigger;
   if (conn->profile == QL_PROFILE_INTERNAL) return SQLITE_OK;
+  ql_written_note(&conn->written, action, a, schema);
   switch (action) {
     case SQLITE_SELECT:
     case SQLITE_READ:

@@ -4,6 +4,14 @@
 
 #include "vfs/vfs.h"
 
+/* What the statements that were compiled since the last ql_conn_take_written may write. */
+typedef struct {
+  int is_noted; /* they write something */
+  int is_any;   /* more than the rows of `names` */
+  uint32_t used;
+  char names[1024]; /* a 0 follows each */
+} ql_written;
+
 typedef struct {
   sqlite3 *db;
   ql_file *file;
@@ -20,6 +28,7 @@ typedef struct {
   uint32_t temp_pages_max; /* 0: temporary objects are refused */
   int has_temp;            /* a statement that creates a temporary object was compiled */
   int is_temp_limited;     /* the temporary database has temp_pages_max as its limit */
+  ql_written written;
   int denied;
   char denied_reason[200];
 } ql_conn;
@@ -53,6 +62,11 @@ int ql_settings_restore(ql_conn *conn);
 /* statement.c: ql_prepare, for callers whose addresses do not fit 32 bits (the native tests). */
 int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
                          uint32_t *tail_offset);
+
+/* written-tables.c. `ql_written_note` takes the arguments of the authorizer. */
+void ql_written_note(ql_written *written, int action, const char *table, const char *schema);
+void ql_written_note_any(ql_written *written);
+void ql_written_forget(ql_written *written);
 
 /* authorizer.c: the callback for sqlite3_set_authorizer; `conn` is a ql_conn. */
 int ql_authorize(void *conn, int action, const char *a, const char *b, const char *schema, const char *trigger);

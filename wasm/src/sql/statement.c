@@ -25,6 +25,7 @@ static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
   if (conn) {
     conn->denied = 0;
     conn->preparing = 1;
+    ql_written_forget(&conn->written);
     conn->host_control = (flags & QL_PREPARE_HOST_CONTROL) != 0;
     conn->statement_kind = QL_STATEMENT_ORDINARY;
   }
@@ -247,7 +248,8 @@ static uint8_t *end_output(sqlite3_stmt *stmt, sqlite3 *db, const ql_conn *conn,
   ql_put_u32(header + 12, (uint32_t)sqlite3_column_count(stmt));
   ql_put_u64(header + 16, (uint64_t)ql_conn_inserted_rowid(db));
   ql_put_u32(header + 24, changes > 0xffffffffll ? 0xffffffffu : (uint32_t)changes);
-  ql_put_u32(header + 28, (sqlite3_get_autocommit(db) ? 1u : 0u) | (is_doomed(conn) ? 2u : 0u));
+  ql_put_u32(header + 28, (sqlite3_get_autocommit(db) ? 1u : 0u) | (is_doomed(conn) ? 2u : 0u) |
+                              (conn && conn->written.is_noted ? 4u : 0u));
   return header;
 }
 

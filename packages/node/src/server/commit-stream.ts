@@ -14,6 +14,8 @@ import type { Responder } from './responder.ts'
 
 /** From one chunk to the next, unless that is full: commits that follow each other closely share one. */
 const BATCH_MS = 10
+/** After notices, the pause grows by this with each further commit of the chunk: a single one does not delay the next. */
+const NOTICE_PAUSE_MS = 2
 const PROGRESS_MS = 1_000
 /** A node that has not heard from a leader for so long lets its client ask another one. */
 const STALENESS_MAX_MS = 2_000
@@ -46,12 +48,13 @@ export class CommitStream extends CreditStream {
     let [sentAtMs, progressAtMs] = [-Infinity, -Infinity]
     for (;;) {
       await this.waitForCredit(Infinity)
-      const { records, end, index, timeMs } = await this.responder.stream.tasks.run(() => ({
+      const { records, count, end, index, timeMs } = await this.responder.stream.tasks.run(() => ({
         ...reader.read(state.appliedIndex),
         index: reader.index,
         timeMs: history.timeMs,
       }))
       const nowMs = clock.nowMs()
+      using next = this.#watchEffects(index)
       if (end !== 'full' && records.length === 0) this.#assertCurrent()
       const isProgress = end === 'current' && nowMs >= progressAtMs + PROGRESS_MS
       if (isProgress) progressAtMs = nowMs
@@ -60,15 +63,30 @@ export class CommitStream extends CreditStream {
         const value = { records, position: reads.positionAt(index), isProgress, timeMs }
         await this.send({ kind: 'commitsChunk', value })
       }
-      await this.pause(end === 'full' ? 0 : BATCH_MS)
-      if (index >= state.appliedIndex) await this.#waitForEffect(progressAtMs + PROGRESS_MS)
+      const pauseMs = pages || count === 0 ? BATCH_MS : (count - 1) * NOTICE_PAUSE_MS
+      if (end === 'full') await this.pause(0)
+      else if (pauseMs > 0) await this.pause(Math.min(pauseMs, BATCH_MS))
+      if (end === 'current') await next.wait(progressAtMs + PROGRESS_MS)
     }
   }
 
-  async #waitForEffect(untilMs: number): Promise<void> {
-    const { history, clock } = this.replica
-    const unsubscribe = history.onNext(this.wake)
-    await this.pause(Math.max(0, untilMs - clock.nowMs())).finally(unsubscribe)
+  /** `wait` ends when an effect has followed `index`. Notices of one database are not woken by others. */
+  #watchEffects(index: number): Disposable & { wait(untilMs: number): Promise<void> } {
+    const { history, state, clock } = this.replica
+    const { database, pages } = this.#request
+    let hasFollowed = state.appliedIndex > index
+    let isWaiting = false
+    const onEffect = (): void => {
+      hasFollowed = true
+      if (isWaiting) this.wake()
+    }
+    return {
+      wait: async (untilMs) => {
+        isWaiting = true
+        if (!hasFollowed) await this.pause(Math.max(0, untilMs - clock.nowMs()))
+      },
+      [Symbol.dispose]: history.onNext(onEffect, pages ? '' : database),
+    }
   }
 
   /** A grant for a name does not cover earlier databases of that name: their drop has revoked theirs. */

@@ -3,21 +3,24 @@ import {
   encodeCells,
   encodeDescription,
   QuorumliteError,
+  type Statement as StatementText,
   type StatementDescription,
 } from '@quorumlite/wire'
+import { findReadTables } from './read-tables.ts'
 import { areNamesShort, namesTooLong } from './result-encoding.ts'
 
 /**
  * Compiles one statement of any kind, and does not run it. Returns a cell with the encoded
  * description. Throws errors that `toStatementFailure` converts.
  */
-export function describeStatement(connection: Connection, sql: string): Uint8Array {
+export function describeStatement(connection: Connection, { sql, describeTables }: StatementText): Uint8Array {
   // SQLite notices a schema change of another connection only when a statement reads the database.
   connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
   let description: StatementDescription | undefined
   for (const statement of connection.statements(sql, { hostControl: true })) {
     if (description) throw notOneStatement()
-    description = toDescription(statement)
+    const tables = describeTables ? findReadTables(connection, statement) : undefined
+    description = { ...toDescription(statement), tables }
   }
   if (!description) throw notOneStatement()
   // A copy, because the encoder returns a view of a pooled buffer, which must not be transferred.

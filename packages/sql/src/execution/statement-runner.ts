@@ -78,7 +78,7 @@ export class StatementRunner {
   /** Runs one request of an interactive transaction. If it fails within a block, the block is rolled back. */
   step(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     if (text.describe) {
-      const cells = describeStatement(this.#connection, text.sql)
+      const cells = describeStatement(this.#connection, text)
       return { ...EMPTY_RESULT, columns: ['description'], rowCount: 1, cells }
     }
     try {

@@ -145,6 +145,8 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         writer.number(report.term)
         writer.number(report.speculation)
         writer.bytes(report.pages)
+        writer.flag(report.tables !== undefined)
+        if (report.tables !== undefined) writer.text(report.tables)
         writer.flag(report.isFragmented)
         writer.bytes(report.result)
         writer.count(report.others.length)
@@ -193,6 +195,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
           term: reader.number(),
           speculation: reader.number(),
           pages: reader.bytes(),
+          tables: reader.flag() ? reader.text() : undefined,
           isFragmented: reader.flag(),
           result: reader.bytes(),
           others: unpackAnswers(reader),

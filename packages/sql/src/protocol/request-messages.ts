@@ -1,5 +1,5 @@
 import type { OverlayChanges } from '@quorumlite/sqlite'
-import type { Failure } from '@quorumlite/wire'
+import type { Failure, TableList } from '@quorumlite/wire'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
 
@@ -93,6 +93,8 @@ export interface Executed extends Execution {
   readonly requestId: number
   /** Encoded page records; empty if no page was changed. */
   readonly pages: Uint8Array
+  /** Those that it may have written. */
+  readonly tables?: TableList
   /** The commit is too large for one log entry: `encodeFragment` returns its pages. */
   readonly isFragmented: boolean
   /** An encoded RecordedResult, or for coalesced writes an encoded ResultList. */

@@ -44,7 +44,7 @@ export class QueryRunner {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       this.#services.running.begin(requestId, owner.database, owner.principal)
       if (text.describe) {
-        this.#describe(requestId, connection, text.sql)
+        this.#describe(requestId, connection, text)
         return pool.release(connection)
       }
       const statement = prepareQuery(connection, text)
@@ -77,7 +77,7 @@ export class QueryRunner {
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       if (text.describe) {
-        this.#describe(requestId, connection, text.sql)
+        this.#describe(requestId, connection, text)
         return true
       }
       const statement = prepareQuery(connection, text)
@@ -190,8 +190,8 @@ export class QueryRunner {
     return { done: batch.done, chunks: rowChunkCount(batch.cells.length) }
   }
 
-  #describe(requestId: number, connection: Connection, sql: string): void {
-    const cells = describeStatement(connection, sql)
+  #describe(requestId: number, connection: Connection, text: StatementText): void {
+    const cells = describeStatement(connection, text)
     this.#services.running.end()
     const columns = ['description']
     this.#services.report({ kind: 'rows', requestId, columns, rowCount: 1, cells, last: true })
@@ -245,7 +245,7 @@ interface RunningQuery extends OpenSnapshot {
 }
 
 function prepareQuery(connection: Connection, text: StatementText): Statement {
-  const statement = prepareOne(connection, text.sql)
+  const statement = prepareOne(connection, text)
   if (!statement) {
     const message = 'a query is exactly one statement'
     throw new QuorumliteError('INVALID_ARGUMENT', message)

@@ -7,6 +7,7 @@ import {
   type StatementBatch,
   type Failure,
   type StatementResult,
+  type TableList,
 } from '@quorumlite/wire'
 import { encodeFailed, encodeOk, type ResultBudget } from '../execution/result-encoding.ts'
 import {
@@ -41,6 +42,8 @@ export interface WriteOutcome {
   readonly hasCrashed?: boolean
   /** Its pages are too many for a commit in memory, and stay in its write thread. */
   readonly draft?: OverlayChanges
+  /** Set if a write thread has run it, and the connection of the writer does not know them. */
+  readonly written?: { readonly tables: TableList }
   /**
    * Set if it is refused instead of answered, so that the log does not record the failure. If it was
    * cancelled, the replica knows whether it may be sent again.

@@ -340,6 +340,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
         term: leadership.term,
         speculation,
         pages,
+        tables: this.#writer.takeTables(outcome),
         isFragmented: written?.commit.fragments !== undefined,
         result,
         others,

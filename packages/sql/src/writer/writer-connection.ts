@@ -1,5 +1,7 @@
 import assert from 'node:assert'
 import type { Connection, PageStore } from '@quorumlite/sqlite'
+import { TABLE_LIST_UNITS_MAX, type TableList } from '@quorumlite/wire'
+import type { WriteOutcome } from './batch-execution.ts'
 
 /** Compiled statements that are kept. An application has some hundred, of a few kilobytes each. */
 const CACHED_STATEMENTS = 256
@@ -35,6 +37,13 @@ export class WriterConnection {
     connection.resetRequestState()
     if (connection.closed || !connection.isResettable) return this.close()
     assert(connection.autocommit, 'no transaction outlives its request')
+  }
+
+  /** The tables of the commit with this outcome. A connection that was closed since then knows none. */
+  takeTables({ written }: WriteOutcome): TableList {
+    const own = this.#connection?.takeWrittenTables()
+    const tables = written ? written.tables : own
+    return tables !== undefined && tables.length > TABLE_LIST_UNITS_MAX ? undefined : tables
   }
 
   close(): void {

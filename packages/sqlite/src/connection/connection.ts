@@ -4,6 +4,7 @@ import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import {
   type Pointer,
   OUTPUT_AUTOCOMMIT,
+  OUTPUT_COMPILED_WRITE,
   PAGE_BYTES,
   PROFILE_INTERNAL,
   PROFILE_READER,
@@ -22,6 +23,7 @@ import { StatementCache } from './statement-cache.ts'
 import { type Setting, SETTINGS, STATEMENT_KINDS } from './statement-kind.ts'
 import { type Statement, type StatementConnection, WasmStatement } from './statement.ts'
 import type { IntegerMode } from './values.ts'
+import { type TableList, WrittenTables } from './written-tables.ts'
 
 /**
  * Restricts SQL text.
@@ -127,6 +129,8 @@ export interface Connection extends Disposable {
   nextRequest(): void
   /** Separates the statements of a request: `lastInsertRowid()` is 0 until a row is inserted. The SQL function keeps its value. */
   nextStatement(): void
+  /** The tables that a `writer` may have changed since the last call. Also after it was closed. */
+  takeWrittenTables(): TableList
 }
 
 const PROFILES: Readonly<Record<ConnectionProfile, number>> = {
@@ -152,6 +156,7 @@ export class WasmConnection implements Connection, StatementConnection {
   readonly #cache: StatementCache
   /** Used while transaction control is allowed. A cached BEGIN must not be returned to a request that may not use it. */
   readonly #transactionCache: StatementCache
+  readonly #written: WrittenTables | undefined
   #pointer: Pointer
   #closed: ClosedReason | undefined
   #allowTransactions: boolean
@@ -181,6 +186,7 @@ export class WasmConnection implements Connection, StatementConnection {
     this.#onClose = onClose
     this.#pointer = pointer
     this.#allowTransactions = options.profile === 'unrestricted'
+    if (options.profile === 'writer') this.#written = new WrittenTables(runtime, pointer)
     runtime.connections.set(pointer, this)
     const { exports } = runtime
     const code = exports.ql_conn_profile(pointer, PROFILES[options.profile])
@@ -285,7 +291,9 @@ export class WasmConnection implements Connection, StatementConnection {
 
   rollback(): void {
     try {
-      if (!this.autocommit) this.controlTransaction('ROLLBACK')
+      if (this.autocommit) return
+      this.#written?.onRollback()
+      this.controlTransaction('ROLLBACK')
     } catch (error) {
       // Closing a connection rolls its transaction back, and so does a read that fails meanwhile.
       if (!this.closed && !this.autocommit) throw error
@@ -339,6 +347,10 @@ export class WasmConnection implements Connection, StatementConnection {
     this.#rowidLow = this.#rowidHigh = 0
   }
 
+  takeWrittenTables(): TableList {
+    return this.#written?.take()
+  }
+
   [Symbol.dispose](): void {
     this.close('disposed')
   }
@@ -362,14 +374,16 @@ export class WasmConnection implements Connection, StatementConnection {
     this.close('abandoned')
   }
 
-  readState(output: Pointer): void {
+  readState(output: Pointer, statement: WasmStatement): void {
     const { i32 } = this.runtime.heap
     const word = output >>> 2
     this.#rowidLow = i32[word + 4] as number
     this.#rowidHigh = i32[word + 5] as number
     this.#changes = (i32[word + 6] as number) >>> 0
-    this.#autocommit = ((i32[word + 7] as number) & OUTPUT_AUTOCOMMIT) !== 0
+    const flags = i32[word + 7] as number
+    this.#autocommit = (flags & OUTPUT_AUTOCOMMIT) !== 0
     this.#isStateCurrent = true
+    this.#written?.onRun(statement, (flags & OUTPUT_COMPILED_WRITE) !== 0, this.#autocommit)
   }
 
   invalidateState(): void {
@@ -419,6 +433,7 @@ export class WasmConnection implements Connection, StatementConnection {
       if (this.#hasTemporaryObjects && statement.mayCallFunction)
         this.runtime.engineFunctions?.noteStoredCall(this)
       this.#statements.add(statement)
+      this.#written?.onPrepared(statement)
       return statement
     }
     return undefined

@@ -110,7 +110,7 @@ export interface StatementConnection {
   readonly storeName: string
   readonly integers: IntegerMode
   /** Reads autocommit state, changes and rowid from the header of an output. */
-  readState(output: Pointer): void
+  readState(output: Pointer, statement: WasmStatement): void
   /** Called after a run without output: the connection has to query its state again. */
   invalidateState(): void
   /** Converts a result code of SQLite. */
@@ -446,7 +446,7 @@ export class WasmStatement implements Statement {
     heap.refreshUpTo(output + OUTPUT_HEADER_BYTES)
     const code = heap.i32[output >>> 2] as number
     heap.refreshUpTo(output + heap.i32[(output >>> 2) + 2]!)
-    this.#connection.readState(output)
+    this.#connection.readState(output, this)
     this.#running = code === SQLITE_ROW
     if (code !== SQLITE_ROW && code !== SQLITE_DONE && code !== SQLITE_OK) throw this.#error(code)
     return output

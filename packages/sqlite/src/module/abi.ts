@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 17
+export const ABI_VERSION = 18
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -79,6 +79,7 @@ export const FUNCTION_WINDOW = 2
 
 export const OUTPUT_HEADER_BYTES = 32
 export const OUTPUT_AUTOCOMMIT = 1
+export const OUTPUT_COMPILED_WRITE = 4
 
 /** Types of value cells: the low three bits of their tag. */
 export const CELL_NULL = 0
@@ -167,6 +168,7 @@ export interface Exports {
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
   ql_conn_allow_temp(connection: Pointer, pagesMax: number): void
   ql_conn_temp_limit(connection: Pointer): number
+  ql_conn_take_written(connection: Pointer, names: Pointer): number
   ql_denied_reason(connection: Pointer): Pointer
   ql_conn_poll_every(connection: Pointer, operations: number): void
   ql_conn_set(connection: Pointer, setting: number, on: number): number

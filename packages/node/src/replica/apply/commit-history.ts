@@ -1,7 +1,7 @@
 import type { Entry } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { GroupStorage } from '@quorumlite/storage'
-import type { EntryPayload } from '@quorumlite/wire'
+import type { EntryPayload, TableList } from '@quorumlite/wire'
 import type { Database, Draft } from '../state-machine/database-catalog.ts'
 import { timeAfter } from '../state-machine/entry-time.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
@@ -16,6 +16,8 @@ export interface Effect {
   /** Of the database or draft that got a commit. */
   readonly databaseId: number
   readonly sequence: number
+  /** Those that a commit may have written. */
+  readonly tables: TableList
   /** Undefined for a commit in one entry. */
   readonly detail: Detail | undefined
 }
@@ -50,6 +52,9 @@ export class CommitHistory {
   readonly #clock: Clock
   #numbers: number[] = []
   #owners: (Database | undefined)[] = []
+  #tables: TableList[] = []
+  /** Lets equal lists of recent effects share one string. */
+  readonly #recentTables = new Map<string, string>()
   readonly #details = new Map<number, Detail>()
   /** All effects after this index are known. */
   #floor = 0
@@ -60,7 +65,8 @@ export class CommitHistory {
   readonly #drafts = new Map<number, Database>()
   readonly #provisional = new Set<Database>()
   #policy = ''
-  readonly #listeners = new Set<() => void>()
+  /** By the name of a database; empty for all effects. */
+  readonly #listeners = new Map<string, Set<() => void>>()
 
   constructor(state: StateMachine, log: Log, clock: Clock) {
     this.#state = state
@@ -88,6 +94,7 @@ export class CommitHistory {
     this.#floor = this.#lastIndex = appliedIndex
     this.#numbers = []
     this.#owners = []
+    this.#tables = []
     this.#details.clear()
     this.#drafts.clear()
     for (const { id, target } of databases.encodeDrafts().drafts)
@@ -111,7 +118,7 @@ export class CommitHistory {
         const detail: Detail | undefined = isPlain
           ? undefined
           : { kind: 'commit', others: others ?? [], confirms }
-        return this.#add(entry, result.database, detail)
+        return this.#add(entry, result.database, detail, this.#share(tablesOf(payload)))
       }
       case 'created':
       case 'copied': {
@@ -150,15 +157,23 @@ export class CommitHistory {
         databaseId: numbers[at + 3]!,
         sequence: numbers[at + 4]!,
         owner: this.#owners[i],
+        tables: this.#tables[i],
         detail: this.#details.get(numbers[at]!),
       }
     }
   }
 
-  /** Calls `listener` once, while the next effect is added. Returns a function that removes it. */
-  onNext(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+  /**
+   * Calls `listener` once, while the next effect is added: of the database with this name, if it is
+   * not empty. Returns a function that removes it.
+   */
+  onNext(listener: () => void, name: string = ''): () => void {
+    const listeners = this.#listeners.get(name) ?? new Set()
+    this.#listeners.set(name, listeners.add(listener))
+    return () => {
+      listeners.delete(listener)
+      if (this.#listeners.get(name)?.size === 0) this.#listeners.delete(name)
+    }
   }
 
   #addSettings(entry: Entry, database: Database | undefined, confirms: boolean): void {
@@ -166,25 +181,40 @@ export class CommitHistory {
     this.#add(entry, database, { kind: 'settings', confirms, ...copy })
   }
 
-  #add({ index, term }: Entry, database: Database | undefined, detail: Detail | undefined): void {
+  #add({ index, term }: Entry, database: Database | undefined, detail: Detail | undefined, tables?: TableList): void {
     const timeMs = this.#state.timeMs || this.timeMs
     this.#numbers.push(index, term, timeMs, database?.id ?? 0, database?.sequence ?? 0)
-    this.#owners.push(database?.name === '' ? this.#drafts.get(database.id) : database)
+    const owner = database?.name === '' ? this.#drafts.get(database.id) : database
+    this.#owners.push(owner)
+    this.#tables.push(tables)
     if (detail) this.#details.set(index, detail)
     if (++this.#added % TRIM_EVERY === 0) this.#trim()
     if (this.#listeners.size === 0) return
-    const listeners = [...this.#listeners]
-    this.#listeners.clear()
-    for (const listener of listeners) listener()
+    this.#notify('')
+    if (owner) this.#notify(owner.name)
+  }
+
+  #notify(name: string): void {
+    const listeners = this.#listeners.get(name)
+    this.#listeners.delete(name)
+    for (const listener of listeners ?? []) listener()
+  }
+
+  #share(tables: TableList): TableList {
+    if (tables === undefined) return undefined
+    if (!this.#recentTables.has(tables)) this.#recentTables.set(tables, tables)
+    return this.#recentTables.get(tables)
   }
 
   #trim(): void {
+    this.#recentTables.clear()
     const through = this.log.firstIndex() - 1
     if (through <= this.#floor) return
     const count = this.#countThrough(through)
     this.#floor = through
     this.#numbers = this.#numbers.slice(count * FIELDS)
     this.#owners = this.#owners.slice(count)
+    this.#tables = this.#tables.slice(count)
     for (const index of this.#details.keys()) {
       if (index > through) break
       this.#details.delete(index)
@@ -229,4 +259,10 @@ export class CommitHistory {
       ? [voterTarget, roleSettings.standbys, roleSettings.replaceAfterMs].join()
       : ''
   }
+}
+
+function tablesOf(payload: EntryPayload | undefined): TableList {
+  const body = payload?.body
+  if (body?.kind === 'commit') return body.value.tables
+  return body?.kind === 'groupCommit' ? body.value.commit.tables : undefined
 }

@@ -4,7 +4,9 @@ import {
   decodeEntryPayload,
   EXPORT_CHUNK_BYTES_MAX,
   QuorumliteError,
+  uniteTableLists,
   type CommitRecord,
+  type TableList,
 } from '@quorumlite/wire'
 import type { CommitHistory, Effect } from '../apply/commit-history.ts'
 import type { Database } from '../state-machine/database-catalog.ts'
@@ -18,6 +20,8 @@ export interface CommitSelection {
 
 export interface CommitBatch {
   readonly records: CommitRecord[]
+  /** The number of records before notices were merged. */
+  readonly count: number
   /** `full`: more can be read at once. `unstored`: the next entry is not in the log of this node yet. */
   readonly end: 'current' | 'full' | 'unstored'
 }
@@ -57,7 +61,7 @@ export class CommitReader {
     const end = this.#fill(records)
     this.#entries = []
     if (end === 'current') this.#index = Math.max(this.#index, appliedIndex)
-    return { records: this.#selection.pages ? records : merge(records), end }
+    return { records: this.#selection.pages ? records : merge(records), count: records.length, end }
   }
 
   #fill(records: CommitRecord[]): CommitBatch['end'] {
@@ -69,7 +73,7 @@ export class CommitReader {
         const record = this.#selection.pages ? this.#toRecord(effect) : this.#toNotice(effect)
         if (record === 'unstored') return record
         if (record) records.push(record)
-        if (record) bytes += RECORD_BYTES + record.data.length
+        if (record) bytes += RECORD_BYTES + record.data.length + (record.tables?.length ?? 0)
         if (record?.kind === 'fragment') this.#fragments++
         else [this.#index, this.#fragments] = [effect.index, 0]
       }
@@ -99,7 +103,8 @@ export class CommitReader {
     const { index, timeMs, databaseId, sequence, owner } = effect
     const kind = owner?.id === databaseId ? noticeKindOf(effect) : undefined
     if (!kind || !this.#selection.includes(owner)) return undefined
-    return { ...EMPTY, kind, index, timeMs, databaseId, sequence, name: owner!.name }
+    const tables = kind === 'changed' ? effect.tables : undefined
+    return { ...EMPTY, kind, index, timeMs, databaseId, sequence, name: owner!.name, tables }
   }
 
   /** An entry can be applied before this node has stored it, while the log still has the one that it replaces. */
@@ -135,9 +140,17 @@ function noticeKindOf({ detail }: Effect): 'created' | 'changed' | 'dropped' | u
   return kind === 'dropped' ? kind : undefined
 }
 
-/** Keeps the last change of each database. */
+/** Keeps the last change of each database, with the tables of all. */
 function merge(notices: readonly CommitRecord[]): CommitRecord[] {
-  const last = new Map<number, CommitRecord>()
-  for (const notice of notices) if (notice.kind === 'changed') last.set(notice.databaseId, notice)
-  return notices.filter((each) => each.kind !== 'changed' || last.get(each.databaseId) === each)
+  const changes = new Map<number, { last: CommitRecord; lists: Set<TableList> }>()
+  for (const notice of notices) {
+    if (notice.kind !== 'changed') continue
+    const lists = changes.get(notice.databaseId)?.lists ?? new Set()
+    changes.set(notice.databaseId, { last: notice, lists: lists.add(notice.tables) })
+  }
+  return notices.flatMap((notice) => {
+    if (notice.kind !== 'changed') return notice
+    const { last, lists } = changes.get(notice.databaseId)!
+    return notice === last ? { ...last, tables: [...lists].reduce(uniteTableLists) } : []
+  })
 }

@@ -1,4 +1,4 @@
-import { encodeEntryPayload, type AdoptDraft, type RequestOutcome } from '@quorumlite/wire'
+import { encodeEntryPayload, type AdoptDraft, type RequestOutcome, type TableList } from '@quorumlite/wire'
 
 /** A commit without its pages. */
 export interface CommitEntry extends RequestOutcome {
@@ -7,6 +7,7 @@ export interface CommitEntry extends RequestOutcome {
   readonly database: number
   readonly term: number
   readonly baseSequence: number
+  readonly tables: TableList
   /** Results of further requests that ran in the same transaction. */
   readonly others: readonly RequestOutcome[]
 }
@@ -22,12 +23,14 @@ const NOT_FRAGMENTED: Fragments = { fragments: 0, commitId: 0 }
 
 /** The data of an entry that holds a whole commit or, if it is fragmented, the header that completes its fragments. */
 export function encodeCommit(
-  { logClockMs, timeMs, database, term, request, result, count, baseSequence, others }: CommitEntry,
+  entry: CommitEntry,
   pages: Uint8Array,
   { fragments, commitId }: Fragments = NOT_FRAGMENTED,
 ): Uint8Array {
+  const { logClockMs, timeMs, database, term, request, result, count } = entry
+  const { baseSequence, tables, others } = entry
   const answer = { request, result, count }
-  const commit = { ...answer, database, term, baseSequence, pages, fragments, commitId }
+  const commit = { ...answer, database, term, baseSequence, pages, tables, fragments, commitId }
   const body =
     others.length > 0
       ? ({ kind: 'groupCommit', value: { commit, others } } as const)

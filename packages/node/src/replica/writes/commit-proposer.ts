@@ -4,6 +4,7 @@ import {
   ENTRY_TIMES_CLUSTER_VERSION,
   KEPT_RESULT_BYTES_MAX,
   RESULT_PART_BYTES,
+  WRITTEN_TABLES_CLUSTER_VERSION,
   type AdoptDraft,
   type EntryPayload,
 } from '@quorumlite/wire'
@@ -71,7 +72,7 @@ export class CommitProposer {
     retry: Retry,
     draft?: Omit<AdoptDraft, 'request' | 'result'>,
   ): void {
-    const { pending, epochs, stages } = this.#options
+    const { state, pending, epochs, stages } = this.#options
     const { database, term, epoch, speculation, pages, isFragmented } = executed
     const discard = (): void => this.releaseResult(executed)
     const execution: Execution = { database, term, epoch, speculation }
@@ -86,13 +87,16 @@ export class CommitProposer {
     const answers = writes.map((write, i) =>
       write.answer(this.#retention.retain(write, results[i]!)),
     )
+    const hasPages = isFragmented || pages.length > 0
+    const namesTables = hasPages && state.clusterVersion >= WRITTEN_TABLES_CLUSTER_VERSION
     const commit: CommitEntry = {
       ...answers[0]!,
       others: answers.slice(1),
       database,
       term,
       baseSequence:
-        draft?.baseSequence ?? epochs.nextBase(database, isFragmented || pages.length > 0),
+        draft?.baseSequence ?? epochs.nextBase(database, hasPages),
+      tables: namesTables ? executed.tables : undefined,
       logClockMs: this.#logClock.nowMs(),
       timeMs: this.#timeMs(),
     }

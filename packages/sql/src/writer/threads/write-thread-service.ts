@@ -146,7 +146,7 @@ export class WriteThreadService implements CapacityErrors {
       case 'import': {
         const failure = this.#attempt(() => this.#openFile(command.setup, command.file, 'encode'))
         const done = { result: encodeDone(), failed: false }
-        return this.#conclude(failure ? failedOutcome(failure) : done)
+        return this.#conclude(failure ? failedOutcome(failure) : done, true)
       }
       case 'begin': {
         const failure = this.#attempt(() => {
@@ -224,13 +224,14 @@ export class WriteThreadService implements CapacityErrors {
     }
   }
 
-  #conclude(outcome: WriteOutcome): Concluded {
+  #conclude(outcome: WriteOutcome, isLoad: boolean = false): Concluded {
     if (outcome.failed) return { outcome }
     const { changes, scratchFailure, exceeded } = this.#overlay!
     // SQLite ignores some errors of files.
     if (scratchFailure !== undefined || exceeded)
       return { outcome: failedOutcome(errorToFailure(this.fullError())) }
-    return { outcome, changes: changes.pages > 0 ? changes : undefined }
+    const written = { tables: isLoad ? undefined : this.#overlay!.connection.takeWrittenTables() }
+    return { outcome: { ...outcome, written }, changes: changes.pages > 0 ? changes : undefined }
   }
 
   #end(): WriteThreadAnswer {

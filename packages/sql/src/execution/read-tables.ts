@@ -1,0 +1,148 @@
+// Finds the tables on which the result of a query depends. It reads the compiled program, because
+// the authorizer is not told of a table that a query only joins with USING.
+
+import type { Connection, Statement } from '@quorumlite/sqlite'
+import { firstWord, type TableList, toTableList } from '@quorumlite/wire'
+import { isOrdinarySqlError } from './errors.ts'
+
+/** A table or a view. */
+interface Relation {
+  /** Quoted, with its schema. */
+  readonly path: string
+  readonly schema: string
+  readonly name: string
+  readonly kind: 'table' | 'view' | 'virtual'
+  /** Of a virtual table: its CREATE statement. */
+  readonly sql: string
+}
+
+/** A PRAGMA reads the header of the file, or the schema, without a cursor. */
+const QUERY_WORDS: ReadonlySet<string> = new Set(['select', 'with', 'values'])
+/** Table-valued functions that depend on their arguments only. */
+const PURE_FUNCTIONS = ['json_each', 'json_tree', 'jsonb_each', 'jsonb_tree']
+/** Modules that read only their shadow tables, and tables that their arguments name. */
+const LOCAL_MODULE = /^(fts3|fts3tokenize|fts4|fts4aux|fts5|fts5vocab|geopoly|rtree|rtree_i32)$/
+const MODULE = /\busing\s+["'`[]?(\w+)/gi
+
+/** Names as commits report them, of all attached databases. Undefined if any commit may change the result. */
+export function findReadTables(connection: Connection, statement: Statement): TableList {
+  if (!statement.readonly || !QUERY_WORDS.has(firstWord(statement.sql))) return undefined
+  try {
+    const search = new TableSearch(connection)
+    return search.addQuery(statement.sql) ? toTableList(search.names) : undefined
+  } catch (error) {
+    if (isOrdinarySqlError(error)) return undefined
+    throw error
+  }
+}
+
+/** Methods that add something return false if they cannot tell on which tables it depends. */
+class TableSearch {
+  readonly names: Set<string> = new Set()
+  readonly #connection: Connection
+  readonly #relations: Relation[] = []
+  /** By the number of the database and the root page of the table or of an index. */
+  readonly #byRoot = new Map<string, Relation | undefined>()
+  readonly #visited = new Set<Relation>()
+  /** Virtual tables by their operand in a program, which is an address. Null: a pure function. */
+  #byOperand: Map<unknown, Relation | null> | undefined
+
+  constructor(connection: Connection) {
+    this.#connection = connection
+    for (const [number, schema] of this.#all('PRAGMA database_list'))
+      if (schema !== 'temp') this.#readSchema(Number(number), String(schema))
+  }
+
+  addQuery(sql: string): boolean {
+    return this.#all(`EXPLAIN ${sql}`).every(([, opcode, , root, database, operand]) => {
+      if (opcode === 'VOpen') return this.#addVirtual(operand)
+      if (opcode !== 'OpenRead' && opcode !== 'ReopenIdx') return true
+      return this.#add(this.#byRoot.get(`${Number(database)} ${Number(root)}`))
+    })
+  }
+
+  #readSchema(number: number, schema: string): void {
+    const rows = this.#all(`
+      SELECT type, tbl_name, rootpage, iif(type = 'table' AND NOT ifnull(rootpage, 0), sql)
+      FROM ${quote(schema)}.sqlite_schema WHERE type != 'trigger' ORDER BY type = 'index'`)
+    const byName = new Map<string, Relation>()
+    for (const [type, table, root, sql] of rows) {
+      const name = String(table)
+      if (type !== 'index') {
+        const kind = type === 'view' ? type : sql === null ? 'table' : 'virtual'
+        const path = `${quote(schema)}.${quote(name)}`
+        const relation = { path, schema, name, kind, sql: String(sql) } as const
+        byName.set(fold(name), relation)
+        this.#relations.push(relation)
+      }
+      this.#byRoot.set(`${number} ${Number(root)}`, byName.get(fold(name)))
+    }
+  }
+
+  #addVirtual(operand: unknown): boolean {
+    this.#byOperand ??= new Map([
+      ...PURE_FUNCTIONS.map((name) => [this.#operandOf(`${name}('[]')`), null] as const),
+      ...this.#relations
+        .filter(({ kind }) => kind === 'virtual')
+        .map((relation) => [this.#operandOf(relation.path), relation] as const),
+    ])
+    const relation = this.#byOperand.get(operand)
+    return relation === null || this.#add(relation)
+  }
+
+  #add(relation: Relation | undefined): boolean {
+    // SQLite and the change feed write these tables without naming them.
+    if (!relation || fold(relation.name).startsWith('sqlite_')) return false
+    if (this.#visited.has(relation)) return true
+    this.#visited.add(relation)
+    if (relation.kind === 'view') return this.addQuery(`SELECT * FROM ${relation.path}`)
+    this.names.add(relation.name)
+    const others = this.#relations.filter(({ schema }) => schema === relation.schema)
+    // A write names a virtual table, and not always the shadow tables that it changes.
+    if (relation.kind === 'table') {
+      const isOwner = ({ kind, name }: Relation): boolean =>
+        kind === 'virtual' && fold(relation.name).startsWith(`${fold(name)}_`)
+      for (const owner of others.filter(isOwner)) this.names.add(owner.name)
+      return true
+    }
+    const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => fold(name!))
+    if (modules.length !== 1 || !LOCAL_MODULE.test(modules[0]!)) return false
+    // Such as the external content of FTS, or the table of a vocabulary, which may be in another schema.
+    const definition = fold(relation.sql)
+    return this.#relations.every((it) => !mayName(definition, fold(it.name)) || this.#add(it))
+  }
+
+  /** Undefined if it cannot be read, for example without its module. */
+  #operandOf(source: string): unknown {
+    try {
+      return this.#all(`EXPLAIN SELECT 1 FROM ${source}`).find((it) => it[1] === 'VOpen')?.[5]
+    } catch (error) {
+      if (isOrdinarySqlError(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Without values, SQLite makes a plan that is valid for all. */
+  #all(sql: string): unknown[][] {
+    using statement = this.#connection.prepare(sql).statement!
+    const nulls = statement.parameterNames.map(() => null)
+    return statement.all(nulls, { integers: 'number' })
+  }
+}
+
+/** Each module has its own rules for quotes and spaces in arguments, so any mention counts. */
+function mayName(text: string, name: string): boolean {
+  if (name === '' || /["'`\]]/.test(name)) return true
+  for (let at = -1; (at = text.indexOf(name, at + 1)) >= 0;)
+    if (!/\w/.test(text.charAt(at - 1) + text.charAt(at + name.length))) return true
+  return false
+}
+
+/** As SQLite compares names. */
+function fold(name: string): string {
+  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}

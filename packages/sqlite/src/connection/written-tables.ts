@@ -1,0 +1,90 @@
+// Collects the tables that the commits of a connection may have written.
+import { type Pointer, SQLITE_STMTSTATUS_REPREPARE } from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+
+/** A NUL follows each name. Undefined: anything, also the schema or the header of the file. */
+export type TableList = string | undefined
+
+interface CompiledStatement {
+  usePointer(): Pointer
+}
+
+interface Compilation {
+  readonly tables: TableList
+  /** How often SQLite had compiled the statement again. */
+  readonly number: number
+}
+
+/**
+ * The authorizer names the tables while a statement is compiled (wasm/src/sql/written-tables.c).
+ * They count when it runs, whether or not it changes a row.
+ */
+export class WrittenTables {
+  readonly #runtime: Runtime
+  readonly #connection: Pointer
+  readonly #compilations = new WeakMap<CompiledStatement, Compilation>()
+  /** Of the statements of the open transaction. */
+  readonly #open = new Set<TableList>()
+  /** Of the transactions that have ended since the last `take`, other than by `onRollback`. */
+  readonly #ended = new Set<TableList>()
+  /** Its tables are in `#open`. */
+  #last: CompiledStatement | undefined
+
+  constructor(runtime: Runtime, connection: Pointer) {
+    this.#runtime = runtime
+    this.#connection = connection
+  }
+
+  onPrepared(statement: CompiledStatement): void {
+    this.#compilations.set(statement, { tables: this.#takeNoted(), number: 0 })
+  }
+
+  /** `hasCompiled`: SQLite has compiled something that writes during the run. */
+  onRun(statement: CompiledStatement, hasCompiled: boolean, autocommit: boolean): void {
+    if (hasCompiled) this.#onCompiled(statement)
+    if (statement !== this.#last) this.#open.add(this.#compilations.get(statement)?.tables)
+    this.#last = statement
+    if (!autocommit) return
+    for (const list of this.#open) this.#ended.add(list)
+    this.onRollback()
+  }
+
+  onRollback(): void {
+    this.#open.clear()
+    this.#last = undefined
+  }
+
+  /** Undefined also if no statement has run: the commit is then not one of this connection. */
+  take(): TableList {
+    const lists = [...this.#ended, ...this.#open]
+    this.#ended.clear()
+    if (lists.length === 0 || lists.includes(undefined)) return undefined
+    return unite(lists.filter((list): list is string => list !== ''))
+  }
+
+  /** That is the statement itself, for a new schema or setting, or those of a virtual table or of VACUUM. */
+  #onCompiled(statement: CompiledStatement): void {
+    const { exports } = this.#runtime
+    const tables = this.#takeNoted()
+    const pointer = statement.usePointer()
+    const number = exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
+    if (number !== this.#compilations.get(statement)?.number)
+      this.#compilations.set(statement, { tables, number })
+    this.#open.add(tables)
+  }
+
+  #takeNoted(): TableList {
+    const { exports, heap } = this.#runtime
+    const bytes = exports.ql_conn_take_written(this.#connection, heap.out)
+    if (bytes <= 0) return bytes === 0 ? '' : undefined
+    heap.refresh()
+    const address = heap.u32(heap.out)
+    return heap.text.toString('utf8', address, address + bytes)
+  }
+}
+
+function unite(lists: readonly string[]): string {
+  if (lists.length <= 1) return lists[0] ?? ''
+  const names = new Set(lists.flatMap((list) => list.slice(0, -1).split('\0')))
+  return `${[...names].join('\0')}\0`
+}

@@ -1,0 +1,61 @@
+/* Notes the tables that a statement may write while SQLite compiles it, with its triggers and the actions of foreign keys.
+** The host keeps them with the statement, so a run costs nothing here. */
+#include <string.h>
+
+#include "sql/connection.h"
+
+#define OWN_PREFIX "sqlite_quorumlite_"
+
+void ql_written_forget(ql_written *written) {
+  written->is_any = written->is_noted = 0;
+  written->used = 0;
+}
+
+void ql_written_note_any(ql_written *written) { written->is_any = written->is_noted = 1; }
+
+static void note_table(ql_written *written, const char *name) {
+  written->is_noted = 1;
+  for (uint32_t at = 0; at < written->used; at += (uint32_t)strlen(written->names + at) + 1) {
+    if (strcmp(written->names + at, name) == 0) return;
+  }
+  size_t bytes = strlen(name) + 1;
+  if (bytes > sizeof written->names - written->used) {
+    written->is_any = 1;
+    return;
+  }
+  memcpy(written->names + written->used, name, bytes);
+  written->used += (uint32_t)bytes;
+}
+
+void ql_written_note(ql_written *written, int action, const char *table, const char *schema) {
+  switch (action) {
+    case SQLITE_SELECT:
+    case SQLITE_READ:
+    case SQLITE_RECURSIVE:
+    case SQLITE_FUNCTION:
+    case SQLITE_TRANSACTION:
+    case SQLITE_SAVEPOINT:
+    case SQLITE_PRAGMA: /* the authorizer knows those that write */
+      return;
+
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE:
+    case SQLITE_DELETE:
+      if (schema && sqlite3_stricmp(schema, "temp") == 0) return;
+      if (sqlite3_strnicmp(table, OWN_PREFIX, sizeof OWN_PREFIX - 1) == 0) return;
+      /* The schema, or statistics, which change the order of rows without ORDER BY. */
+      if (sqlite3_strnicmp(table, "sqlite_", 7) == 0) break;
+      note_table(written, table);
+      return;
+  }
+  /* Also VACUUM, which attaches a database each time that it runs. */
+  ql_written_note_any(written);
+}
+
+int32_t ql_conn_take_written(sqlite3 *db, const char **names) {
+  ql_written *written = &ql_conn_of(db)->written;
+  int32_t bytes = written->is_any ? -1 : (int32_t)written->used;
+  *names = written->names;
+  ql_written_forget(written);
+  return bytes;
+}
