@@ -14,8 +14,9 @@ import type { Responder } from './responder.ts'
 
 /** From one chunk to the next, unless that is full: commits that follow each other closely share one. */
 const BATCH_MS = 10
-/** After notices, the pause grows by this with each further commit of the chunk: a single one does not delay the next. */
-const NOTICE_PAUSE_MS = 2
+/** Live queries wait for notices, so these are delayed only after a burst, to one chunk in this time. */
+const NOTICE_INTERVAL_MS = 4
+const NOTICE_BURST_MS = 4 * NOTICE_INTERVAL_MS
 const PROGRESS_MS = 1_000
 /** A node that has not heard from a leader for so long lets its client ask another one. */
 const STALENESS_MAX_MS = 2_000
@@ -45,10 +46,10 @@ export class CommitStream extends CreditStream {
     const includes = (database: Database | undefined): boolean => this.#includes(database)
     const after = minimum?.index ?? state.appliedIndex
     const reader = new CommitReader(history, after, { pages, includes })
-    let [sentAtMs, progressAtMs] = [-Infinity, -Infinity]
+    let [sentAtMs, progressAtMs, readAtMs] = [-Infinity, -Infinity, -Infinity]
     for (;;) {
       await this.waitForCredit(Infinity)
-      const { records, count, end, index, timeMs } = await this.responder.stream.tasks.run(() => ({
+      const { records, end, index, timeMs } = await this.responder.stream.tasks.run(() => ({
         ...reader.read(state.appliedIndex),
         index: reader.index,
         timeMs: history.timeMs,
@@ -63,9 +64,14 @@ export class CommitStream extends CreditStream {
         const value = { records, position: reads.positionAt(index), isProgress, timeMs }
         await this.send({ kind: 'commitsChunk', value })
       }
-      const pauseMs = pages || count === 0 ? BATCH_MS : (count - 1) * NOTICE_PAUSE_MS
-      if (end === 'full') await this.pause(0)
-      else if (pauseMs > 0) await this.pause(Math.min(pauseMs, BATCH_MS))
+      if (end === 'full') {
+        await this.pause(0)
+        continue
+      }
+      const isPrompt = !pages && records.length > 0
+      if (isPrompt) readAtMs = Math.max(readAtMs, nowMs - NOTICE_BURST_MS) + NOTICE_INTERVAL_MS
+      const pauseMs = isPrompt ? readAtMs - nowMs : BATCH_MS
+      if (pauseMs > 0) await this.pause(pauseMs)
       if (end === 'current') await next.wait(progressAtMs + PROGRESS_MS)
     }
   }

@@ -245,7 +245,7 @@ interface RunningQuery extends OpenSnapshot {
 }
 
 function prepareQuery(connection: Connection, text: StatementText): Statement {
-  const statement = prepareOne(connection, text)
+  const statement = prepareOne(connection, text.sql)
   if (!statement) {
     const message = 'a query is exactly one statement'
     throw new QuorumliteError('INVALID_ARGUMENT', message)

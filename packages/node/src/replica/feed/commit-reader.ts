@@ -20,8 +20,6 @@ export interface CommitSelection {
 
 export interface CommitBatch {
   readonly records: CommitRecord[]
-  /** The number of records before notices were merged. */
-  readonly count: number
   /** `full`: more can be read at once. `unstored`: the next entry is not in the log of this node yet. */
   readonly end: 'current' | 'full' | 'unstored'
 }
@@ -61,7 +59,7 @@ export class CommitReader {
     const end = this.#fill(records)
     this.#entries = []
     if (end === 'current') this.#index = Math.max(this.#index, appliedIndex)
-    return { records: this.#selection.pages ? records : merge(records), count: records.length, end }
+    return { records: this.#selection.pages ? records : merge(records), end }
   }
 
   #fill(records: CommitRecord[]): CommitBatch['end'] {
