@@ -108,8 +108,7 @@ class TableSearch {
     const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => fold(name!))
     if (modules.length !== 1 || !LOCAL_MODULE.test(modules[0]!)) return false
     // Such as the external content of FTS, or the table of a vocabulary, which may be in another schema.
-    const definition = fold(relation.sql)
-    return this.#relations.every((it) => !mayName(definition, fold(it.name)) || this.#add(it))
+    return this.#relations.every((it) => !mayName(relation.sql, it.name) || this.#add(it))
   }
 
   /** Undefined if it cannot be read, for example without its module. */
@@ -131,8 +130,10 @@ class TableSearch {
 }
 
 /** Each module has its own rules for quotes and spaces in arguments, so any mention counts. */
-function mayName(text: string, name: string): boolean {
-  if (name === '' || /["'`\]]/.test(name)) return true
+function mayName(definition: string, table: string): boolean {
+  const unquote = (it: string): string => fold(it).replaceAll(/["'`[\]]+/g, ' ')
+  const [text, name] = [unquote(definition), unquote(table).trim()]
+  if (name === '') return true
   for (let at = -1; (at = text.indexOf(name, at + 1)) >= 0;)
     if (!/\w/.test(text.charAt(at - 1) + text.charAt(at + name.length))) return true
   return false

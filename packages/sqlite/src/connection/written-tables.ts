@@ -6,6 +6,7 @@ import type { Runtime } from '../module/runtime.ts'
 export type TableList = string | undefined
 
 interface CompiledStatement {
+  readonly readonly: boolean
   usePointer(): Pointer
 }
 
@@ -36,7 +37,7 @@ export class WrittenTables {
   }
 
   onPrepared(statement: CompiledStatement): void {
-    this.#compilations.set(statement, { tables: this.#takeNoted(), number: 0 })
+    this.#remember(statement, this.#takeNoted(), 0)
   }
 
   /** `hasCompiled`: SQLite has compiled something that writes during the run. */
@@ -69,8 +70,14 @@ export class WrittenTables {
     const pointer = statement.usePointer()
     const number = exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
     if (number !== this.#compilations.get(statement)?.number)
-      this.#compilations.set(statement, { tables, number })
+      this.#remember(statement, tables, number)
     this.#open.add(tables)
+  }
+
+  /** What a virtual table has compiled during a COMMIT or a SELECT says nothing about its later runs. */
+  #remember(statement: CompiledStatement, tables: TableList, number: number): void {
+    const isForeign = tables !== undefined && statement.readonly
+    this.#compilations.set(statement, { tables: isForeign ? '' : tables, number })
   }
 
   #takeNoted(): TableList {
