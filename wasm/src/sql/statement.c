@@ -34,6 +34,7 @@ static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
   int code = length < 0x7fffffff ? sqlite3_prepare_v3(db, sql, (int)length + 1, flags, stmt, &tail) : SQLITE_TOOBIG;
   if (conn) {
     conn->preparing = conn->host_control = 0;
+    if (!*stmt) ql_written_forget(&conn->written);
     if (sqlite3_stmt_isexplain(*stmt)) conn->statement_kind = QL_STATEMENT_DESCRIBES_SCHEMA;
   }
   uint32_t offset = (uint32_t)(tail - sql);

@@ -82,7 +82,8 @@ export class SqlClient {
     const response = await this.#gateway.fetch('POST', this.#path('cursor'), body, signal)
     let baton: string | null = null
     let failure: StatementError | undefined
-    for await (const entry of readLines<CursorEntry>(response, signal)) {
+    for await (const line of readLines(response, signal)) {
+      const entry = JSON.parse(line) as CursorEntry
       if (entry.type === undefined) baton = entry.baton
       else if (entry.type === 'row') yield { kind: 'row', values: entry.row.map(decode) }
       else if (entry.type === 'step_end') yield { kind: 'end', changes: entry.affected_row_count }
@@ -126,7 +127,8 @@ function inSequence(statements: readonly Statement[]): object[] {
   }))
 }
 
-async function* readLines<T>(response: Response, signal: AbortSignal): AsyncIterable<T> {
+/** Those that are not empty. */
+export async function* readLines(response: Response, signal: AbortSignal): AsyncIterable<string> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''
   try {
@@ -138,9 +140,9 @@ async function* readLines<T>(response: Response, signal: AbortSignal): AsyncIter
       const lines = value.split('\n')
       lines[0] = rest + lines[0]
       rest = lines.pop()!
-      for (const line of lines) if (line !== '') yield JSON.parse(line) as T
+      for (const line of lines) if (line !== '') yield line
     }
-    if (rest !== '') yield JSON.parse(rest) as T
+    if (rest !== '') yield rest
   } finally {
     await reader.cancel().catch(() => undefined)
   }

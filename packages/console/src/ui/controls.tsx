@@ -101,6 +101,27 @@ export function Choice<T>({ label, value, options, onChange }: ChoiceProps<T>) {
   )
 }
 
+interface SwitchProps extends Children {
+  readonly isOn: boolean
+  readonly title: string
+  readonly onChange: (isOn: boolean) => void
+}
+
+export function Switch({ isOn, title, onChange, children }: SwitchProps) {
+  return (
+    <button
+      type="button"
+      class="button switch"
+      role="switch"
+      aria-checked={isOn}
+      title={title}
+      onClick={() => onChange(!isOn)}
+    >
+      {children}
+    </button>
+  )
+}
+
 export function PageHeader({
   title,
   about,

@@ -16,11 +16,15 @@ export class RowCache {
   readonly #abort = new AbortController()
   /** The most recently loaded last. */
   readonly #blocks = new Map<number, readonly TableRow[]>()
+  /** Those of the cache before this one, which are shown until their rows are loaded again. */
+  readonly #earlier: ReadonlyMap<number, readonly TableRow[]> | undefined
   #wanted = [0]
   #isLoading = false
+  #isCounted = false
   #rowsSeen = 0
 
-  constructor(query: TableQuery, onChange: () => void) {
+  constructor(query: TableQuery, onChange: () => void, earlier?: RowCache) {
+    this.#earlier = earlier && earlier.#query === query ? earlier.#blocks : undefined
     this.#query = query
     this.#onChange = onChange
   }
@@ -30,8 +34,14 @@ export class RowCache {
     return this.total ?? this.#rowsSeen
   }
 
+  /** All requests have ended. */
+  get isLoaded(): boolean {
+    return this.#isCounted && !this.#isLoading
+  }
+
   at(index: number): TableRow | undefined {
-    return this.#blocks.get(Math.floor(index / BLOCK_ROWS))?.[index % BLOCK_ROWS]
+    const block = Math.floor(index / BLOCK_ROWS)
+    return (this.#blocks.get(block) ?? this.#earlier?.get(block))?.[index % BLOCK_ROWS]
   }
 
   /** Returns the function that stops it. */
@@ -40,6 +50,7 @@ export class RowCache {
     void this.#attempt(async (signal) => {
       const counted = await this.#query.count(signal)
       this.total = Math.min(counted, this.total ?? counted)
+      this.#isCounted = true
     })
     return () => this.#abort.abort()
   }

@@ -7,17 +7,21 @@ import { hasRole, useSession } from '../../session.ts'
 import type { Table } from '../../sql/schema.ts'
 import { StagedEdits } from '../../sql/staged-edits.ts'
 import { type Filter, type Order, TableQuery } from '../../sql/table-query.ts'
-import { Excerpt, parseEdit, toText, type Value } from '../../sql/values.ts'
-import { Button, CodeBlock } from '../../ui/controls.tsx'
+import { Excerpt, parseEdit, quoteName, toText, type Value } from '../../sql/values.ts'
+import { Badge, Button, CodeBlock, Switch } from '../../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../../ui/dialogs.tsx'
 import { formatCount, plural } from '../../ui/format.ts'
+import { LiveBadge } from '../../ui/live-badge.tsx'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, ErrorNotice, Loading } from '../../ui/states.tsx'
+import { type LiveState, useLiveQuery } from '../../ui/use-live-query.ts'
 import { useCounter } from '../../ui/use-resource.ts'
 import { FilterChips, FilterForm } from './filter-bar.tsx'
 import { RowCache } from './row-cache.ts'
 
 const START: Position = { row: 0, column: 0 }
+/** Each refresh counts the rows. */
+const LIVE_PAUSE_MS = 300
 
 /** The grid has the new rows first, then those of the query. */
 export function TableData(props: { client: SqlClient; database: string; table: Table }) {
@@ -37,10 +41,20 @@ export function TableData(props: { client: SqlClient; database: string; table: T
     () => new TableQuery(client, table, filters, order),
     [table, filters, order],
   )
-  const rows = useMemo(() => new RowCache(query, render), [query, round])
+  const [isLive, setLive] = useState(false)
+  const earlier = useRef<RowCache | undefined>(undefined)
+  const rows = useMemo(
+    () => new RowCache(query, render, isLive ? earlier.current : undefined),
+    [query, round],
+  )
+  earlier.current = rows
+  // Rows must not move under an edit.
+  const isHeld = isEditing || edits.size > 0
+  const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, refresh)
   useEffect(() => rows.start(), [rows])
   // A refresh keeps the place in the table until the rows are counted again.
-  const kept = useMemo(() => ({ length: 0 }), [filters])
+  const kept = useMemo<{ length: number; total?: number | undefined }>(() => ({ length: 0 }), [filters])
+  const total = (kept.total = rows.total ?? (isLive ? kept.total : undefined))
   kept.length = rows.total ?? Math.max(kept.length, rows.length)
   const onVisible = useCallback(
     (first: number, last: number) => rows.want(first - inserts.length, last - inserts.length),
@@ -146,10 +160,14 @@ export function TableData(props: { client: SqlClient; database: string; table: T
           disabled={!row}
           onClick={() => open(true)}
         />
+        <Switch isOn={isLive} title="Keep the rows up to date" onChange={setLive}>
+          Live
+        </Switch>
         <Button icon={RefreshCw} label="Refresh" onClick={refresh} />
       </div>
       <FilterChips columns={columns} filters={filters} onChange={filter} />
       {rows.error && <ErrorNotice error={rows.error} retry={refresh} />}
+      {live.error && <ErrorNotice error={live.error} />}
       <div ref={frame} class="grid-frame">
         <Grid
           label={`Rows of ${table.name}`}
@@ -165,8 +183,8 @@ export function TableData(props: { client: SqlClient; database: string; table: T
           onSort={sort}
           onVisible={onVisible}
         />
-        {rowCount === 0 && rows.total === undefined && !rows.error && <Loading />}
-        {rowCount === 0 && rows.total === 0 && (
+        {rowCount === 0 && total === undefined && !rows.error && <Loading />}
+        {rowCount === 0 && total === 0 && (
           <Empty
             icon={Rows3}
             title={filters.length > 0 ? 'No row passes the filters' : 'No rows'}
@@ -175,8 +193,9 @@ export function TableData(props: { client: SqlClient; database: string; table: T
       </div>
       <footer class={`toolbar status ${edits.size > 0 ? 'pending' : ''}`}>
         <span role="status">
-          {rows.total !== undefined ? plural(rows.total, 'row') : !rows.error && 'Counting…'}
+          {total !== undefined ? plural(total, 'row') : !rows.error && 'Counting…'}
         </span>
+        {isLive && (isHeld ? <Badge>Paused while you edit</Badge> : <LiveBadge of={live} />)}
         <span class="spacer" />
         {edits.size > 0 ? (
           <EditActions client={client} edits={edits} onDone={refresh} />
@@ -193,6 +212,30 @@ export function TableData(props: { client: SqlClient; database: string; table: T
       </footer>
     </>
   )
+}
+
+/** Calls `refresh` after a write to the table, as soon as it `mayRefresh`. */
+function useWrites(
+  database: string,
+  { name }: Table,
+  isOn: boolean,
+  mayRefresh: boolean,
+  refresh: () => void,
+): LiveState {
+  // It costs little, and has a new result at each run.
+  const sql = `select random(), exists (select 1 from ${quoteName(name)})`
+  const live = useLiveQuery(database, useMemo(() => ({ sql }), [sql]), isOn)
+  const handled = useRef(live.result)
+  const isDue = isOn && mayRefresh && live.result !== handled.current
+  useEffect(() => {
+    if (!isDue) return undefined
+    const timer = setTimeout(() => {
+      handled.current = live.result
+      refresh()
+    }, LIVE_PAUSE_MS)
+    return () => clearTimeout(timer)
+  }, [isDue, live])
+  return live
 }
 
 /** Edits that wait keep the columns that they were made for, also if the table was altered since. */

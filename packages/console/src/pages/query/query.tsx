@@ -5,15 +5,16 @@ import { linkTo } from '../../route.ts'
 import { useSession } from '../../session.ts'
 import { listColumns } from '../../sql/schema.ts'
 import { isDestructive, isRead, type ScriptStatement, splitScript } from '../../sql/script.ts'
-import { Button, CodeBlock } from '../../ui/controls.tsx'
+import { Button, CodeBlock, Switch } from '../../ui/controls.tsx'
 import { Dialog, showDialog } from '../../ui/dialogs.tsx'
 import { formatAgo } from '../../ui/format.ts'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, Loaded, Loading } from '../../ui/states.tsx'
+import { useLiveQuery } from '../../ui/use-live-query.ts'
 import { useCounter, useResource } from '../../ui/use-resource.ts'
 import { forgetQueries, pastQueries, rememberQuery } from './history.ts'
 import { Results } from './results.tsx'
-import { runScript, type ScriptRun } from './script-run.ts'
+import { liveStatementOf, runScript, type ScriptRun, withLiveRows } from './script-run.ts'
 import { SqlEditor } from './sql-editor.ts'
 
 const DRAFT_KEY = 'quorumlite.draft'
@@ -53,6 +54,13 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
   const editor = useRef<SqlEditor>(null)
   const [running, setRunning] = useState<AbortController>()
   const [outcome, setOutcome] = useState<ScriptRun>()
+  const [isLive, setLive] = useState(false)
+  const followed = outcome?.results[0] && !running ? liveStatementOf(outcome.statements) : undefined
+  const live = useLiveQuery(database, followed, isLive)
+  const shown = useMemo(
+    () => (outcome && live.result ? withLiveRows(outcome, live.result) : outcome),
+    [outcome, live.result],
+  )
   const leaving = useMemo(() => new AbortController(), [])
   useEffect(() => () => leaving.abort(), [])
 
@@ -96,6 +104,11 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
       )
     if (plans.length > 0) void execute(plans)
   }
+  const switchLive = (isOn: boolean): void => {
+    setLive(isOn)
+    // The switch must not run a write.
+    if (isOn && !followed && liveStatementOf(splitScript(editor.current!.script))) run()
+  }
 
   const latestRun = useRef(run)
   latestRun.current = run
@@ -126,6 +139,9 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
           ))}
         </select>
         <span class="spacer" />
+        <Switch isOn={isLive} title="Keep the rows of a query up to date" onChange={switchLive}>
+          Live
+        </Switch>
         <Button icon={ListTree} disabled={!!running} onClick={explain}>
           Explain
         </Button>
@@ -144,8 +160,8 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
           <div ref={host} class="editor" />
           {running ? (
             <Loading />
-          ) : outcome ? (
-            <Results run={outcome} />
+          ) : shown ? (
+            <Results run={shown} live={isLive && (followed ? live : 'impossible')} />
           ) : (
             <Empty icon={SquareTerminal} title="Results appear here">
               <kbd>{RUN_KEYS}</kbd> runs the selection, or everything. <kbd>Ctrl Space</kbd>{' '}

@@ -9,13 +9,15 @@ import { toText } from '../../sql/values.ts'
 import { Badge, Button, Choice } from '../../ui/controls.tsx'
 import { Dialog, showDialog } from '../../ui/dialogs.tsx'
 import { formatCount, formatDuration, plural } from '../../ui/format.ts'
+import { LiveBadge } from '../../ui/live-badge.tsx'
 import { SqlText } from '../../ui/sql-text.tsx'
 import { Empty, ErrorNotice, Notice } from '../../ui/states.tsx'
+import type { LiveState } from '../../ui/use-live-query.ts'
 import { queryAsCsv, type Result, type ScriptRun, toCsv } from './script-run.ts'
 
 const CSV_NAME = 'result.csv'
 
-export function Results({ run }: { run: ScriptRun }) {
+export function Results({ run, live }: { run: ScriptRun; live: LiveState | 'impossible' | false }) {
   const { results, statements, error, failed } = run
   const withRows = results.findLastIndex(({ columns }) => columns.length > 0)
   const [shown, setShown] = useState(withRows < 0 ? results.length - 1 : withRows)
@@ -23,6 +25,7 @@ export function Results({ run }: { run: ScriptRun }) {
   return (
     <>
       {error && <ErrorNotice error={error} />}
+      {typeof live === 'object' && live.error && <ErrorNotice error={live.error} />}
       {failed && statements.length > 1 && (
         <Notice tone="neutral">
           Statement {statements.indexOf(failed) + 1} of {statements.length} has failed, and later
@@ -62,6 +65,8 @@ export function Results({ run }: { run: ScriptRun }) {
           {result && `${describe(result)} · `}
           {formatDuration(run.durationMs)}
         </span>
+        {typeof live === 'object' && <LiveBadge of={live} />}
+        {live === 'impossible' && !error && <Badge>Only a single query can be live</Badge>}
         <span class="spacer" />
         {result && result.columns.length > 0 && (
           <Button icon={Download} onClick={() => saveCsv(run, result)}>

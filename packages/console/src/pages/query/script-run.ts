@@ -1,7 +1,8 @@
 import { GatewayError } from '../../api/gateway.ts'
+import type { LiveRows } from '../../api/live-query.ts'
 import { type SqlClient, StatementError } from '../../api/sql-client.ts'
 import { toCsvLine } from '../../sql/csv.ts'
-import { hasUnusedOff, isRead, type ScriptStatement } from '../../sql/script.ts'
+import { hasUnusedOff, isRead, type ScriptStatement, verbOf } from '../../sql/script.ts'
 import type { Value } from '../../sql/values.ts'
 
 const ROWS_MAX = 10_000
@@ -85,6 +86,23 @@ export async function runScript(
   const durationMs = performance.now() - beganMs
   const isStopped = signal.aborted
   return { client, statements, results, error, failed, isRolledBack, isStopped, durationMs }
+}
+
+/** The statement of a script that can be followed: a single query. */
+export function liveStatementOf(statements: readonly ScriptStatement[]): ScriptStatement | undefined {
+  const [only, other] = statements
+  return only && !other && isRead(only) && verbOf(only) !== 'explain' ? only : undefined
+}
+
+/** A run of a single query, with its later rows. */
+export function withLiveRows(run: ScriptRun, { columns, rows }: LiveRows): ScriptRun {
+  const result = {
+    ...run.results[0]!,
+    columns: columns.map((name) => ({ name })),
+    rows: rows.slice(0, ROWS_MAX),
+    isCut: rows.length > ROWS_MAX,
+  }
+  return { ...run, results: [result] }
 }
 
 export function toCsv({ columns, rows }: Result, isForSpreadsheet: boolean): Blob {

@@ -1,0 +1,44 @@
+import { fromHex, type Value } from '../sql/values.ts'
+import { type ErrorBody, type Gateway, GatewayError, noResponse } from './gateway.ts'
+import { readLines } from './sql-client.ts'
+
+export interface LiveRows {
+  readonly columns: readonly string[]
+  readonly rows: Value[][]
+}
+
+type WireValue = Value | { $integer: string } | { $real: string } | { $blob: string }
+
+/** Yields the rows of a query whenever they change. @throws GatewayError, also when the stream ends */
+export async function* followQuery(
+  gateway: Gateway,
+  database: string,
+  sql: string,
+  signal: AbortSignal,
+): AsyncIterable<LiveRows> {
+  const path = ['api', 'databases', database, 'live']
+  const response = await gateway.fetch('POST', path, { sql }, signal)
+  let isError = false
+  for await (const line of readLines(response, signal)) {
+    isError ||= line === 'event: error'
+    if (!line.startsWith('data: ')) continue
+    const data = line.slice('data: '.length)
+    if (isError) throw new GatewayError(JSON.parse(data) as ErrorBody)
+    const { columns, rows } = JSON.parse(data, revive) as { columns: string[]; rows: WireValue[][] }
+    yield { columns, rows: rows.map((row) => row.map(decode)) }
+  }
+  throw noResponse('GET')
+}
+
+/** Only its text tells the real 2.0 from an integer. Older browsers do not pass that. */
+function revive(_key: string, value: unknown, context?: { source?: string }): unknown {
+  const isInteger = Number.isSafeInteger(value) && !/[.e]/.test(context?.source ?? '')
+  return isInteger ? BigInt(value as number) : value
+}
+
+function decode(value: WireValue): Value {
+  if (typeof value !== 'object' || value === null) return value
+  if ('$integer' in value) return BigInt(value.$integer)
+  if ('$real' in value) return Number(value.$real)
+  return '$blob' in value ? fromHex(value.$blob) : value
+}

@@ -1,0 +1,69 @@
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { GatewayError } from '../api/gateway.ts'
+import { followQuery, type LiveRows } from '../api/live-query.ts'
+import { useSession } from '../session.ts'
+import { useCounter } from './use-resource.ts'
+
+export interface LiveState {
+  /** The last one. It stays after an error, and when the query is switched off. */
+  result?: LiveRows & { readonly timeMs: number }
+  /** It has ended the query. */
+  error?: Error | undefined
+  /** The result is current. */
+  isConnected?: boolean
+}
+
+const RETRY_MS = 1_000
+/** A later request may succeed, or shows the sign-in. */
+const PASSING =
+  /^(NO_RESPONSE|ERROR|CLOSED|STALE|UNAVAILABLE|NO_LEADER|NODE_STALLED|TIMEOUT|AUTHENTICATION_FAILED)$/
+
+/** Follows a query while `isOn`. Starts anew when `query` is another object. */
+export function useLiveQuery(
+  database: string,
+  query: { readonly sql: string } | undefined,
+  isOn: boolean,
+): LiveState {
+  const { gateway } = useSession()
+  const state = useMemo<LiveState>(() => ({}), [database, query])
+  const [, render] = useCounter()
+  // A browser has six connections to a host, for all of its tabs.
+  const isActive = useIsVisible() && isOn
+  useEffect(() => {
+    if (!query || !isActive) return undefined
+    const abort = new AbortController()
+    let timer: number | undefined
+    const update = (change: LiveState): void => {
+      Object.assign(state, change)
+      render()
+    }
+    const follow = async (): Promise<void> => {
+      try {
+        for await (const rows of followQuery(gateway, database, query.sql, abort.signal))
+          update({ result: { ...rows, timeMs: Date.now() }, isConnected: true })
+      } catch (cause) {
+        if (abort.signal.aborted) return
+        const error = PASSING.test((cause as GatewayError).code) ? undefined : (cause as Error)
+        update({ isConnected: false, error })
+        if (!error) timer = setTimeout(() => void follow(), RETRY_MS)
+      }
+    }
+    void follow()
+    return () => {
+      abort.abort()
+      clearTimeout(timer)
+      update({ isConnected: false, error: undefined })
+    }
+  }, [state, isActive])
+  return state
+}
+
+function useIsVisible(): boolean {
+  const [isVisible, setVisible] = useState(!document.hidden)
+  useEffect(() => {
+    const check = (): void => setVisible(!document.hidden)
+    document.addEventListener('visibilitychange', check)
+    return () => document.removeEventListener('visibilitychange', check)
+  }, [])
+  return isVisible
+}

@@ -1,0 +1,82 @@
+import type { Rows } from '@quorumlite/client'
+import { liveQuery, valueToJson } from '@quorumlite/feed'
+import { QuorumliteError, real, type SqlParameter, type SqlValue } from '@quorumlite/wire'
+import * as v from 'valibot'
+import { Count, described, endpoint } from './endpoint.ts'
+import type { ServerEvent } from './event-stream.ts'
+
+const Value = described(
+  v.union([
+    v.null(),
+    v.number(),
+    v.string(),
+    v.strictObject({ $integer: v.pipe(v.string(), v.regex(/^-?\d{1,19}$/)) }),
+    v.strictObject({ $real: v.pipe(v.string(), v.regex(/^-?(Infinity|\d+(\.\d+)?([eE][+-]?\d+)?)$/)) }),
+    v.strictObject({ $blob: v.pipe(v.string(), v.regex(/^[\da-fA-F]*$/)) }),
+  ]),
+  'Objects stand for integers beyond 2^53, infinite reals, and blobs in hexadecimal.',
+)
+const Parameter = v.union([Value, v.boolean()])
+
+const Result = v.object({
+  columns: v.array(v.string()),
+  rows: v.array(v.array(Value)),
+  index: described(Count, 'The position in the log.'),
+})
+
+export const LIVE_QUERY_ENDPOINTS = [
+  endpoint(
+    {
+      method: 'POST',
+      path: '/databases/:database/live',
+      operationId: 'followQuery',
+      summary: 'The rows of a query as a server-sent event, and again when they change. An event `error` ends it',
+      needs: '`read` for the database, and for attached ones',
+      body: v.strictObject({
+        sql: v.string(),
+        params: v.optional(v.union([v.array(Parameter), v.record(v.string(), Parameter)])),
+        attach: described(v.optional(v.record(v.string(), v.string())), 'Databases by their alias.'),
+      }),
+      result: { events: Result },
+    },
+    ({ client, param, body: { sql, params = [], attach }, timeLimit, gateway, respondEvents }) =>
+      respondEvents(async (signal) => {
+        const values = Array.isArray(params)
+          ? params.map(toParameter)
+          : Object.fromEntries(Object.entries(params).map(([name, it]) => [name, toParameter(it)]))
+        const query = liveQuery(client.database(param('database')), sql, values, {
+          ...timeLimit,
+          attach,
+          values: true,
+          integers: 'bigint',
+          rowsBytesMax: gateway.limits.responseBytesMax,
+          // The keep-alives of the stream would hide that the gateway is cut off.
+          maxStalenessMs: Math.max(STALENESS_MIN_MS, gateway.limits.timeoutMs),
+          signal,
+        })
+        const results = query[Symbol.asyncIterator]()
+        return toEvents(await results.next(), results)
+      }),
+  ),
+]
+
+const STALENESS_MIN_MS = 10_000
+
+async function* toEvents(
+  first: IteratorResult<Rows<SqlValue[]>, undefined>,
+  results: AsyncIterator<Rows<SqlValue[]>, undefined>,
+): AsyncGenerator<ServerEvent> {
+  for (let next = first; !next.done; next = await results.next()) {
+    const { columns, position } = next.value
+    const rows = next.value.map((row) => `[${row.map(valueToJson).join()}]`).join()
+    yield { data: `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}` }
+  }
+}
+
+function toParameter(value: v.InferOutput<typeof Parameter>): SqlParameter {
+  if (typeof value !== 'object' || value === null) return value
+  if ('$integer' in value) return BigInt(value.$integer)
+  if ('$real' in value) return real(Number(value.$real))
+  if (value.$blob.length % 2 === 0) return Buffer.from(value.$blob, 'hex')
+  throw new QuorumliteError('PARAMETER_TYPE', 'a blob has two hexadecimal digits for each byte')
+}
