@@ -29,6 +29,8 @@ const WRITE = "insert into customer values ('intruder')"
 const PUBLIC = /^GET (\/d\/:database)?\/(v2|v3|readyz|api\/openapi\.json|console.*|)$/
 /** They show only what the token may see. */
 const FOR_ANY_TOKEN = /^GET (\/d\/:database)?\/(status|nodes|api\/(me|cluster|databases|activity))$/
+/** They need `read`. */
+const FOR_READERS = /^POST \/api\/databases\/:database\/live$/
 /** They report a refusal within their response. */
 const FOR_SQL = /\/(pipeline|cursor|db\/(execute|query|request|load))$/
 
@@ -136,6 +138,10 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
     'PUT /api/cluster/leader': [{ nodeId: fixture.ql.node.nodeId }],
     'POST /api/databases': [{ name: 'stolen', copyOf: 'shop' }],
     'PUT /api/databases/:database/file': [file],
+    'POST /api/databases/:database/live': [
+      { sql: `${READ} where ? or ? or ?`, params: [{ $integer: '1' }, { $blob: '00' }, 0.5] },
+      { sql: `${READ} where :a`, params: { a: { $real: '1' } } },
+    ],
   }
   return others[route] ?? [undefined]
 }
@@ -155,8 +161,14 @@ function call(
   return new Promise((resolve, reject) => {
     const sent = request({ host, port, method, path, headers, agent }, (response) => {
       let text = ''
-      response.on('data', (chunk: Buffer) => (text += chunk.toString()))
-      response.on('end', () => resolve({ status: response.statusCode!, text }))
+      const end = (): void => resolve({ status: response.statusCode!, text })
+      response.on('end', end).on('data', (chunk: Buffer) => {
+        text += chunk.toString()
+        // A stream of events has no end.
+        if (!/^data: .*\n\n/m.test(text)) return
+        end()
+        response.destroy()
+      })
     })
     sent.on('error', reject).end(bytes)
   })
@@ -209,7 +221,8 @@ test.each(['tenant', 'reader', 'writer'] as const)(
       const isSql = FOR_SQL.test(sample.route) && !Buffer.isBuffer(sample.body)
       if (isSql && role === 'writer') continue
       const { status, text } = await call(sample, `Bearer ${tokens[role]}`)
-      const isOpen = PUBLIC.test(sample.route) || FOR_ANY_TOKEN.test(sample.route)
+      const mayRead = role !== 'tenant' && FOR_READERS.test(sample.route)
+      const isOpen = PUBLIC.test(sample.route) || FOR_ANY_TOKEN.test(sample.route) || mayRead
       const allowed = isOpen ? [200, 302] : isSql ? [200, 403] : [403]
       // For the activity of others, the nodes answer as if it did not exist.
       if (sample.route === 'DELETE /api/activity/:id') expect(status).toBeOneOf([400, 404])

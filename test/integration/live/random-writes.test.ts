@@ -167,7 +167,11 @@ function ignoreSqlError(error: QuorumliteError): void {
 
 test.for(seeds(1))('live queries follow random writes, seed %i', async (seed) => {
   const random = createSeededRandom(seed)
-  const limits = { fragmentBytesMax: 64 * 1024, transactionBytesMax: 1 << 20, transactionPagesMax: 256 }
+  const limits = {
+    fragmentBytesMax: 64 * 1024,
+    transactionBytesMax: 1 << 20,
+    transactionPagesMax: 256,
+  }
   const cluster = await InlineCluster.start({ seed, node: { limits } })
   onTestFinished(() => cluster.close())
   const reader = await cluster.connect()

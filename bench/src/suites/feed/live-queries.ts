@@ -32,7 +32,10 @@ export async function liveQueries(options: SuiteOptions): Promise<Result[]> {
   let firstKey = 0
   const insert = async (name: string, queries: number): Promise<Result> => {
     await using _idle = await startIdleQueries(reader, queries)
-    return { ...(await measureLoad(cluster, writer, LOAD, (firstKey += KEYS_PER_RUN), options)), name }
+    return {
+      ...(await measureLoad(cluster, writer, LOAD, (firstKey += KEYS_PER_RUN), options)),
+      name,
+    }
   }
   const writes = await inTurns(options, [
     { label: WITHOUT, once: () => insert(WITHOUT, 0) },

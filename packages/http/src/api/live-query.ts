@@ -11,7 +11,9 @@ const Value = described(
     v.number(),
     v.string(),
     v.strictObject({ $integer: v.pipe(v.string(), v.regex(/^-?\d{1,19}$/)) }),
-    v.strictObject({ $real: v.pipe(v.string(), v.regex(/^-?(Infinity|\d+(\.\d+)?([eE][+-]?\d+)?)$/)) }),
+    v.strictObject({
+      $real: v.pipe(v.string(), v.regex(/^-?(Infinity|\d+(\.\d+)?([eE][+-]?\d+)?)$/)),
+    }),
     v.strictObject({ $blob: v.pipe(v.string(), v.regex(/^[\da-fA-F]*$/)) }),
   ]),
   'Objects stand for integers beyond 2^53, infinite reals, and blobs in hexadecimal.',
@@ -30,12 +32,16 @@ export const LIVE_QUERY_ENDPOINTS = [
       method: 'POST',
       path: '/databases/:database/live',
       operationId: 'followQuery',
-      summary: 'The rows of a query as a server-sent event, and again when they change. An event `error` ends it',
+      summary:
+        'The rows of a query as a server-sent event, and again when they change. An event `error` ends it',
       needs: '`read` for the database, and for attached ones',
       body: v.strictObject({
         sql: v.string(),
         params: v.optional(v.union([v.array(Parameter), v.record(v.string(), Parameter)])),
-        attach: described(v.optional(v.record(v.string(), v.string())), 'Databases by their alias.'),
+        attach: described(
+          v.optional(v.record(v.string(), v.string())),
+          'Databases by their alias.',
+        ),
       }),
       result: { events: Result },
     },
@@ -46,7 +52,7 @@ export const LIVE_QUERY_ENDPOINTS = [
           : Object.fromEntries(Object.entries(params).map(([name, it]) => [name, toParameter(it)]))
         const query = liveQuery(client.database(param('database')), sql, values, {
           ...timeLimit,
-          attach,
+          ...(attach && { attach }),
           values: true,
           integers: 'bigint',
           rowsBytesMax: gateway.limits.responseBytesMax,
@@ -69,7 +75,9 @@ async function* toEvents(
   for (let next = first; !next.done; next = await results.next()) {
     const { columns, position } = next.value
     const rows = next.value.map((row) => `[${row.map(valueToJson).join()}]`).join()
-    yield { data: `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}` }
+    yield {
+      data: `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}`,
+    }
   }
 }
 

@@ -5,11 +5,13 @@ import { ACTIVITY_ENDPOINTS } from './activity.ts'
 import { ARCHIVE_ENDPOINTS } from './archive.ts'
 import { CLUSTER_ENDPOINTS } from './cluster.ts'
 import { DATABASE_ENDPOINTS } from './databases.ts'
+import { LIVE_QUERY_ENDPOINTS } from './live-query.ts'
 
 const ENDPOINTS = {
   cluster: CLUSTER_ENDPOINTS,
   activity: ACTIVITY_ENDPOINTS,
   databases: DATABASE_ENDPOINTS,
+  live: LIVE_QUERY_ENDPOINTS,
   archive: ARCHIVE_ENDPOINTS,
   access: ACCESS_ENDPOINTS,
 }

@@ -13,7 +13,10 @@ import { areNamesShort, namesTooLong } from './result-encoding.ts'
  * Compiles one statement of any kind, and does not run it. Returns a cell with the encoded
  * description. Throws errors that `toStatementFailure` converts.
  */
-export function describeStatement(connection: Connection, { sql, describeTables }: StatementText): Uint8Array {
+export function describeStatement(
+  connection: Connection,
+  { sql, describeTables }: StatementText,
+): Uint8Array {
   // SQLite notices a schema change of another connection only when a statement reads the database.
   connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
   let description: StatementDescription | undefined

@@ -53,7 +53,10 @@ export function TableData(props: { client: SqlClient; database: string; table: T
   const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, refresh)
   useEffect(() => rows.start(), [rows])
   // A refresh keeps the place in the table until the rows are counted again.
-  const kept = useMemo<{ length: number; total?: number | undefined }>(() => ({ length: 0 }), [filters])
+  const kept = useMemo<{ length: number; total?: number | undefined }>(
+    () => ({ length: 0 }),
+    [filters],
+  )
   const total = (kept.total = rows.total ?? (isLive ? kept.total : undefined))
   kept.length = rows.total ?? Math.max(kept.length, rows.length)
   const onVisible = useCallback(
@@ -224,7 +227,11 @@ function useWrites(
 ): LiveState {
   // It costs little, and has a new result at each run.
   const sql = `select random(), exists (select 1 from ${quoteName(name)})`
-  const live = useLiveQuery(database, useMemo(() => ({ sql }), [sql]), isOn)
+  const live = useLiveQuery(
+    database,
+    useMemo(() => ({ sql }), [sql]),
+    isOn,
+  )
   const handled = useRef(live.result)
   const isDue = isOn && mayRefresh && live.result !== handled.current
   useEffect(() => {

@@ -89,7 +89,9 @@ export async function runScript(
 }
 
 /** The statement of a script that can be followed: a single query. */
-export function liveStatementOf(statements: readonly ScriptStatement[]): ScriptStatement | undefined {
+export function liveStatementOf(
+  statements: readonly ScriptStatement[],
+): ScriptStatement | undefined {
   const [only, other] = statements
   return only && !other && isRead(only) && verbOf(only) !== 'explain' ? only : undefined
 }

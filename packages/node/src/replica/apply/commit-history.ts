@@ -181,7 +181,12 @@ export class CommitHistory {
     this.#add(entry, database, { kind: 'settings', confirms, ...copy })
   }
 
-  #add({ index, term }: Entry, database: Database | undefined, detail: Detail | undefined, tables?: TableList): void {
+  #add(
+    { index, term }: Entry,
+    database: Database | undefined,
+    detail: Detail | undefined,
+    tables?: TableList,
+  ): void {
     const timeMs = this.#state.timeMs || this.timeMs
     this.#numbers.push(index, term, timeMs, database?.id ?? 0, database?.sequence ?? 0)
     const owner = database?.name === '' ? this.#drafts.get(database.id) : database

@@ -1,4 +1,9 @@
-import { encodeEntryPayload, type AdoptDraft, type RequestOutcome, type TableList } from '@quorumlite/wire'
+import {
+  encodeEntryPayload,
+  type AdoptDraft,
+  type RequestOutcome,
+  type TableList,
+} from '@quorumlite/wire'
 
 /** A commit without its pages. */
 export interface CommitEntry extends RequestOutcome {

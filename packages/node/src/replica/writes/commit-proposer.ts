@@ -94,8 +94,7 @@ export class CommitProposer {
       others: answers.slice(1),
       database,
       term,
-      baseSequence:
-        draft?.baseSequence ?? epochs.nextBase(database, hasPages),
+      baseSequence: draft?.baseSequence ?? epochs.nextBase(database, hasPages),
       tables: namesTables ? executed.tables : undefined,
       logClockMs: this.#logClock.nowMs(),
       timeMs: this.#timeMs(),

@@ -1,0 +1,75 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { recordRuns } from '../live/observer.ts'
+import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
+
+let fixture: GatewayFixture
+beforeAll(async () => {
+  fixture = await startGateway({ limits: { eventStreamsPerTokenMax: 2 } })
+  await fixture.ql.db.execute('create table t (v)')
+})
+afterAll(() => fixture.close())
+
+async function follow(token: string, body: object) {
+  const response = await send(`${fixture.url}/api/databases/main/live`, token, body)
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
+  let text = ''
+  /** The data of the next event; after the last one, the rest of the body. */
+  const next = async (): Promise<string> => {
+    for (;;) {
+      const event = /^data: (.*)\n\n/m.exec(text)
+      if (event) text = text.slice(event.index + event[0].length)
+      if (event) return event[1]!.replace(/,"index":\d+/, '')
+      const { value } = await reader.read()
+      if (value === undefined) return text
+      text += value
+    }
+  }
+  return { status: response.status, next, [Symbol.asyncDispose]: () => reader.cancel() }
+}
+
+test('parameters and rows keep their types', async () => {
+  const params = [null, 1, 'a\nb', { $integer: '-9223372036854775808' }, { $blob: '00ff' }]
+  const sql = 'select ? a, ? b, ? c, ? d, ? e, ? f, ? g, ? h'
+  const reals = [{ $real: '2' }, { $real: '-Infinity' }, 0.5]
+  await using events = await follow(await fixture.tokenFor('read', 'main'), {
+    sql,
+    params: [...params, ...reals],
+  })
+  const row = `${JSON.stringify(params).slice(1, -1)},2.0,{"$real":"-Infinity"},0.5`
+  expect(await events.next()).toBe(
+    `{"columns":["a","b","c","d","e","f","g","h"],"rows":[[${row}]]}`,
+  )
+})
+
+test('the streams of one token share their runs, and a revocation ends only its own', async () => {
+  const [ann, bob] = [await fixture.tokenFor('read', 'main'), await fixture.tokenFor('read', '*')]
+  const body = { sql: 'select count(*) n from t' }
+  await using first = await follow(ann, body)
+  await using second = await follow(ann, body)
+  await using other = await follow(bob, body)
+  const all = () => Promise.all([first.next(), second.next(), other.next()])
+  const counted = (n: number): string => `{"columns":["n"],"rows":[[${n}]]}`
+  expect(await all()).toEqual([counted(0), counted(0), counted(0)])
+  expect((await follow(ann, body)).status).toBe(429)
+
+  const takeRuns = recordRuns()
+  const results = all()
+  await fixture.ql.db.execute('insert into t values (1)')
+  expect(await results).toEqual([counted(1), counted(1), counted(1)])
+  expect(takeRuns()).toHaveLength(2)
+
+  await fixture.ql.cluster.access.revokeToken(ann)
+  await fixture.ql.db.execute('insert into t values (2)')
+  const refused = expect.stringContaining('AUTHENTICATION_FAILED')
+  expect(await all()).toEqual([refused, refused, counted(2)])
+})
+
+test.for([
+  [{ sql: 'delete from t' }, 400, 'STATEMENT_REFUSED'],
+  [{ sql: 'select * from missing' }, 400, 'SQL_ERROR'],
+  [{ sql: 'select ?', params: [{ $blob: '0' }] }, 400, 'PARAMETER_TYPE'],
+  [{ sql: 'select 1', attach: { a: 'other' } }, 403, 'PERMISSION_DENIED'],
+] as const)('%j fails before the stream begins', async ([body, status, code]) => {
+  const events = await follow(await fixture.tokenFor('write', 'main'), body)
+  expect([events.status, JSON.parse(await events.next())]).toMatchObject([status, { code }])
+})
