@@ -40,6 +40,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'databases',
     'writer/threads',
     'writer',
+    'capture',
     'reader',
     'import',
     'execution',

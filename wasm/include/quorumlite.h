@@ -465,6 +465,50 @@ uint8_t *QL_EXPORT(ql_step_rows)(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t
 /* Limit on the encoded size of one row, default 64 MiB. */
 void QL_EXPORT(ql_set_row_limit)(uint32_t bytes);
 
+/* ---- Capture -------------------------------------------------------------------------------------
+** Records the rows that a transaction changes in a buffer, which follows all rollbacks. At the start of each transaction, the host
+** runs `INSERT INTO sqlite_quorumlite_capture SELECT 0 WHERE 0` with QL_TRUST_ROWS. Before COMMIT it stores and clears the buffer;
+** otherwise the commit fails. Records are those of "Change feed" in docs/formats.md, except for two kinds without a payload: */
+#define QL_CAPTURE_INSERT 1u
+#define QL_CAPTURE_UPDATE 2u
+#define QL_CAPTURE_DELETE 3u
+#define QL_CAPTURE_LOST 4u   /* the buffer lacks rows of this table */
+#define QL_CAPTURE_SCHEMA 5u /* the host knows what its number means */
+
+/* Both forget all tables and records. The other functions need ql_capture_start. */
+int QL_EXPORT(ql_capture_start)(sqlite3 *conn);
+void QL_EXPORT(ql_capture_stop)(sqlite3 *conn);
+
+/* Beyond this size of the buffer, or without memory, the tables with the most bytes are lost. */
+void QL_EXPORT(ql_capture_limit)(sqlite3 *conn, uint32_t bytes);
+
+/* Captures a table of the main schema under the next number, from 0. `description` is its name, a 0, and a byte for each column. */
+#define QL_COLUMN_REAL 1u /* its affinity */
+#define QL_COLUMN_VIRTUAL 2u
+#define QL_COLUMN_DEFAULT 4u
+int QL_EXPORT(ql_capture_add_table)(sqlite3 *conn, const uint8_t *description, uint32_t column_count, int stores_rowid);
+void QL_EXPORT(ql_capture_retire_table)(sqlite3 *conn, uint32_t number);
+
+/* Appends QL_CAPTURE_LOST or QL_CAPTURE_SCHEMA. */
+void QL_EXPORT(ql_capture_mark)(sqlite3 *conn, uint32_t kind, uint32_t number);
+
+/* Removes the last record if it is a deletion. */
+void QL_EXPORT(ql_capture_retract)(sqlite3 *conn);
+void QL_EXPORT(ql_capture_clear)(sqlite3 *conn);
+
+/* Writes 28 bytes to `out`:
+**    0 u32 address of the buffer             12 i32 table of the last record if that is a deletion, otherwise -1
+**    4 u32 its bytes                         16 i64 the rowid of that row
+**    8 u32 1 if there was no memory for a    24 u32 pages to which the database may grow
+**          mark: the transaction is lost */
+void QL_EXPORT(ql_capture_info)(sqlite3 *conn, uint8_t *out);
+
+/* For the host's own statements on a restricted connection, while it prepares or runs them. */
+#define QL_TRUST_NONE 0
+#define QL_TRUST_ROWS 1   /* the authorizer allows everything */
+#define QL_TRUST_SCHEMA 2 /* also, sqlite_schema is writable. All statements are compiled again */
+void QL_EXPORT(ql_conn_trust)(sqlite3 *conn, int level);
+
 /* ---- Memory ------------------------------------------------------------------------------------ */
 
 /* Writes 96 bytes to `out`, all f64:

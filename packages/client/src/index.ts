@@ -96,6 +96,7 @@ export {
   originOf,
   queryInProcess,
 } from './remote-client.ts'
+export { sendCaptureRequest } from './remote-database.ts'
 export {
   type AdapterOptions,
   type AdapterSettings,

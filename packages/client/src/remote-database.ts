@@ -1,6 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
   BATCH_STATEMENTS_MAX,
+  type CaptureRequest,
   checkDatabaseName,
   type IntegerMode,
   type LogPosition,
@@ -95,6 +96,22 @@ export class RemoteDatabase implements Database {
   /** New settings for an adapter, which inherit those of its database. */
   static deriveSettings(database: Database): HandleSettings {
     return new HandleSettings(database instanceof RemoteDatabase ? database.#settings : undefined)
+  }
+
+  /** For the package `feed`. Resolves with whether the request has changed something. */
+  static async sendCaptureRequest(
+    this: void,
+    database: Database,
+    request: CaptureRequest,
+    options: OperationOptions,
+  ): Promise<boolean> {
+    if (!(database instanceof RemoteDatabase))
+      throw new QuorumliteError('INVALID_ARGUMENT', 'the database is not one of a client')
+    const { transactions, writes } = database.context
+    transactions.checkOutsideTransaction(database.name)
+    using deadline = database.createDeadline(options)
+    const { results } = await writes.write(request, deadline, database.name)
+    return results[0]?.changes === 1
   }
 
   /** @throws QuorumliteError INVALID_NAME */
@@ -351,6 +368,9 @@ export class RemoteDatabase implements Database {
     return new Deadline({ clock, signal: options.signal, parent: calls.scopeParent })
   }
 }
+
+export const sendCaptureRequest: typeof RemoteDatabase.sendCaptureRequest =
+  RemoteDatabase.sendCaptureRequest
 
 /** If the results cannot be decoded, the error states that the write was executed. */
 function decodeResults(

@@ -1,7 +1,7 @@
 // What the change feed yields.
 
 import type { Row } from '@quorumlite/client'
-import type { LogPosition } from '@quorumlite/wire'
+import type { LogPosition, SqlValue } from '@quorumlite/wire'
 
 /**
  * A place in the change feed of one database, valid on every node. It is opaque, and consists of
@@ -85,6 +85,8 @@ export interface SchemaChange {
 export interface TableChange {
   readonly before: TableInfo | null
   readonly after: TableInfo | null
+  /** After ADD COLUMN: what all rows have in the new column. Undefined if there are none, or it is virtual. */
+  readonly addedValue?: SqlValue
 }
 
 /**
@@ -121,6 +123,8 @@ export interface TableInfo {
   /** The names of its columns, in the order of the key. Empty if the table has none. */
   readonly primaryKey: readonly string[]
   readonly withoutRowid: boolean
+  /** Whether it has a unique index besides its primary key. */
+  readonly unique: boolean
 }
 
 export interface ColumnInfo {

@@ -126,6 +126,13 @@ export type {
   TableInfo,
   UpdateChange,
 } from '@quorumlite/feed'
+export {
+  type ChangeSettings,
+  changeSettings,
+  disableChanges,
+  enableChanges,
+  type EnableChangesOptions,
+} from '@quorumlite/feed'
 export { type LiveQuery, liveQuery, type LiveQueryOptions } from '@quorumlite/feed'
 export type {
   AuditEvent,

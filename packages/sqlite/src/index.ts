@@ -29,6 +29,7 @@ export {
 } from './conversion/file-header.ts'
 export type { FileHeader } from './conversion/file-header.ts'
 export type { Connection, ConnectOptions, Prepared } from './connection/connection.ts'
+export { CaptureBuffer, type CapturedColumn } from './connection/capture-buffer.ts'
 export type { CellBatch, Statement } from './connection/statement.ts'
 export { SETTINGS } from './connection/statement-kind.ts'
 export type { Setting, SettingChange, StatementKind } from './connection/statement-kind.ts'

@@ -390,6 +390,8 @@ export interface WriteRequestAlternatives {
   readonly setSizeLimit: SetSizeLimitRequest
   readonly coalescedWrites: CoalescedWrites
   readonly changeAccess: AccessChange
+  readonly configureChanges: ConfigureChangesRequest
+  readonly storeCursor: StoreCursorRequest
 }
 
 export declare const WriteRequest: MessageCodec<WriteRequest>
@@ -1210,6 +1212,39 @@ export interface PageRun {
 }
 
 export declare const PageRun: MessageCodec<PageRun>
+
+/** What the change feed of a database captures, and for how long. */
+export interface CaptureSettings {
+  /** None: all. */
+  readonly tables: readonly string[]
+  readonly keepMs: number
+  readonly keepBytes: number
+  /** Of one commit. */
+  readonly bytesMax: number
+}
+
+export declare const CaptureSettings: MessageCodec<CaptureSettings>
+
+/** Turns the change feed on, or changes its settings. Without settings: turns it off. */
+export interface ConfigureChangesRequest {
+  readonly database: string
+  readonly settings?: CaptureSettings | undefined
+}
+
+export declare const ConfigureChangesRequest: MessageCodec<ConfigureChangesRequest>
+
+/**
+ * Replaces the text that is stored under a name, if it is the expected one. An absent text stands
+ * for none. `changes` of the result is 1 if it was replaced.
+ */
+export interface StoreCursorRequest {
+  readonly database: string
+  readonly name: string
+  readonly expected?: string | undefined
+  readonly value?: string | undefined
+}
+
+export declare const StoreCursorRequest: MessageCodec<StoreCursorRequest>
 
 export interface Hello {
   /** The highest and the lowest protocol version of the sender. */

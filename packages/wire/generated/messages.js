@@ -2789,6 +2789,10 @@ export const WriteRequest = {
       CoalescedWrites.encode(m.operation.value, w.uint32(74).fork(), q + 1).ldelim()
     if (m.operation.kind === 'changeAccess')
       AccessChange.encode(m.operation.value, w.uint32(402).fork(), q + 1).ldelim()
+    if (m.operation.kind === 'configureChanges')
+      ConfigureChangesRequest.encode(m.operation.value, w.uint32(1282).fork(), q + 1).ldelim()
+    if (m.operation.kind === 'storeCursor')
+      StoreCursorRequest.encode(m.operation.value, w.uint32(1290).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2919,6 +2923,30 @@ export const WriteRequest = {
             m.operation?.kind === 'changeAccess' ? m.operation.value : undefined,
           )
           m.operation = { kind: 'changeAccess', value }
+          continue
+        }
+        case 160: {
+          if (u !== 2) break
+          const value = ConfigureChangesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.operation?.kind === 'configureChanges' ? m.operation.value : undefined,
+          )
+          m.operation = { kind: 'configureChanges', value }
+          continue
+        }
+        case 161: {
+          if (u !== 2) break
+          const value = StoreCursorRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.operation?.kind === 'storeCursor' ? m.operation.value : undefined,
+          )
+          m.operation = { kind: 'storeCursor', value }
           continue
         }
       }
@@ -8566,6 +8594,231 @@ export const PageRun = {
           if (u !== 0) break
           if ((v = r.bool())) m.last = v
           else m.last = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CaptureSettings = {
+  create: () => ({ tables: [], keepMs: 0, keepBytes: 0, bytesMax: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.tables != null && m.tables.length) {
+      for (var i = 0; i < m.tables.length; ++i) w.uint32(10).string(m.tables[i])
+    }
+    if (
+      m.keepMs != null &&
+      (typeof m.keepMs === 'object' ? m.keepMs.low || m.keepMs.high : m.keepMs !== 0)
+    )
+      w.uint32(16).uint64(m.keepMs)
+    if (
+      m.keepBytes != null &&
+      (typeof m.keepBytes === 'object' ? m.keepBytes.low || m.keepBytes.high : m.keepBytes !== 0)
+    )
+      w.uint32(24).uint64(m.keepBytes)
+    if (
+      m.bytesMax != null &&
+      (typeof m.bytesMax === 'object' ? m.bytesMax.low || m.bytesMax.high : m.bytesMax !== 0)
+    )
+      w.uint32(32).uint64(m.bytesMax)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CaptureSettings.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.tables && m.tables.length)) m.tables = []
+          m.tables.push(r.stringVerify())
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.keepMs = v
+          else m.keepMs = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.keepBytes = v
+          else m.keepBytes = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.bytesMax = v
+          else m.bytesMax = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ConfigureChangesRequest = {
+  create: () => ({ database: '', settings: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.settings != null) CaptureSettings.encode(m.settings, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ConfigureChangesRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.settings = CaptureSettings.decode(r, r.size(), undefined, q + 1, m.settings)
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const StoreCursorRequest = {
+  create: () => ({ database: '', name: '', expected: undefined, value: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
+    if (m.expected != null) w.uint32(26).string(m.expected)
+    if (m.value != null) w.uint32(34).string(m.value)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StoreCursorRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          m.expected = r.stringVerify()
+
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.value = r.stringVerify()
+
           continue
         }
       }

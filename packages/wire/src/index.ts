@@ -82,6 +82,7 @@ export { flattenMetric, toPrometheusText } from './monitoring/prometheus-text.ts
 export { redactSql } from './monitoring/redact-sql.ts'
 export * from './names.ts'
 export { SequentialIdMap } from './collections/sequential-id-map.ts'
+export * from './sql/change-format.ts'
 export * from './sql/foreign-key-check.ts'
 export { parsePragma, type Pragma } from './sql/parse-pragma.ts'
 export * from './sql/table-list.ts'

@@ -38,6 +38,9 @@ export const ENTRY_TIMES_CLUSTER_VERSION = 3
 /** From this version on, commits name the tables that they have written. */
 export const WRITTEN_TABLES_CLUSTER_VERSION = 3
 
+/** From this version on, every leader writes the change feed. */
+export const CHANGE_FEED_CLUSTER_VERSION = 3
+
 /** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
 export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 
@@ -196,4 +199,6 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   activity: 4,
   cancelActivity: 4,
   tokenUses: 4,
+  configureChanges: 4,
+  storeCursor: 4,
 }

@@ -75,6 +75,11 @@ static int is_one_of(const char *name, const char *const *names, size_t count) {
 
 static int is_temp(const char *schema) { return schema && sqlite3_stricmp(schema, "temp") == 0; }
 
+/* VACUUM copies these tables into another schema. */
+static int is_reserved(const char *table, const char *schema) {
+  return sqlite3_strnicmp(table, QL_RESERVED_PREFIX, sizeof QL_RESERVED_PREFIX - 1) == 0 && sqlite3_stricmp(schema, "main") == 0;
+}
+
 /* For a statement that adds something to the temporary database. */
 static int authorize_temp(ql_conn *conn) {
   if (conn->temp_pages_max == 0) return deny(conn, "TEMP objects cannot be created here", 0, 0);
@@ -147,7 +152,7 @@ static int is_vacuum(const ql_conn *conn) { return conn->profile == QL_PROFILE_W
 int ql_authorize(void *context, int action, const char *a, const char *b, const char *schema, const char *trigger) {
   ql_conn *conn = context;
   (void)trigger;
-  if (conn->profile == QL_PROFILE_INTERNAL) return SQLITE_OK;
+  if (conn->profile == QL_PROFILE_INTERNAL || conn->trust != QL_TRUST_NONE) return SQLITE_OK;
   ql_written_note(&conn->written, action, a, schema);
   switch (action) {
     case SQLITE_SELECT:
@@ -158,6 +163,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
+      if (is_reserved(a, schema)) return deny(conn, "table %s belongs to the change feed, and may not be modified", a, 0);
       if (!conn->preparing && sqlite3_strglob("*_config", a) == 0) conn->has_fts_settings = 1;
       /* Each new object is an INSERT into its schema table. The actions below do not identify all temporary ones: SQLite reports
       ** `CREATE TRIGGER temp.x ... ON t` with the schema of t. */

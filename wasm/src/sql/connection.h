@@ -12,6 +12,9 @@ typedef struct {
   char names[1024]; /* a 0 follows each */
 } ql_written;
 
+/* Of the tables of the change feed. SQLite refuses to create, alter, drop or index a table whose name begins with "sqlite_". */
+#define QL_RESERVED_PREFIX "sqlite_quorumlite_"
+
 typedef struct {
   sqlite3 *db;
   ql_file *file;
@@ -29,6 +32,7 @@ typedef struct {
   int has_temp;            /* a statement that creates a temporary object was compiled */
   int is_temp_limited;     /* the temporary database has temp_pages_max as its limit */
   ql_written written;
+  int trust;               /* QL_TRUST_* */
   int denied;
   char denied_reason[200];
 } ql_conn;

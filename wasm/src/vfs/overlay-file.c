@@ -165,6 +165,8 @@ void ql_overlay_discard(void) {
   memset(&overlay, 0, sizeof overlay);
 }
 
+uint32_t ql_overlay_pages_max(void) { return overlay.pages_max; }
+
 void ql_overlay_info(uint8_t *out) {
   uint32_t skipped = overlay.page_count >= LOCK_PAGE && !is_written(LOCK_PAGE);
   ql_put_u32(out, overlay.written_count);

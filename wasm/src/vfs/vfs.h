@@ -64,7 +64,8 @@ static inline int ql_read_result(int code) {
 extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
 extern const sqlite3_io_methods ql_wal_methods;  /* wal-file.c */
 extern const sqlite3_io_methods ql_scratch_methods; /* scratch-file.c */
-extern sqlite3_io_methods ql_overlay_methods;       /* overlay-file.c: replace those of a database file */
+extern sqlite3_io_methods ql_overlay_methods;
+uint32_t ql_overlay_pages_max(void);       /* overlay-file.c: replace those of a database file */
 
 /* SQLITE_CANTOPEN outside a write thread. */
 int ql_scratch_open(ql_scratch_file *file);

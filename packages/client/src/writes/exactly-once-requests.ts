@@ -56,11 +56,12 @@ export class ExactlyOnceRequests {
   }
 
   /** Executes an operation on the leader. @throws as `run` */
-  write(operation: WriteOperation, deadline: Deadline): Promise<ExecutedWrite> {
+  write(operation: WriteOperation, deadline: Deadline, database?: string): Promise<ExecutedWrite> {
     return this.run(
       (connection, request, until, onSent) =>
         connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
       deadline,
+      database,
     )
   }
 

@@ -1,6 +1,9 @@
 // Limits that codecs do not check.
 
 import {
+  CAPTURE_BYTES_MAX,
+  CAPTURE_BYTES_MIN,
+  type CaptureRequest,
   DATABASE_PAGES_MAX,
   QuorumliteError,
   COALESCED_WRITES_BYTES_MAX,
@@ -42,6 +45,38 @@ export function checkedSizeLimit(request: SetSizeLimitRequest): SetSizeLimitRequ
   if (request.database !== '') checkDatabaseName(request.database)
   if (request.pagesMax <= DATABASE_PAGES_MAX) return request
   throw invalid(`a limit of ${request.pagesMax} pages; at most ${DATABASE_PAGES_MAX}`)
+}
+
+/** Of the names of tables together, or of a stored text. The writer reads the settings in each transaction. */
+const CAPTURE_TEXT_BYTES_MAX = 64 * 1024
+const CURSOR_NAME = /^[^\0]{1,256}$/
+
+/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+export function checkedCaptureRequest(request: CaptureRequest): CaptureRequest {
+  const { kind, value } = request
+  checkDatabaseName(value.database)
+  if (textsOf(request).some((text) => Buffer.byteLength(text) > CAPTURE_TEXT_BYTES_MAX)) {
+    const what = kind === 'storeCursor' ? 'a stored cursor takes' : 'the names of the tables take'
+    throw invalid(`${what} at most ${CAPTURE_TEXT_BYTES_MAX} bytes`)
+  }
+  if (kind === 'storeCursor') {
+    if (CURSOR_NAME.test(value.name)) return request
+    throw invalid('the name of a stored cursor has 1 to 256 characters')
+  }
+  if (!value.settings) return request
+  const { keepMs, keepBytes, bytesMax } = value.settings
+  const isLargeEnough = keepMs > 0 && Math.min(keepBytes, bytesMax) >= CAPTURE_BYTES_MIN
+  if (isLargeEnough && bytesMax <= CAPTURE_BYTES_MAX) return request
+  throw invalid('a setting of the change feed is out of range')
+}
+
+export function bytesOfCaptureRequest(request: CaptureRequest): number {
+  return textsOf(request).reduce((sum, text) => sum + text.length, 0)
+}
+
+function textsOf({ kind, value }: CaptureRequest): string[] {
+  if (kind === 'storeCursor') return [value.expected ?? '', value.value ?? '']
+  return [value.settings?.tables.join() ?? '']
 }
 
 /** The id of a database. @throws QuorumliteError DATABASE_NOT_FOUND */

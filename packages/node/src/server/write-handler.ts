@@ -1,4 +1,5 @@
 import {
+  CHANGE_FEED_CLUSTER_VERSION,
   DATABASE_PAGES_IN_MEMORY_MAX,
   DRAFTS_CLUSTER_VERSION,
   QuorumliteError,
@@ -25,7 +26,12 @@ import { peekBatch } from './activity-sql.ts'
 import { ImportHandler } from './import-handler.ts'
 import type { SessionOpener } from './quotas/session-opener.ts'
 import type { Uploads } from './quotas/uploads.ts'
-import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
+import {
+  bytesOfCaptureRequest,
+  checkedCaptureRequest,
+  checkRequestKey,
+  checkedSizeLimit,
+} from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 
 type Body = Extract<
@@ -99,6 +105,14 @@ export class WriteHandler {
         origin.attribute(responder, writes.database, 'writes', batch.length)
         responder.uploadedSql = peekBatch(writes.statements)
         return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }
+      }
+      case 'configureChanges':
+      case 'storeCursor': {
+        this.#requireVersion(CHANGE_FEED_CLUSTER_VERSION, 'the change feed')
+        const capture = checkedCaptureRequest(operation)
+        const writes = { database: capture.value.database, count: 1, statements: new Uint8Array(0) }
+        origin.attribute(responder, writes.database, 'writes', bytesOfCaptureRequest(capture))
+        return { kind: 'execute', writes, capture, timeoutMs, origin }
       }
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value

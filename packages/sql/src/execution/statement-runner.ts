@@ -21,6 +21,11 @@ import { prepareOrdinary, runPrepared } from './statement-execution.ts'
 /** The savepoint that stands for BEGIN in the SQL of a client. */
 const BLOCK = 'quorumlite_block'
 
+export interface StatementObserver {
+  /** Calls `run`, which runs this ordinary statement, once. */
+  around<T>(statement: Statement, run: () => T): T
+}
+
 /**
  * Runs the SQL texts of one transaction, which the caller begins and ends. Gives settings and
  * transaction control their meaning within it (docs/pragmas.md):
@@ -36,6 +41,7 @@ export class StatementRunner {
   readonly #connection: Connection
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
+  readonly #observer: StatementObserver | undefined
   #isInBlock = false
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
@@ -48,7 +54,9 @@ export class StatementRunner {
     connection: Connection,
     transaction: 'batch' | 'interactive',
     isRemembered: boolean = false,
+    observer?: StatementObserver,
   ) {
+    this.#observer = observer
     this.#isRemembered = isRemembered
     this.#connection = connection
     this.#isInteractive = transaction === 'interactive'
@@ -139,15 +147,15 @@ export class StatementRunner {
     if (this.#lastSql !== undefined) connection.nextStatement()
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
-    if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') {
-      return runPrepared(connection, statement, text, budget)
-    }
+    const run = (): StatementResult => runPrepared(connection, statement, text, budget)
+    const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
+    if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') return observed()
     // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which
     // SQLite ignores in a transaction. Dropping the other tables must not delete the rows of their
     // children.
     connection.set('foreign_keys', false)
     try {
-      return runPrepared(connection, statement, text, budget)
+      return observed()
     } finally {
       if (!connection.closed) connection.set('foreign_keys', true)
     }

@@ -31,7 +31,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
   encode(command, writer) {
     switch (command.kind) {
       case 'execute':
-        if (command.statements.length > COALESCED_WRITES_BYTES_MAX) return false
+        if (command.statements.length > COALESCED_WRITES_BYTES_MAX || command.capture) return false
         writer.u8(Tag.execute)
         writer.number(command.requestId)
         writer.number(command.database)

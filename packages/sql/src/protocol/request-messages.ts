@@ -1,5 +1,5 @@
 import type { OverlayChanges } from '@quorumlite/sqlite'
-import type { Failure, TableList } from '@quorumlite/wire'
+import type { CaptureRequest, Failure, TableList } from '@quorumlite/wire'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
 
@@ -72,6 +72,8 @@ export interface ExecuteCommand extends FromStream {
   /** As in EncodedWrites. */
   readonly count: number
   readonly statements: Uint8Array
+  /** Instead of statements. */
+  readonly capture?: CaptureRequest | undefined
 }
 
 /** Coalesced writes could not share one transaction. Each of them has its own answer. */

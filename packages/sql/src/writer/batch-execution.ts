@@ -9,7 +9,14 @@ import {
   type StatementResult,
   type TableList,
 } from '@quorumlite/wire'
-import { encodeFailed, encodeOk, type ResultBudget } from '../execution/result-encoding.ts'
+import { findLooseRowids, runCaptureRequest } from '../capture/capture-state.ts'
+import { ChangeCapture } from '../capture/change-capture.ts'
+import {
+  EMPTY_RESULT,
+  encodeFailed,
+  encodeOk,
+  type ResultBudget,
+} from '../execution/result-encoding.ts'
 import {
   cancelled,
   toStatementFailure,
@@ -92,6 +99,8 @@ export interface WriteRules {
   readonly connectReader: () => Connection
   readonly running: RunningRequest
   readonly capacity: CapacityErrors
+  /** The connection writes to an overlay, whose transactions become one commit. */
+  readonly isInThread?: boolean
 }
 
 /**
@@ -105,7 +114,12 @@ export function executeBatch(
 ): WriteOutcome {
   const progress: Progress = { statementIndex: 0 }
   try {
-    const runner = new StatementRunner(writer, 'batch', batch.remembersSettings)
+    if (batch.capture) {
+      const changes = Number(runCaptureRequest(writer, batch.capture))
+      return { result: encodeOk([{ ...EMPTY_RESULT, changes }], rules.budget), failed: false }
+    }
+    const capture = ChangeCapture.of(writer)
+    const runner = new StatementRunner(writer, 'batch', batch.remembersSettings, capture)
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
       ? runMigration(writer, runner, batch, rules, progress)
@@ -141,20 +155,41 @@ function runAll(
 ): Uint8Array {
   const only = statements.length === 1 ? statements[0] : undefined
   const prepared = only && prepareOrdinary(writer, only)
+  const capture = ChangeCapture.of(writer)
   if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
     // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
     // clause FAIL it would otherwise commit the rows changed before the error.
-    if (settingsOn) runner.turnOn(settingsOn)
-    return encodeOk([runWithoutRows(writer, prepared, only)], rules.budget)
+    const run = (): Uint8Array => {
+      if (settingsOn) runner.turnOn(settingsOn)
+      return encodeOk([runWithoutRows(writer, prepared, only)], rules.budget)
+    }
+    if (!capture.isEnabled()) return run()
+    if (firstWord(prepared.sql) === 'vacuum') return vacuumWithFeed(writer, rules, run)
   }
   writer.begin()
+  capture.begin()
   // Not earlier, because SQLite turns `defer_foreign_keys` off at the end of each transaction.
   if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   const encoded = encodeOk(results, rules.budget)
-  writer.commit()
+  capture.commit()
   return encoded
+}
+
+/** VACUUM renumbers rows without a hook. Their reload is a second transaction, which only a write thread can join to it. */
+function vacuumWithFeed(writer: Connection, rules: WriteRules, run: () => Uint8Array): Uint8Array {
+  const renumbered = findLooseRowids(writer)
+  if (renumbered.length === 0) return run()
+  // The SQL worker moves a write that is interrupted.
+  if (!rules.isInThread) throw new QuorumliteError('INTERRUPTED', 'VACUUM needs a write thread')
+  const result = run()
+  const capture = ChangeCapture.of(writer)
+  writer.begin()
+  capture.begin()
+  capture.reload(renumbered)
+  capture.commit()
+  return result
 }
 
 function runMigration(
@@ -165,7 +200,9 @@ function runMigration(
   progress: Progress,
 ): Uint8Array {
   runner.set({ setting: 'foreign_keys', on: false })
+  const capture = ChangeCapture.of(writer)
   writer.begin()
+  capture.begin()
   // If the migration turns foreign keys on, their actions run, but only the check below decides:
   // SQLite would count an old violation that is copied to a rebuilt table as a new one.
   writer.set('defer_foreign_keys', true)
@@ -175,7 +212,7 @@ function runMigration(
   writer.set('defer_foreign_keys', false)
   checkMigration(writer, rules.connectReader, rules.timer)
   const encoded = encodeOk(results, rules.budget)
-  writer.commit()
+  capture.commit()
   return encoded
 }
 

@@ -111,10 +111,12 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   }
 
   execute(command: ExecuteCommand): void {
-    const { requestId, stream, principal, timeoutMs } = command
+    const { requestId, stream, principal, timeoutMs, capture } = command
     let writes: StatementBatch[]
     try {
-      writes = decodeWrites(command)
+      writes = capture
+        ? [{ statements: [], foreignKeysOff: false, capture }]
+        : decodeWrites(command)
     } catch (error) {
       return this.services.report({
         kind: 'refused',

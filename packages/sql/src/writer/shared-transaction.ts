@@ -5,6 +5,7 @@ import {
   type StatementBatch,
   type Statement as StatementText,
 } from '@quorumlite/wire'
+import { ChangeCapture } from '../capture/change-capture.ts'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
@@ -62,7 +63,9 @@ export function executeShared(
   try {
     let next = schemaMayShare(writer) ? prepareNext() : undefined
     if (!next) return { results }
+    const capture = ChangeCapture.of(writer)
     writer.begin()
+    capture.begin()
     writer.repeat(requests, () => {
       const { statement, text } = next!
       const budget = new ResultBudget(resultBytes, text.rowsBytesMax)
@@ -80,7 +83,7 @@ export function executeShared(
     })
     isComplete = true
     protect()
-    writer.commit()
+    capture.commit()
     return { results }
   } catch (error) {
     protect()

@@ -5,6 +5,7 @@ import {
   type Statement,
   type StatementResult,
 } from '@quorumlite/wire'
+import { ChangeCapture } from '../capture/change-capture.ts'
 import {
   type CapacityErrors,
   failure,
@@ -40,6 +41,9 @@ export class TransactionStatements {
   readonly #running: RunningRequest
   readonly #capacity: CapacityErrors
   readonly #runner: StatementRunner
+  readonly #capture: ChangeCapture
+  /** Capture begins with the first statement, whose request can report a failure of it. */
+  #isCapturing = false
 
   /** Begins the transaction. */
   constructor(
@@ -50,7 +54,8 @@ export class TransactionStatements {
     this.#writer = writer
     this.#running = running
     this.#capacity = capacity
-    this.#runner = new StatementRunner(writer, 'interactive')
+    this.#capture = ChangeCapture.of(writer)
+    this.#runner = new StatementRunner(writer, 'interactive', false, this.#capture)
     writer.begin()
     writer.allowTemporaryObjects(temporaryBytesMax)
   }
@@ -64,6 +69,8 @@ export class TransactionStatements {
   ): StepOutcome {
     const writer = this.#writer
     try {
+      if (!this.#isCapturing) this.#capture.begin()
+      this.#isCapturing = true
       const run = (): StatementResult => this.#runner.step(statement, budget, timer)
       const result = encodeStepped(around ? around(run) : run(), budget)
       if (writer.autocommit) throw endedByStatement()
@@ -80,7 +87,8 @@ export class TransactionStatements {
   commit(): WriteOutcome {
     try {
       const result = encodeDone()
-      this.#writer.commit()
+      if (this.#isCapturing) this.#capture.commit()
+      else this.#writer.commit()
       return { result, failed: false }
     } catch (error) {
       // For example a deferred constraint is violated.

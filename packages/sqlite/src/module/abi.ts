@@ -174,6 +174,16 @@ export interface Exports {
   ql_conn_set(connection: Pointer, setting: number, on: number): number
   ql_conn_next_statement(connection: Pointer): void
   ql_conn_take_limit_reached(connection: Pointer): number
+  ql_conn_trust(connection: Pointer, level: number): void
+  ql_capture_start(connection: Pointer): number
+  ql_capture_stop(connection: Pointer): void
+  ql_capture_limit(connection: Pointer, bytes: number): void
+  ql_capture_add_table(connection: Pointer, table: Pointer, columns: number, rowid: number): number
+  ql_capture_retire_table(connection: Pointer, table: number): void
+  ql_capture_mark(connection: Pointer, kind: number, value: number): void
+  ql_capture_retract(connection: Pointer): void
+  ql_capture_clear(connection: Pointer): void
+  ql_capture_info(connection: Pointer, out: Pointer): void
   ql_conn_reset(connection: Pointer): number
   ql_conn_next_request(connection: Pointer): number
   ql_conn_state(connection: Pointer, out: Pointer): void

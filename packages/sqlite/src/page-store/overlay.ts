@@ -28,7 +28,7 @@ export interface OverlayOptions {
 }
 
 export interface OverlayFile {
-  /** In rollback mode, with the page size of a store. It is only read. */
+  /** In rollback mode, with the page size of a store. */
   readonly content: ScratchFile
   readonly pageCount: number
   /** `query`: the connection reads the file, and the store may change meanwhile. `encode`: its pages count as written. */

@@ -1,6 +1,7 @@
 // Statements and their results.
 
 import type * as pb from '../../generated/messages.js'
+import type { CaptureRequest } from '../sql/change-format.ts'
 
 export type {
   BatchResult,
@@ -11,7 +12,10 @@ export type {
 } from '../../generated/messages.js'
 
 /** One transaction: all statements or none. */
-export type StatementBatch = Omit<pb.ExecuteBatch, 'database'>
+export type StatementBatch = Omit<pb.ExecuteBatch, 'database'> & {
+  /** Instead of statements. No encoded batch has it. */
+  readonly capture?: CaptureRequest
+}
 
 /** One write or several coalesced ones, encoded for the SQL worker. */
 export interface EncodedWrites {

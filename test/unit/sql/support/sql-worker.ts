@@ -368,9 +368,9 @@ export function steppedResult(bytes: Uint8Array): Result {
 function toResult(result: StatementResult): Result {
   return {
     changes: result.changes,
-    lastInsertRowid: decodeCell(result.lastInsertRowid),
+    lastInsertRowid: decodeCell(result.lastInsertRowid, 'mixed'),
     columns: result.columns,
-    rows: decodeRows(result.cells, result.rowCount, result.columns),
+    rows: decodeRows(result.cells, result.rowCount, result.columns, 'mixed'),
   }
 }
 

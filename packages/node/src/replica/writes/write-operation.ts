@@ -1,5 +1,5 @@
 import type { UploadedFile } from '@quorumlite/sql'
-import type { AccessChange, EncodedWrites } from '@quorumlite/wire'
+import type { AccessChange, CaptureRequest, EncodedWrites } from '@quorumlite/wire'
 
 /** The client stream on which a write arrived. Streams take turns at the writer of a database. */
 export interface WriteOrigin {
@@ -27,6 +27,8 @@ type Action =
   | ({
       readonly kind: 'execute'
       readonly writes: EncodedWrites
+      /** Instead of statements. */
+      readonly capture?: CaptureRequest
       readonly timeoutMs?: number
     } & FromClient)
   | {

@@ -332,6 +332,7 @@ export class WriteService {
           timeoutMs: operation.timeoutMs ?? 0,
           count,
           statements,
+          capture: operation.capture,
           stream: operation.origin?.id,
           principal: operation.origin?.principal,
         }))

@@ -40,6 +40,7 @@ const DETAIL_CHARS_MAX = 128
 const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'execute',
   'executeUploaded',
+  'storeCursor',
   'query',
   'begin',
   'step',

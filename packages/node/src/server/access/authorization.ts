@@ -97,11 +97,13 @@ export function authorize(
 export function authorizeWrite(principal: Principal, { kind, value }: WriteOperation): Refusal {
   switch (kind) {
     case 'execute':
+    case 'storeCursor':
       return needsRole(principal, 'write', value.database)
     // The database is named in the upload. When that is decoded, it is authorized as an `execute`.
     case 'executeUploaded':
       return needsWriter(principal)
     case 'import':
+    case 'configureChanges':
       return needsRole(principal, 'admin', value.database)
     case 'dropDatabase':
       return needsRole(principal, 'admin', value.name)

@@ -1,4 +1,3 @@
-import assert from 'node:assert'
 import type { Clock, Port } from '@quorumlite/runtime'
 import {
   ClosedError,
@@ -21,6 +20,7 @@ import {
   type NodeLimits,
   type Statement,
 } from '@quorumlite/wire'
+import { adoptCaptureState, readCaptureState } from '../../capture/capture-state.ts'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
@@ -32,7 +32,8 @@ import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
 import { TransactionStatements } from '../transaction-statements.ts'
-import { scratchError, type ScratchDisk } from './scratch-files.ts'
+import { openChangedFile } from './changed-file.ts'
+import { aboveReserve, scratchError, type ScratchDisk } from './scratch-files.ts'
 import type {
   Concluded,
   LongWriteSetup,
@@ -136,6 +137,7 @@ export class WriteThreadService implements CapacityErrors {
           connectReader: () => this.#store!.connect({ profile: 'reader' }),
           running: this.#running,
           capacity: this,
+          isInThread: true,
         })
         return this.#conclude(outcome)
       }
@@ -144,7 +146,7 @@ export class WriteThreadService implements CapacityErrors {
         return failure ? { failure } : {}
       }
       case 'import': {
-        const failure = this.#attempt(() => this.#openFile(command.setup, command.file, 'encode'))
+        const failure = this.#attempt(() => this.#import(command.setup, command.file))
         const done = { result: encodeDone(), failed: false }
         return this.#conclude(failure ? failedOutcome(failure) : done, true)
       }
@@ -179,8 +181,10 @@ export class WriteThreadService implements CapacityErrors {
     const { store, pagesMax, writtenMax, timeLimit } = setup
     const { engine } = this.#options
     engine.setTimeLimit(timeLimit.ms, timeLimit.name)
-    this.#store = engine.open(store)
-    return (this.#overlay = this.#store.beginOverlay({ pagesMax, writtenMax, hasJournal, file }))
+    this.#store ??= engine.open(store)
+    const profile = file?.use === 'query' ? 'reader' : 'writer'
+    const options = { pagesMax, writtenMax, hasJournal, file, profile } as const
+    return (this.#overlay = this.#store.beginOverlay(options))
   }
 
   #openFile(setup: LongWriteSetup, file: UploadedFile, use: OverlayFile['use']): Overlay {
@@ -196,8 +200,18 @@ export class WriteThreadService implements CapacityErrors {
     }
     const pageCount = countPages(first, file.bytes)
     checkSize(pageCount, setup.pagesMax)
-    const write = (): never => assert.fail('an uploaded file is only read')
-    return this.#open(setup, true, { content: { read, write, close() {} }, pageCount, use })
+    const { disk, limits } = this.#options
+    const content = openChangedFile(read, aboveReserve(disk, limits.diskReserveBytes))
+    return this.#open(setup, true, { content, pageCount, use })
+  }
+
+  #import(setup: LongWriteSetup, file: UploadedFile): void {
+    const { engine } = this.#options
+    engine.setTimeLimit(setup.timeLimit.ms, setup.timeLimit.name)
+    this.#store = engine.open(setup.store)
+    using replaced = this.#store.connect({ profile: 'reader' })
+    const state = readCaptureState(replaced)
+    adoptCaptureState(this.#openFile(setup, file, 'encode').connection, state)
   }
 
   #check(setup: LongWriteSetup, file: UploadedFile): void {

@@ -1,0 +1,122 @@
+// Turns the change feed of a database on and off.
+
+import {
+  type Database,
+  type OperationOptions,
+  type QueryOptions,
+  sendCaptureRequest,
+} from '@quorumlite/client'
+import { CAPTURE_BYTES_MAX, CAPTURE_BYTES_MIN, checkOptions, rule } from '@quorumlite/wire'
+import { type Reader, readSettings } from './stored-cursors.ts'
+
+export interface EnableChangesOptions extends OperationOptions {
+  /**
+   * The names of the tables to capture. A table is captured while it has one of these names, so also
+   * after it was rebuilt. Default: all ordinary tables, including later ones.
+   */
+  readonly tables?: readonly string[] | undefined
+  /** For how long changes are kept: milliseconds, or a text such as `90s`, `30m`, `24h`, `7d`. Default: `24h`. */
+  readonly keep?: number | string | undefined
+  /**
+   * How many bytes of changes are kept at most; never more than a quarter of the size limit of the
+   * database. Default: 512 MiB.
+   */
+  readonly keepBytes?: number | undefined
+  /**
+   * The most bytes of changes of one commit, which are in the leader's memory until it ends. Beyond
+   * this, or half of what is kept, the feed has a `reload` instead of the rows of the tables with the
+   * most changes. Default: 64 MiB; at most 256 MiB.
+   */
+  readonly bytesMax?: number | undefined
+}
+
+/** The options of `enableChanges` that are in force. */
+export interface ChangeSettings {
+  /** Undefined: all. */
+  readonly tables: readonly string[] | undefined
+  readonly keepMs: number
+  readonly keepBytes: number
+  readonly bytesMax: number
+}
+
+const MIB = 1024 * 1024
+const UNIT_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+}
+
+const ENABLE_RULE = rule.object<EnableChangesOptions>({
+  tables: {
+    ...rule.array(rule.text),
+    problemOf: (it) =>
+      (it as unknown[]).length > 0 ? undefined : 'is empty: leave it out for all',
+  },
+  keep: rule.where("milliseconds, or a duration such as '24h'", (it) => toMs(it) >= 1),
+  keepBytes: rule.integer(CAPTURE_BYTES_MIN),
+  bytesMax: rule.integer(CAPTURE_BYTES_MIN, CAPTURE_BYTES_MAX),
+  timeoutMs: rule.number(0),
+  signal: rule.signal,
+})
+
+/**
+ * Turns the change feed of a database on: from now on, each commit also stores its changes in the
+ * database. If it is on, this replaces all its settings, and cursors stay valid: tables that enter or
+ * leave the feed appear as created or dropped. With the same settings it changes nothing, so a service
+ * can call it at each start. It needs the role `admin`.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist; UPGRADE_REQUIRED below
+ * cluster version 3; the errors of a write
+ * @example
+ * await enableChanges(db, { tables: ['orders'], keep: '7d' })
+ */
+export async function enableChanges(
+  db: Database,
+  options: EnableChangesOptions = {},
+): Promise<void> {
+  checkOptions(options, ENABLE_RULE)
+  const { tables = [], keep = '24h', keepBytes = 512 * MIB, bytesMax = 64 * MIB, ...call } = options
+  const settings = { tables, keepMs: toMs(keep), keepBytes, bytesMax }
+  const value = { database: db.name, settings }
+  await sendCaptureRequest(db, { kind: 'configureChanges', value }, call)
+}
+
+/**
+ * Turns the change feed off, if it is on, and deletes its changes. No cursor is valid after a later
+ * `enableChanges`. It needs the role `admin`.
+ *
+ * @throws QuorumliteError the errors of a write
+ * @example
+ * await disableChanges(db)
+ */
+export async function disableChanges(db: Database, options: OperationOptions = {}): Promise<void> {
+  const value = { database: db.name, settings: undefined }
+  await sendCaptureRequest(db, { kind: 'configureChanges', value }, options)
+}
+
+/**
+ * Resolves with the settings of the change feed, or with undefined if it is off.
+ *
+ * @throws QuorumliteError the errors of a query
+ * @example
+ * const isOn = (await changeSettings(db)) !== undefined
+ */
+export async function changeSettings(
+  db: Reader,
+  options?: QueryOptions,
+): Promise<ChangeSettings | undefined> {
+  const settings = await readSettings(db, options)
+  return (
+    settings && { ...settings, tables: settings.tables.length > 0 ? settings.tables : undefined }
+  )
+}
+
+/** NaN for anything but a duration. */
+function toMs(duration: unknown): number {
+  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)([a-z]+)$/.exec(String(duration)) ?? []
+  const ms = typeof duration === 'number' ? duration : Number(count) * Number(UNIT_MS[unit])
+  return Math.min(Math.round(ms), Number.MAX_SAFE_INTEGER)
+}

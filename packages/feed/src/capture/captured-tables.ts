@@ -1,0 +1,27 @@
+import type { Transaction } from '@quorumlite/client'
+import { capturedBy, QuorumliteError, type SqlValue, toStoredTable } from '@quorumlite/wire'
+import type { TableInfo } from '../change.ts'
+import { toTableInfo } from './decode-changes.ts'
+import { readSettings } from './stored-cursors.ts'
+
+/** The pragmas have the columns that `toStoredTable` expects. */
+const TABLES = `select t.name, t.wr,
+    (select json_group_array(json_array(cid, name, type, 0, null, pk, hidden) order by cid)
+      from pragma_table_xinfo(t.name, 'main')) as columns,
+    (select json_group_array(json_array(seq, name, "unique", origin))
+      from pragma_index_list(t.name, 'main')) as indexes
+  from pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
+
+/** The tables that the feed captures, as a transaction sees them. @throws QuorumliteError CHANGES_NOT_ENABLED */
+export async function readCapturedTables(tx: Pick<Transaction, 'query'>): Promise<TableInfo[]> {
+  const settings = await readSettings(tx)
+  if (!settings) throw new QuorumliteError('CHANGES_NOT_ENABLED', 'the database has no change feed')
+  const captures = capturedBy(settings)
+  const parse = (json: string): SqlValue[][] => JSON.parse(json) as SqlValue[][]
+  const rows = await tx.query<{ name: string; wr: number; columns: string; indexes: string }>(
+    TABLES,
+  )
+  return rows
+    .filter(({ name }) => captures(name))
+    .map((it) => toTableInfo(toStoredTable(it.name, !!it.wr, parse(it.columns), parse(it.indexes))))
+}

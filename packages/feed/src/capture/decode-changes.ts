@@ -1,0 +1,185 @@
+// Decodes a row of the table of changes: see "Change feed" in docs/formats.md.
+
+import { toRow } from '@quorumlite/client'
+import {
+  CHANGE_HEADER_BYTES,
+  ChangeKind,
+  ChangeValueType,
+  malformed,
+  QuorumliteError,
+  type SqlValue,
+  type StoredSchemaChange,
+  type StoredTable,
+} from '@quorumlite/wire'
+import type { Change, RowChange, SchemaChange, TableInfo } from '../change.ts'
+
+export interface DecodeOptions {
+  /** `mixed`: a number where that is exact, otherwise a bigint. */
+  readonly integers: 'mixed' | 'bigint'
+}
+
+interface Table {
+  readonly info: TableInfo
+  readonly rowid: StoredTable['rowid']
+  /** Of the columns that have values. */
+  readonly names: readonly string[]
+}
+
+/** Blobs are copies. @throws QuorumliteError MALFORMED */
+export function decodeChanges(rows: Uint8Array, options: DecodeOptions): Change[] {
+  const reader = new ValueReader(rows, options)
+  const tables = new Map<number, Table>()
+  const changes: Change[] = []
+  try {
+    while (reader.at < rows.length) {
+      const { kind, number, end } = reader.header()
+      if (kind === ChangeKind.table) tables.set(number, toTable(reader.json(end) as StoredTable))
+      else if (kind === ChangeKind.schema)
+        changes.push(toSchemaChange(reader.json(end) as StoredSchemaChange, options))
+      else changes.push(readChange(reader, kind, tables.get(number)))
+      if (reader.at !== end) throw malformed('a change does not have the length that it states')
+    }
+  } catch (cause) {
+    if (!(cause instanceof RangeError || cause instanceof SyntaxError)) throw cause
+    throw new QuorumliteError('MALFORMED', 'a row of the change feed cannot be read', { cause })
+  }
+  return changes
+}
+
+export function toTableInfo({ name, columns, key, rowid, unique }: StoredTable): TableInfo {
+  return {
+    name,
+    columns: columns.map(([column, type, kind]) => ({
+      name: column,
+      type,
+      generated: kind ?? false,
+    })),
+    primaryKey: key.map((index) => columns[index]![0]),
+    withoutRowid: rowid === 'none',
+    unique: unique ?? false,
+  }
+}
+
+function toTable(stored: StoredTable): Table {
+  const names = stored.columns.filter((it) => it[2] !== 'virtual').map(([name]) => name)
+  return { info: toTableInfo(stored), rowid: stored.rowid, names }
+}
+
+const ROW_OPS = [undefined, 'insert', 'update', 'delete'] as const
+
+function readChange(reader: ValueReader, kind: number, table: Table | undefined): Change {
+  if (!table) throw malformed('a change has no description of its table')
+  const { info, names, rowid } = table
+  if (kind === ChangeKind.reload) return { op: 'reload', table: info.name, tableInfo: info }
+  const op = ROW_OPS[kind]
+  if (!op) throw malformed(`a change has the unknown kind ${kind}`)
+  const [hasBefore, hasAfter] = [op !== 'insert', op !== 'delete']
+  let rowidBefore = hasBefore && rowid === 'own' ? reader.value() : undefined
+  let rowidAfter = hasAfter && rowid === 'own' ? reader.value() : undefined
+  const old: SqlValue[] = []
+  const now: SqlValue[] = []
+  for (let i = 0; i < names.length; i++) {
+    if (hasBefore) old.push(reader.value())
+    if (hasAfter) now.push(reader.value(old[i]))
+  }
+  const before = hasBefore ? toRow(names, old) : undefined
+  const after = hasAfter ? toRow(names, now) : undefined
+  if (rowid === 'key') {
+    rowidBefore = before?.[info.primaryKey[0]!]
+    rowidAfter = after?.[info.primaryKey[0]!]
+  }
+  const keyValues = info.primaryKey.map((name) => (before ?? after)![name] as SqlValue)
+  const key =
+    keyValues.length === 0 || keyValues.includes(null)
+      ? { rowid: rowidBefore ?? rowidAfter }
+      : toRow(info.primaryKey, keyValues)
+  const change = { op, table: info.name, tableInfo: info, key }
+  if (op === 'insert') return { ...change, after, rowidAfter } as RowChange
+  if (op === 'delete') return { ...change, before, rowidBefore } as RowChange
+  return { ...change, before, after, rowidBefore, rowidAfter } as RowChange
+}
+
+function toSchemaChange({ sql, tables }: StoredSchemaChange, options: DecodeOptions): SchemaChange {
+  return {
+    op: 'schema',
+    sql,
+    tables: tables.map(({ before, after, addedValue }) => ({
+      before: before && toTableInfo(before),
+      after: after && toTableInfo(after),
+      ...(addedValue && { addedValue: parseValue(...addedValue, options) }),
+    })),
+  }
+}
+
+function parseValue(type: string, text: string, options: DecodeOptions): SqlValue {
+  if (type === 'integer') return toInteger(BigInt(text), options)
+  if (type === 'real') return Number(text)
+  if (type === 'text') return toText(Buffer.from(text, 'hex'))
+  return type === 'blob' ? new Uint8Array(Buffer.from(text, 'hex')) : null
+}
+
+function toInteger(value: bigint, { integers }: DecodeOptions): number | bigint {
+  return integers === 'mixed' && Number.isSafeInteger(Number(value)) ? Number(value) : value
+}
+
+function toText(bytes: Buffer): SqlValue {
+  return bytes.toString()
+}
+
+/** Throws RangeError at the end of its bytes. */
+class ValueReader {
+  at = 0
+  readonly #bytes: Buffer
+  readonly #options: DecodeOptions
+
+  constructor(bytes: Uint8Array, options: DecodeOptions) {
+    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    this.#options = options
+  }
+
+  header(): { readonly kind: number; readonly number: number; readonly end: number } {
+    const start = this.#skip(CHANGE_HEADER_BYTES)
+    const word = this.#bytes.readUInt32LE(start)
+    const number = this.#bytes.readUInt32LE(start + 4)
+    return { kind: word & 7, number, end: this.at + (word >>> 3) }
+  }
+
+  json(end: number): unknown {
+    return JSON.parse(this.#take(end - this.at).toString())
+  }
+
+  value(old?: SqlValue): SqlValue {
+    const bytes = this.#bytes
+    const type = bytes.readUInt8(this.#skip(1))
+    switch (type) {
+      case ChangeValueType.null:
+        return null
+      case ChangeValueType.int32: {
+        const value = bytes.readInt32LE(this.#skip(4))
+        return this.#options.integers === 'bigint' ? BigInt(value) : value
+      }
+      case ChangeValueType.int64:
+        return toInteger(bytes.readBigInt64LE(this.#skip(8)), this.#options)
+      case ChangeValueType.double:
+        return bytes.readDoubleLE(this.#skip(8))
+      case ChangeValueType.text:
+        return toText(this.#take(bytes.readUInt32LE(this.#skip(4))))
+      case ChangeValueType.blob:
+        return new Uint8Array(this.#take(bytes.readUInt32LE(this.#skip(4))))
+      default:
+        if (type === ChangeValueType.same && old !== undefined) return old
+        throw malformed(`a value of a change has the unknown type ${type}`)
+    }
+  }
+
+  #take(length: number): Buffer {
+    return this.#bytes.subarray(this.#skip(length), this.at)
+  }
+
+  /** Returns the offset before it. */
+  #skip(length: number): number {
+    this.at += length
+    if (this.at > this.#bytes.length) throw new RangeError('the row ends within a change')
+    return this.at - length
+  }
+}

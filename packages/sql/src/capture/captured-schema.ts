@@ -1,0 +1,170 @@
+import type { CapturedColumn } from '@quorumlite/sqlite'
+import {
+  capturedBy,
+  type CaptureSettings,
+  firstWord,
+  foldName,
+  QuorumliteError,
+  type StoredSchemaChange,
+  type StoredTable,
+  toStoredTable,
+} from '@quorumlite/wire'
+import { type OwnStatements, quote } from './own-statements.ts'
+
+export interface CapturedTable {
+  /** In lower case. */
+  readonly id: string
+  readonly stored: StoredTable
+  /** `stored` as JSON. */
+  readonly json: Uint8Array
+  readonly columns: readonly CapturedColumn[]
+  readonly hasIndex: boolean
+  /** By which SQL reads its rowid. Columns may have taken all such names. */
+  readonly rowidName: string | undefined
+}
+
+interface OrdinaryTable {
+  readonly name: string
+  readonly rootPage: unknown
+  /** The statements that create it, and then its indexes and triggers. */
+  readonly sql: string
+  readonly captured: CapturedTable | undefined
+}
+
+/** The main schema at one moment: its ordinary tables, and the descriptions of those that are captured. */
+export class CapturedSchema {
+  /** By their names in lower case. */
+  readonly tables: ReadonlyMap<string, OrdinaryTable>
+  readonly captured: readonly CapturedTable[]
+  readonly #own: OwnStatements
+  readonly #isFiltered: boolean
+  /** Of all objects, also views and virtual tables. */
+  readonly #sql: string
+
+  /**
+   * Uses PRAGMA statements, because a table could take the name of one of their functions.
+   * Descriptions are taken from `earlier` where the table has not changed.
+   */
+  constructor(own: OwnStatements, settings: CaptureSettings, earlier?: CapturedSchema) {
+    const objects = new Map<string, { rootPage: unknown; sql: string }>()
+    for (const [table, rootPage, sql] of own.once(OBJECTS)) {
+      const id = foldName(String(table))
+      const object = objects.get(id)
+      if (object) object.sql += `;\n${String(sql)}`
+      else objects.set(id, { rootPage, sql: String(sql) })
+    }
+    const captures = capturedBy(settings)
+    const tables = new Map<string, OrdinaryTable>()
+    for (const [, listed, type, , withoutRowid] of own.once('PRAGMA main.table_list')) {
+      const name = String(listed)
+      const id = foldName(name)
+      const object = objects.get(id)
+      if (type !== 'table' || !object) continue
+      const known = earlier?.tables.get(id)
+      const same = known?.sql === object.sql ? known.captured : undefined
+      const captured = captures(name) ? (same ?? describe(own, name, !!withoutRowid)) : undefined
+      tables.set(id, { name, ...object, captured })
+    }
+    this.tables = tables
+    this.captured = [...tables.values()].flatMap((table) => table.captured ?? [])
+    this.#own = own
+    this.#isFiltered = settings.tables.length > 0
+    this.#sql = [...objects.values()].map(({ sql }) => sql).join()
+  }
+
+  /**
+   * What consumers are told of the step from `before` to this schema, which is the present one.
+   * Undefined if it does not concern them.
+   * @param statement undefined if the settings have changed
+   */
+  changeSince(
+    before: CapturedSchema,
+    statement: string | undefined,
+  ): StoredSchemaChange | undefined {
+    const verb = firstWord(statement ?? '')
+    const pairs = pairTables(before.tables, this.tables).filter(
+      ([old, now]) => old?.sql !== now?.sql || old?.captured !== now?.captured,
+    )
+    const tables = pairs.flatMap(([old, now]) => this.#changeOf(old?.captured, now?.captured))
+    const isCaptured = ([old, now]: Pair): boolean => Boolean(old?.captured ?? now?.captured)
+    // Renaming a table that is not captured also changes the foreign keys of those that are.
+    const concerns = this.#isFiltered
+      ? pairs.length > 0 && pairs.every(isCaptured)
+      : this.#sql !== before.#sql
+    if (tables.length === 0 && !concerns) return undefined
+    // A consumer cannot run CREATE TABLE AS, nor a statement on a table that it does not have.
+    const derived = pairs.flatMap(([old, now]) => {
+      if (now?.captured && !old?.captured && (old || verb === 'create')) return now.sql
+      return old?.captured && now && !now.captured ? `DROP TABLE ${quote(old.name)}` : []
+    })
+    return { sql: derived.length > 0 ? derived.join(';\n') : (statement ?? ''), tables }
+  }
+
+  /** Trimming the feed would run the actions of such a key, or fail. @throws QuorumliteError STATEMENT_REFUSED */
+  refuseReferences(): void {
+    for (const { name, sql } of this.tables.values()) {
+      if (!/sqlite_quorumlite_/i.test(sql)) continue
+      const keys = this.#own.once(`PRAGMA main.foreign_key_list(${quote(name)})`)
+      if (!keys.some((key) => /^sqlite_quorumlite_/i.test(String(key[2])))) continue
+      const message = `table ${quote(name)} has a foreign key to a table of the change feed`
+      throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: 'Remove that foreign key.' })
+    }
+  }
+
+  #changeOf(old?: CapturedTable, now?: CapturedTable): StoredSchemaChange['tables'] {
+    if (old && now ? Buffer.compare(old.json, now.json) === 0 : old === now) return []
+    const change = { before: old?.stored ?? null, after: now?.stored ?? null }
+    const added = old && now?.stored.columns[old.columns.length]
+    if (!added || added[2] === 'virtual') return [change]
+    // All rows have the same value, for which no hook is called.
+    const value = `t.${quote(added[0])}`
+    const [row] = this.#own.once(
+      `SELECT typeof(${value}), iif(typeof(${value}) IN ('integer', 'real'), ${value}, hex(${value}))
+       FROM main.${quote(now.stored.name)} t LIMIT 1`,
+    )
+    return [row ? { ...change, addedValue: [String(row[0]), String(row[1])] } : change]
+  }
+}
+
+const OBJECTS = `SELECT CAST(tbl_name AS TEXT), rootpage, CAST(sql AS TEXT) FROM main.sqlite_schema
+  WHERE sql NOT NULL AND CAST(tbl_name AS TEXT) NOT LIKE 'sqlite\\_%' ESCAPE '\\'
+  ORDER BY type <> 'table', rowid`
+
+type Pair = readonly [old: OrdinaryTable | undefined, now: OrdinaryTable | undefined]
+
+/** A table that is renamed keeps its root page. */
+function pairTables(before: CapturedSchema['tables'], after: CapturedSchema['tables']): Pair[] {
+  const gone = new Map<unknown, OrdinaryTable>()
+  for (const [id, table] of before) if (!after.has(id)) gone.set(table.rootPage, table)
+  const pairs = [...after].map(([id, now]): Pair => {
+    if (before.has(id)) return [before.get(id), now]
+    const renamed = gone.get(now.rootPage)
+    gone.delete(now.rootPage)
+    return [renamed, now]
+  })
+  return [...pairs, ...[...gone.values()].map((old): Pair => [old, undefined])]
+}
+
+function describe(own: OwnStatements, name: string, isWithoutRowid: boolean): CapturedTable {
+  const columns = own.once(`PRAGMA main.table_xinfo(${quote(name)})`)
+  if (columns.length === 0) {
+    const message = `the change feed cannot capture table ${quote(name)}: its name is not UTF-8`
+    throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: 'List the other `tables`.' })
+  }
+  const indexes = own.once(`PRAGMA main.index_list(${quote(name)})`)
+  const stored = toStoredTable(name, isWithoutRowid, columns, indexes)
+  const names = stored.columns.map(([column]) => foldName(column))
+  return {
+    id: foldName(name),
+    stored,
+    json: Buffer.from(JSON.stringify(stored)),
+    columns: stored.columns.map(([, type, generated], i) => ({
+      // https://sqlite.org/datatype3.html#determination_of_column_affinity
+      isReal: /real|floa|doub/i.test(type) && !/int|char|clob|text|blob/i.test(type),
+      isVirtual: generated === 'virtual',
+      hasDefault: columns[i]![4] !== null,
+    })),
+    hasIndex: indexes.length > 0,
+    rowidName: ['rowid', '_rowid_', 'oid'].find((alias) => !names.includes(alias)),
+  }
+}

@@ -1,0 +1,226 @@
+import type { Connection, Statement } from '@quorumlite/sqlite'
+import {
+  CAPTURE_SETTINGS_NAME,
+  CAPTURE_STATE_TABLE,
+  type CaptureSettings,
+  CHANGES_TABLE,
+  foldName,
+  QuorumliteError,
+  type StoredSchemaChange,
+} from '@quorumlite/wire'
+import { changesRows } from '../execution/statement-execution.ts'
+import type { StatementObserver } from '../execution/statement-runner.ts'
+import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
+import { appendChanges, commitBytesMax } from './changes-table.ts'
+import { OwnStatements, quote } from './own-statements.ts'
+
+const SCHEMA_VERSION = 'PRAGMA main.schema_version'
+export const READ_STATE: string = `SELECT value FROM main.${CAPTURE_STATE_TABLE} WHERE name = ?`
+/** Tells the buffer of savepoints and rollbacks until the transaction ends. */
+const JOIN_TRANSACTION = 'INSERT INTO main.sqlite_quorumlite_capture SELECT 0 WHERE 0'
+/** Of the schema changes of one transaction, which are in memory until it ends. */
+const SCHEMA_CHANGE_BYTES_MAX = 64 * 1024 * 1024
+
+const captures = new WeakMap<Connection, ChangeCapture>()
+
+/**
+ * Writes the changes of each transaction of a connection into the feed of its database, if that has
+ * one. Nothing is written before the commit, so statements see no effect of it.
+ *
+ * Settings and tags are read in each transaction. Only what follows from the schema is kept, under
+ * the version that the schema had before the transaction. As in SQLite, that identifies it for as
+ * long as the connection is open.
+ *
+ * Methods throw errors that `toStatementFailure` converts. The caller then rolls back.
+ */
+export class ChangeCapture implements StatementObserver {
+  readonly own: OwnStatements
+  readonly #connection: Connection
+  /** The version of the schema for which `#isOn` and `#atBegin` hold. */
+  #beginVersion: number | undefined
+  #isOn = false
+  /** The JSON of `#settings`; undefined while the buffer does not have the tables of `#atBegin`. */
+  #settingsText: string | undefined
+  #settings!: CaptureSettings
+  #atBegin!: CapturedSchema
+  #schema!: CapturedSchema
+  #version = 0
+  /** By their numbers in the buffer, including retired ones. */
+  #tables: CapturedTable[] = []
+  readonly #numbers = new Map<CapturedTable, number>()
+  #schemaChanges: StoredSchemaChange[] = []
+  #schemaChangeBytes = 0
+
+  static of(connection: Connection): ChangeCapture {
+    let capture = captures.get(connection)
+    if (!capture) captures.set(connection, (capture = new ChangeCapture(connection)))
+    return capture
+  }
+
+  private constructor(connection: Connection) {
+    this.own = new OwnStatements(connection)
+    this.#connection = connection
+  }
+
+  /** Whether the database has a feed. Not for use after a statement of the open transaction. */
+  isEnabled(): boolean {
+    const version = this.own.number(SCHEMA_VERSION)
+    if (version === this.#beginVersion) return this.#isOn
+    this.#beginVersion = this.#settingsText = undefined
+    this.#isOn = this.own.hasTable(CHANGES_TABLE)
+    if (!this.#isOn) this.own.buffer.stop()
+    this.#beginVersion = version
+    return this.#isOn
+  }
+
+  /** Called after BEGIN, before any other statement. */
+  begin(): void {
+    if (!this.isEnabled()) return
+    const { own } = this
+    const text = String(own.get(READ_STATE, [CAPTURE_SETTINGS_NAME])?.[0])
+    if (text !== this.#settingsText) {
+      this.#settingsText = undefined
+      this.#settings = JSON.parse(text) as CaptureSettings
+      own.buffer.start()
+      this.#tables = []
+      this.#numbers.clear()
+      this.#schemaChanges = []
+      this.#schemaChangeBytes = 0
+      this.#readSchema(this.#beginVersion!)
+      this.#atBegin = this.#schema
+      this.#settingsText = text
+    }
+    own.buffer.setLimit(commitBytesMax(own, this.#settings))
+    own.write(JOIN_TRANSACTION)
+  }
+
+  around<T>(statement: Statement, run: () => T): T {
+    if (!this.#isOn) return run()
+    if (this.#settingsText === undefined) this.#orRollBack(() => this.#followRollback())
+    let hasFailed = true
+    try {
+      const result = run()
+      hasFailed = false
+      return result
+    } finally {
+      const mayChangeSchema = !statement.closed && !changesRows(statement)
+      if ((hasFailed || mayChangeSchema) && this.#isOpen) {
+        this.#orRollBack(() => {
+          if (mayChangeSchema) this.#followStatement(statement.sql)
+          else this.#verifyLastDeletion()
+        })
+      }
+    }
+  }
+
+  /** Stores the changes, and commits. */
+  commit(): void {
+    const { own } = this
+    if (this.#isOn && own.buffer.bytes > 0) {
+      if (this.#settingsText === undefined) this.#followRollback()
+      appendChanges(own, this.#settings, {
+        buffer: own.buffer,
+        tables: this.#tables,
+        schemaChanges: this.#schemaChanges,
+        atBegin: this.#atBegin.captured,
+        atCommit: this.#schema.captured,
+      })
+      own.buffer.clear()
+    }
+    this.#connection.commit()
+  }
+
+  /** After `begin`: tables that enter or leave the feed become a change of the schema. */
+  changeSettings(settings: CaptureSettings): void {
+    this.#settings = settings
+    this.#recordSchemaChange(this.#version, undefined)
+  }
+
+  /** After `begin`: consumers have to read these tables again. They are given by their names in lower case. */
+  reload(ids: readonly string[]): void {
+    for (const id of ids)
+      this.own.buffer.markLost(this.#numbers.get(this.#schema.tables.get(id)!.captured!)!)
+  }
+
+  /** After `begin`: the tables whose rows VACUUM would give other rowids. It keeps those of a table with an index. */
+  tablesWithLooseRowids(): readonly CapturedTable[] {
+    return this.#schema.captured.filter((it) => it.stored.rowid === 'own' && !it.hasIndex)
+  }
+
+  get #isOpen(): boolean {
+    return !this.#connection.closed && !this.#connection.autocommit
+  }
+
+  /** An interactive transaction goes on after a failed statement, which it must not without its changes. */
+  #orRollBack(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#connection.rollback()
+      throw error
+    }
+  }
+
+  /** ROLLBACK TO may have undone changes of the schema, whose records are gone as well. */
+  #followRollback(): void {
+    const version = this.own.number(SCHEMA_VERSION)
+    if (version !== this.#version) this.#readSchema(version)
+  }
+
+  #followStatement(sql: string): void {
+    const version = this.own.number(SCHEMA_VERSION)
+    if (version !== this.#version) this.#recordSchemaChange(version, sql)
+  }
+
+  #recordSchemaChange(version: number, sql: string | undefined): void {
+    const { own } = this
+    const before = this.#schema
+    this.#settingsText = undefined
+    this.#readSchema(version)
+    if (sql !== undefined) this.#schema.refuseReferences()
+    const change = this.#schema.changeSince(before, sql)
+    if (!change) return
+    this.#schemaChangeBytes += JSON.stringify(change).length
+    if (this.#schemaChangeBytes > SCHEMA_CHANGE_BYTES_MAX) {
+      const message = `the changes of the schema take more than ${SCHEMA_CHANGE_BYTES_MAX} bytes in the change feed`
+      const hint = 'Change the schema in several transactions.'
+      throw new QuorumliteError('STATEMENT_REFUSED', message, { hint })
+    }
+    own.buffer.markSchemaChange(this.#schemaChanges.push(change) - 1)
+    for (const { before: old, after } of change.tables) {
+      const hasRows =
+        !old && own.once(`SELECT 1 FROM main.${quote(after!.name)} LIMIT 1`).length > 0
+      if (hasRows) this.reload([foldName(after!.name)])
+    }
+  }
+
+  #readSchema(version: number): void {
+    const { buffer } = this.own
+    this.#schema = new CapturedSchema(this.own, this.#settings, this.#schema)
+    this.#version = version
+    const current = new Set(this.#schema.captured)
+    for (const [table, number] of this.#numbers) {
+      if (current.delete(table)) continue
+      buffer.retireTable(number)
+      this.#numbers.delete(table)
+    }
+    for (const table of current) {
+      buffer.addTable(table.stored.name, table.columns, table.stored.rowid === 'own')
+      this.#numbers.set(table, this.#tables.push(table) - 1)
+    }
+  }
+
+  /**
+   * REPLACE reports the deletion of a row that only its insert overwrites. If the statement fails in
+   * between, as at the type check of a STRICT table, SQLite has nothing to roll back.
+   */
+  #verifyLastDeletion(): void {
+    const { own } = this
+    const deletion = own.buffer.lastDeletion
+    const table = deletion && this.#tables[deletion.table]
+    if (!table || table.stored.rowid === 'none' || !this.#numbers.has(table)) return
+    if (!table.rowidName) return own.buffer.markLost(deletion.table)
+    const row = `main.${quote(table.stored.name)} WHERE ${table.rowidName} = ${deletion.rowid}`
+    if (own.once(`SELECT 1 FROM ${row}`).length > 0) own.buffer.retractDeletion()
+  }
+}

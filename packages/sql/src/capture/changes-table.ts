@@ -1,0 +1,129 @@
+// Appends to the table of the change feed, and trims it.
+import { type CaptureSettings, CHANGES_TABLE, PAGE_BYTES } from '@quorumlite/wire'
+import { type CapturedTransaction, type ChangePart, toParts } from './change-parts.ts'
+import type { OwnStatements } from './own-statements.ts'
+
+const TABLE = `main.${CHANGES_TABLE}`
+/** The blob is last, so that reading the others does not walk its pages. */
+const CREATE = `CREATE TABLE ${TABLE}(number INTEGER PRIMARY KEY, history INTEGER, tag INTEGER, previous_tag INTEGER, time INTEGER, last INTEGER, bytes_before INTEGER, rows BLOB)`
+const INSERT = `INSERT INTO ${TABLE} VALUES (?, ?, ?, ?, ?, ?, ?, ?)`
+/** What a row takes besides its blob. */
+const ROW_BYTES = 64
+const RANDOM = `(random() & ${2 ** 52 - 1}) + 1`
+const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)"
+const NEWEST = `SELECT number, history, tag, bytes_before + length(rows) + ${ROW_BYTES}, ${NOW}, ${RANDOM}
+  FROM ${TABLE} ORDER BY number DESC LIMIT 1`
+const FIRST_FROM = `SELECT number, time, bytes_before FROM ${TABLE} WHERE number >= ? ORDER BY number LIMIT 1`
+const DELETE_BELOW = `DELETE FROM ${TABLE} WHERE number < ?`
+
+/** Of the size limit of the database: the feed keeps no more. */
+const DATABASE_SHARE = 1 / 4
+/** One commit removes at most these rows and bytes, and twice as many as it adds. */
+const TRIMMED_ROWS = 256
+const TRIMMED_BYTES = 1024 * 1024
+/** A row of this size fits into the root page of the empty table. */
+const ROOT_PAGE_BYTES = 3900
+
+type Newest = [
+  number: number,
+  history: number,
+  tag: number,
+  end: number,
+  now: number,
+  random: number,
+]
+type Position = [number: number, timeMs: number, bytesBefore: number]
+
+/** Begins a history with a row without changes, whose cursor stands for the present state. */
+export function createChangesTable(own: OwnStatements): void {
+  own.changeSchema(CREATE)
+  own.write(`INSERT INTO ${TABLE} VALUES (1, ${RANDOM}, ${RANDOM}, 0, ${NOW}, 1, 0, x'')`)
+}
+
+/** A larger commit would be trimmed before consumers could read it. */
+export function commitBytesMax(own: OwnStatements, settings: CaptureSettings): number {
+  return Math.min(settings.bytesMax, Math.floor(keptBytesMax(own, settings) / 2))
+}
+
+/**
+ * Stores the changes of the open transaction. At the size limit of the database, the feed gives way
+ * instead of failing the commit: it removes old rows, then replaces changes by reloads, and at last
+ * skips a number, so that all cursors are too old.
+ */
+export function appendChanges(
+  own: OwnStatements,
+  settings: CaptureSettings,
+  transaction: CapturedTransaction,
+): void {
+  const [number, history, tag, end, nowMs, random] = own.get(NEWEST) as Newest
+  let parts = toParts(transaction, false)
+  const added = bytesOf(parts)
+  const oldest = trim(own, {
+    timeMs: nowMs - settings.keepMs,
+    bytesBefore: end + added - keptBytesMax(own, settings),
+    rowsMax: TRIMMED_ROWS + 2 * parts.length,
+    bytesMax: TRIMMED_BYTES + 2 * added,
+  })
+  const room = freePages(own)
+  if (room >= 0 && room < pagesOf(parts)) {
+    const keptPages = (end - (oldest?.[2] ?? end)) / PAGE_BYTES
+    if (added > ROOT_PAGE_BYTES && room + keptPages < pagesOf(parts))
+      parts = toParts(transaction, true)
+    if (!makeRoom(own, parts)) parts = toParts(transaction, true)
+    if (!makeRoom(own, parts))
+      return own.write(INSERT, [number + 2, history, random, 0, nowMs, 1, end, new Uint8Array(0)])
+  }
+  let bytesBefore = end
+  for (const [i, part] of parts.entries()) {
+    const tags = [random + i, i === 0 ? tag : random + i - 1]
+    const last = Number(i === parts.length - 1)
+    own.write(INSERT, [number + 1 + i, history, ...tags, nowMs, last, bytesBefore, part.encode()])
+    bytesBefore += part.bytes + ROW_BYTES
+  }
+}
+
+function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings): number {
+  return Math.min(keepBytes, buffer.pagesMax * PAGE_BYTES * DATABASE_SHARE)
+}
+
+/** Removes rows that begin before `timeMs` or `bytesBefore`. Returns the oldest one that is left. */
+function trim(
+  own: OwnStatements,
+  due: { timeMs: number; bytesBefore: number; rowsMax: number; bytesMax: number },
+): Position | undefined {
+  const first = own.get(FIRST_FROM, [0]) as Position
+  let row: Position | undefined = first
+  let end = first[0]
+  while (row && (row[1] < due.timeMs || row[2] < due.bytesBefore)) {
+    if (row[0] - first[0] >= due.rowsMax || row[2] - first[2] >= due.bytesMax) break
+    end = row[0] + 1
+    row = own.get(FIRST_FROM, [end]) as Position | undefined
+  }
+  if (row !== first) own.write(DELETE_BELOW, [end])
+  return row
+}
+
+/** Removes the oldest rows until the parts fit. Returns false if they do not fit into the empty table. */
+function makeRoom(own: OwnStatements, parts: readonly ChangePart[]): boolean {
+  while (freePages(own) < pagesOf(parts)) {
+    const oldest = own.get(FIRST_FROM, [0]) as Position | undefined
+    if (!oldest) return bytesOf(parts) <= ROOT_PAGE_BYTES
+    own.write(DELETE_BELOW, [oldest[0] + 1])
+  }
+  return true
+}
+
+/** Negative if the transaction has exceeded the limit, so that its commit fails in any case. */
+function freePages(own: OwnStatements): number {
+  const growth = own.buffer.pagesMax - own.number('PRAGMA main.page_count')
+  return growth < 0 ? growth : growth + own.number('PRAGMA main.freelist_count')
+}
+
+function bytesOf(parts: readonly ChangePart[]): number {
+  return parts.reduce((sum, part) => sum + part.bytes + ROW_BYTES, 0)
+}
+
+/** At most: overflow pages, a leaf for each row, and the splits of interior pages. */
+function pagesOf(parts: readonly ChangePart[]): number {
+  return Math.floor(bytesOf(parts) / ROOT_PAGE_BYTES) + parts.length + 3
+}

@@ -1,0 +1,137 @@
+// The rows that the open transaction of a connection has changed: see "Capture" in
+// wasm/include/quorumlite.h.
+import assert from 'node:assert'
+import { SqliteError } from '../errors.ts'
+import { type Pointer, SQLITE_NOMEM, SQLITE_OK } from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+import { type Connection, WasmConnection } from './connection.ts'
+
+export interface CapturedColumn {
+  /** It has the affinity REAL. */
+  readonly isReal: boolean
+  readonly isVirtual: boolean
+  readonly hasDefault: boolean
+}
+
+const TRUST = { none: 0, rows: 1, schema: 2 } as const
+const MARK_LOST = 4
+const MARK_SCHEMA = 5
+
+/** Methods throw ClosedError as those of the connection, and SqliteError without memory. */
+export class CaptureBuffer {
+  readonly #connection: WasmConnection
+  readonly #runtime: Runtime
+  #trust: number = TRUST.none
+
+  constructor(connection: Connection) {
+    assert(connection instanceof WasmConnection, 'the connection is one of an engine')
+    this.#connection = connection
+    this.#runtime = connection.runtime
+  }
+
+  /** The size of all records. Throws if there was no memory for one of them. */
+  get bytes(): number {
+    const { heap } = this.#runtime
+    const info = this.#info()
+    if (heap.u32(info + 8) !== 0) throw noMemory()
+    return heap.u32(info + 4)
+  }
+
+  /** To which the database may grow. */
+  get pagesMax(): number {
+    return this.#runtime.heap.u32(this.#info() + 24)
+  }
+
+  /** Undefined unless the last record is a deletion. */
+  get lastDeletion(): { readonly table: number; readonly rowid: bigint } | undefined {
+    const info = this.#info()
+    const { view } = this.#runtime.heap
+    const table = view.getInt32(info + 12, true)
+    return table < 0 ? undefined : { table, rowid: view.getBigInt64(info + 16, true) }
+  }
+
+  /** All records, in the memory of the engine. The view is valid until the next call of the engine. */
+  view(): Uint8Array {
+    const { heap } = this.#runtime
+    const info = this.#info()
+    const address = heap.u32(info)
+    return heap.u8.subarray(address, address + heap.u32(info + 4))
+  }
+
+  /** Installs the hook, without any tables. */
+  start(): void {
+    if (this.#runtime.exports.ql_capture_start(this.#pointer) !== SQLITE_OK) throw noMemory()
+  }
+
+  stop(): void {
+    this.#runtime.exports.ql_capture_stop(this.#pointer)
+  }
+
+  setLimit(bytes: number): void {
+    this.#runtime.exports.ql_capture_limit(this.#pointer, bytes)
+  }
+
+  /** Tables are numbered from 0, in the order of these calls since `start`. */
+  addTable(name: string, columns: readonly CapturedColumn[], storesRowid: boolean): void {
+    const { exports, heap } = this.#runtime
+    const flags = columns.map((it) => +it.isReal | (+it.isVirtual << 1) | (+it.hasDefault << 2))
+    const pointer = this.#pointer
+    const table = heap.writeBytes(Buffer.concat([Buffer.from(name), Buffer.from([0, ...flags])]))
+    const code = exports.ql_capture_add_table(pointer, table, columns.length, Number(storesRowid))
+    if (code !== SQLITE_OK) throw noMemory()
+  }
+
+  retireTable(table: number): void {
+    this.#runtime.exports.ql_capture_retire_table(this.#pointer, table)
+  }
+
+  markLost(table: number): void {
+    this.#runtime.exports.ql_capture_mark(this.#pointer, MARK_LOST, table)
+  }
+
+  markSchemaChange(number: number): void {
+    this.#runtime.exports.ql_capture_mark(this.#pointer, MARK_SCHEMA, number)
+  }
+
+  retractDeletion(): void {
+    this.#runtime.exports.ql_capture_retract(this.#pointer)
+  }
+
+  clear(): void {
+    this.#runtime.exports.ql_capture_clear(this.#pointer)
+  }
+
+  /**
+   * Lifts the restrictions of the connection during `work`; with `schema`, also those of SQLite on
+   * its schema table and reserved names. `work` must not use `cached`, whose statements clients get.
+   */
+  trusting<T>(what: 'rows' | 'schema', work: () => T): T {
+    const outer = this.#trust
+    this.#setTrust(Math.max(outer, TRUST[what]))
+    try {
+      return work()
+    } finally {
+      if (!this.#connection.closed) this.#setTrust(outer)
+    }
+  }
+
+  get #pointer(): Pointer {
+    return this.#connection.usePointer()
+  }
+
+  #setTrust(level: number): void {
+    this.#runtime.exports.ql_conn_trust(this.#pointer, level)
+    this.#trust = level
+  }
+
+  #info(): Pointer {
+    const { exports, heap } = this.#runtime
+    exports.ql_capture_info(this.#pointer, heap.out)
+    heap.refresh()
+    return heap.out
+  }
+}
+
+function noMemory(): SqliteError {
+  return new SqliteError('out of memory for the change feed', { code: SQLITE_NOMEM })
+}

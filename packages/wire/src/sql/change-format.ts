@@ -1,0 +1,110 @@
+// What the writer stores for the change feed, and its readers decode: see "Change feed" in
+// docs/formats.md.
+
+import type * as pb from '../../generated/messages.js'
+import type { SqlValue } from '../codecs/value-codec.ts'
+
+export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
+
+/** A write that only the node can hand to the SQL worker, which knows no roles. */
+export type CaptureRequest =
+  | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
+  | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
+
+/** It exists exactly while capture is on. */
+export const CHANGES_TABLE = 'sqlite_quorumlite_changes'
+/** Texts by name: the settings, and stored cursors. */
+export const CAPTURE_STATE_TABLE = 'sqlite_quorumlite_state'
+export const CAPTURE_SETTINGS_NAME = 'settings'
+export const STORED_CURSOR_PREFIX = 'cursor:'
+
+/** The smallest `bytesMax` and `keepBytes`. */
+export const CAPTURE_BYTES_MIN = 1024
+/** The largest `bytesMax`: the changes of a commit are in memory until it ends. */
+export const CAPTURE_BYTES_MAX: number = 256 * 1024 * 1024
+
+/** A record begins with a u32 of its kind + 8 * the length of its payload, and a u32 with the number of a table. */
+export const CHANGE_HEADER_BYTES = 8
+export const ChangeKind = {
+  insert: 1,
+  update: 2,
+  delete: 3,
+  reload: 4,
+  schema: 5,
+  table: 6,
+} as const
+/** `same`: a new value that equals the old one before it. */
+export const ChangeValueType = {
+  null: 0,
+  int32: 1,
+  int64: 2,
+  double: 3,
+  text: 4,
+  blob: 5,
+  same: 6,
+} as const
+
+/** The payload of a record `table`, as JSON. */
+export interface StoredTable {
+  readonly name: string
+  readonly columns: readonly (readonly [
+    name: string,
+    type: string,
+    generated?: 'virtual' | 'stored',
+  ])[]
+  /** The indexes of the columns of the primary key. */
+  readonly key: readonly number[]
+  /** `key`: the primary key is the rowid. `own`: records have it before their columns. */
+  readonly rowid: 'none' | 'key' | 'own'
+  /** It has a unique index besides its primary key. */
+  readonly unique?: true
+}
+
+/** The payload of a record `schema`, as JSON. */
+export interface StoredSchemaChange {
+  readonly sql: string
+  readonly tables: readonly {
+    readonly before: StoredTable | null
+    readonly after: StoredTable | null
+    /** Numbers are decimal, texts and blobs hexadecimal. */
+    readonly addedValue?: readonly [type: string, value: string]
+  }[]
+}
+
+type Rows = readonly (readonly SqlValue[])[]
+
+/** From the rows of `PRAGMA table_xinfo` and `PRAGMA index_list`. */
+export function toStoredTable(
+  name: string,
+  isWithoutRowid: boolean,
+  columns: Rows,
+  indexes: Rows,
+): StoredTable {
+  const key = columns
+    .filter((column) => column[5] !== 0)
+    .sort((a, b) => Number(a[5]) - Number(b[5]))
+    .map((column) => Number(column[0]))
+  const isKeyRowid = key.length > 0 && !indexes.some((index) => index[3] === 'pk')
+  return {
+    name,
+    columns: columns.map(([, column, type, , , , hidden]) =>
+      hidden === 0
+        ? [String(column), String(type)]
+        : [String(column), String(type), hidden === 2 ? 'virtual' : 'stored'],
+    ),
+    key,
+    rowid: isWithoutRowid ? 'none' : isKeyRowid ? 'key' : 'own',
+    ...(indexes.some((index) => index[2] === 1 && index[3] !== 'pk') && { unique: true }),
+  }
+}
+
+/** SQLite ignores the case of ASCII letters in names, and of no others. */
+export function foldName(name: string): string {
+  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}
+
+/** Returns whether these settings capture an ordinary table of the main schema. */
+export function capturedBy({ tables }: pb.CaptureSettings): (table: string) => boolean {
+  const listed = new Set(tables.map(foldName))
+  return (table) => (listed.size > 0 ? listed.has(foldName(table)) : !/^sqlite_/i.test(table))
+}
