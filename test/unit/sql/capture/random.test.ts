@@ -66,11 +66,7 @@ test.each(seeds(ROUNDS))('the feed has all changes of random SQL (seed %i)', asy
         })
       } else {
         const request = next()
-        // A concurrent transaction runs again after each write of another client.
-        const yields = request.kind === 'concurrent' && request.statements.every(isRepeatable)
-        await both((target) =>
-          target.send(request, yields ? () => target.run('pragma user_version = 1') : undefined),
-        )
+        await both((target) => target.send(request))
       }
       await captured.follow()
     } catch (cause) {
@@ -79,11 +75,6 @@ test.each(seeds(ROUNDS))('the feed has all changes of random SQL (seed %i)', asy
   }
   expect(await captured.worker.rows('pragma integrity_check')).toEqual([['ok']])
 })
-
-/** Others make a concurrent transaction keep the writer, as do inserts that generate an id. */
-function isRepeatable(statement: string): boolean {
-  return /^(update|delete|savepoint|release|rollback)[^;]*$/.test(statement)
-}
 
 /** Writes that share a transaction, where they can. */
 async function sendTogether({ worker }: CapturedWorker, statements: string[]): Promise<unknown> {

@@ -86,8 +86,8 @@ export class CapturedWorker implements Disposable {
     return this.settle(this.worker.execute(statements.map((text) => sql(text))))
   }
 
-  /** Returns what a client would see. `between` is called after each statement of a transaction. */
-  async send(request: RandomRequest, between?: () => Promise<unknown>): Promise<unknown[]> {
+  /** Returns what a client would see. */
+  async send(request: RandomRequest): Promise<unknown[]> {
     const { worker } = this
     const { kind, statements, rollsBack } = request
     const seen = ({ error, results }: Outcome): unknown => error?.message ?? results
@@ -124,7 +124,8 @@ export class CapturedWorker implements Disposable {
             ? failureToError(answer.failure).message
             : answer.kind,
         )
-      await between?.()
+      // It takes the writer, so that the transaction has to run again.
+      if (kind === 'concurrent') worker.execute('select 1')
     }
     const requestId = worker.request({ kind: rollsBack ? 'rollback' : 'commit', transaction })
     const end = await answerTo(requestId)
