@@ -204,7 +204,7 @@ test('a revoked right ends the queries of its database, and no others', async ()
   const ann = await cluster.connect({ secret: undefined, token })
   const [kept, revoked] = [await observe({}, ann), await observe({}, ann.database('copy'))]
   await cluster.clock.advance(100)
-  await cluster.run(access.revoke('ann', 'copy'))
+  await cluster.run(access.revokeGrant('ann', 'copy'))
   expect(await endOf(revoked)).toBe('PERMISSION_DENIED')
   await count()
   await sees(kept, 1)
