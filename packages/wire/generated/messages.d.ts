@@ -1446,6 +1446,8 @@ export interface RaftFrame {
   readonly messages: readonly RaftMessage[]
   /** Set while the sender is stalled: for how long its disk, apply loop or SQL worker has stood still. */
   readonly stalledMs?: number | undefined
+  /** The sender streams notices to a client, and wants the commit index without delay. */
+  readonly awaitsCommits?: boolean | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>

@@ -10144,6 +10144,7 @@ export const RaftFrame = {
       (typeof m.stalledMs === 'object' ? m.stalledMs.low || m.stalledMs.high : m.stalledMs !== 0)
     )
       w.uint32(880).uint64(m.stalledMs)
+    if (m.awaitsCommits != null && m.awaitsCommits !== false) w.uint32(888).bool(m.awaitsCommits)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10185,6 +10186,12 @@ export const RaftFrame = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalledMs = v
           else delete m.stalledMs
+          continue
+        }
+        case 111: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.awaitsCommits = v
+          else delete m.awaitsCommits
           continue
         }
       }

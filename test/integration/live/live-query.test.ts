@@ -127,6 +127,24 @@ test('a slow reader causes no runs, and gets the latest rows if they differ from
   expect((await cluster.run(next)).value).toEqual([{ n: 7 }])
 })
 
+test('a follower with a live query learns of a commit without delay', async () => {
+  const { cluster, client, count } = await setUp(3)
+  const follower = cluster.node((cluster.leader()! + 1) % 3).server.replica
+  const lagMs = async (): Promise<number> => {
+    await cluster.clock.advance(2_000)
+    const { position } = await count()
+    const beganMs = cluster.clock.nowMs()
+    while (follower.state.appliedIndex < position.index) await cluster.clock.advance(0.1)
+    return cluster.clock.nowMs() - beganMs
+  }
+  const deferredMs = await lagMs()
+  const notices = client.commits({ pages: false, readFrom: follower.nodeId })
+  await cluster.run(notices[Symbol.asyncIterator]().next())
+  expect(await lagMs()).toBeLessThan(deferredMs - 3)
+  await notices.close()
+  expect(await lagMs()).toBeGreaterThan(deferredMs - 3)
+})
+
 test('a query pauses for as long as its run has taken', async () => {
   const { cluster, observe, count } = await setUp(1)
   const startsMs: number[] = []

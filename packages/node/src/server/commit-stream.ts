@@ -46,6 +46,7 @@ export class CommitStream extends CreditStream {
     const includes = (database: Database | undefined): boolean => this.#includes(database)
     const after = minimum?.index ?? state.appliedIndex
     const reader = new CommitReader(history, after, { pages, includes })
+    using _demand = pages ? undefined : this.replica.messages.awaitCommits()
     let [sentAtMs, progressAtMs, readAtMs] = [-Infinity, -Infinity, -Infinity]
     for (;;) {
       await this.waitForCredit(Infinity)

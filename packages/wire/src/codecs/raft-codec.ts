@@ -15,28 +15,35 @@ export interface RaftFrame {
   readonly messages: readonly Message[]
   /** Set while the sender is stalled: for how long it has stood still. */
   readonly stalledMs?: number
+  /** The sender wants the commit index without delay. */
+  readonly awaitsCommits?: boolean
 }
 
 /**
  * Encodes only the metadata of snapshots, which are sent on separate streams. The indexes of
  * entries are not encoded: they follow from that of their message.
  */
-export function encodeRaftFrame({ group, messages, stalledMs = 0 }: RaftFrame): Uint8Array {
-  return encodeMessage(pb.RaftFrame, { group, messages: messages.map(writeMessage), stalledMs })
+export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
+  const { group, stalledMs = 0, awaitsCommits = false } = frame
+  const messages = frame.messages.map(writeMessage)
+  return encodeMessage(pb.RaftFrame, { group, messages, stalledMs, awaitsCommits })
 }
 
 /**
  * Encodes the messages of one tick in as few frames as possible. A frame ends with the message that
  * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
-export function encodeRaftFrames({ group, messages, stalledMs = 0 }: RaftFrame): Uint8Array[] {
+export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
+  const { group, messages, stalledMs = 0, awaitsCommits = false } = frame
   const frames: Uint8Array[] = []
   let start = 0
   let bytes = 0
   for (let end = 1; end <= messages.length; end++) {
     bytes += messageBytesMax(messages[end - 1]!)
     if (bytes < RAFT_FRAME_BYTES && end < messages.length) continue
-    frames.push(encodeRaftFrame({ group, messages: messages.slice(start, end), stalledMs }))
+    frames.push(
+      encodeRaftFrame({ group, messages: messages.slice(start, end), stalledMs, awaitsCommits }),
+    )
     start = end
     bytes = 0
   }
@@ -45,8 +52,9 @@ export function encodeRaftFrames({ group, messages, stalledMs = 0 }: RaftFrame):
 
 /** The data of entries are views of `bytes`: copy what is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { group, messages, stalledMs } = decodeMessage(pb.RaftFrame, bytes)
-  const frame = { group, messages: messages.map(readMessage) }
+  const { group, messages, stalledMs, awaitsCommits } = decodeMessage(pb.RaftFrame, bytes)
+  const read = messages.map(readMessage)
+  const frame = awaitsCommits ? { group, messages: read, awaitsCommits } : { group, messages: read }
   return stalledMs ? { ...frame, stalledMs } : frame
 }
 

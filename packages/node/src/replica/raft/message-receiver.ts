@@ -42,6 +42,11 @@ export class RaftMessageReceiver {
     this.#contactListeners.push(listener)
   }
 
+  /** Asks the leader not to defer the commit index, until the result is disposed. */
+  awaitCommits(): Disposable {
+    return this.#options.loop.demand.hold()
+  }
+
   /** Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none. */
   get stalenessMs(): number {
     const { raft, clock } = this.#options
@@ -66,6 +71,7 @@ export class RaftMessageReceiver {
     if (decoded.group !== group) return
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
+    if (decoded.awaitsCommits) loop.demand.notePeer()
     for (const message of decoded.messages) {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.

@@ -14,6 +14,7 @@ import {
 import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
+import { CommitDemand } from './commit-demand.ts'
 import { PeakDuration } from './peak-duration.ts'
 
 /**
@@ -57,6 +58,7 @@ export interface ReadyHandlers {
 export class ReadyLoop {
   /** How long the disk took for recent writes to the log. */
   readonly appendDuration: PeakDuration
+  readonly demand: CommitDemand
   readonly #raft: RawNode
   readonly #storage: GroupStorage
   readonly #clock: Clock
@@ -89,6 +91,7 @@ export class ReadyLoop {
     this.#writtenBytes = metrics
       .counter('log_written_bytes_total', 'Entries written to the log.')
       .with()
+    this.demand = new CommitDemand(this.#clock)
     this.#onFailure = onFailure
     this.#hardState = storage.initialState().hardState
   }
@@ -125,7 +128,12 @@ export class ReadyLoop {
     if (commit === this.#committed) return
     this.#committed = commit
     this.#shareTimer?.cancel()
-    if (role === 'leader' && !this.#stopped) this.#shareCommitAfter(COMMIT_SHARE_DELAYS, handlers)
+    if (role !== 'leader' || this.#stopped) return
+    // The commit of further entries is near, and will be shared.
+    if (commit < this.#raft.lastIndex || !this.demand.isOfPeers)
+      return this.#shareCommitAfter(COMMIT_SHARE_DELAYS, handlers)
+    this.#raft.shareCommit()
+    this.wake()
   }
 
   #shareCommitAfter(delays: number, handlers: ReadyHandlers): void {

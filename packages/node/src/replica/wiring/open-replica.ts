@@ -300,7 +300,8 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
     },
     send: (to, messages) => {
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
-      for (const frame of encodeRaftFrames({ group, messages, stalledMs })) network.send(to, frame)
+      const whole = { group, messages, stalledMs, awaitsCommits: loop.demand.isOwn }
+      for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
     apply: (entries) => applier.apply(entries),
