@@ -258,7 +258,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   background(): BackgroundReads {
     const reads = this.context.reads.inBackground()
-    const context = { ...this.context, reads }
+    const transactions = this.context.transactions.withReads(reads)
+    const context = { ...this.context, reads, transactions }
     return {
       database: (name) => new RemoteDatabase(name, context),
       notices: (options) =>
@@ -356,7 +357,7 @@ export function accessRequestsOf(
 
 /** Reads that do not take the client's one TIMELINE_CHANGED away from the application. */
 export interface BackgroundReads {
-  database(name: string): Pick<Database, 'query' | 'describe'>
+  database(name: string): Database
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
 }
 

@@ -1,5 +1,8 @@
-import type { ReadFrom } from '@quorumlite/client'
+import { type Database, originOf, type ReadFrom } from '@quorumlite/client'
+import { checkOptions, type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
 import type { ChangeBatch, Cursor } from './change.ts'
+import { ChangeReader } from './reading/change-reader.ts'
+import { childController, Source } from './reading/source.ts'
 
 export interface ChangesOptions {
   /**
@@ -20,6 +23,8 @@ export interface ChangesOptions {
   readonly exactlyOnce?: boolean | undefined
   /** False: a `reload` is not followed by the rows of its table. For consumers without a copy. Default: true. */
   readonly reloadRows?: boolean | undefined
+  /** The most copied rows in a batch of a snapshot or a reload. Default: 4096. */
+  readonly snapshotRows?: number | undefined
   /**
    * `mixed`: integers above 2^53-1 are bigints. `bigint`: all are, so that each number is a REAL.
    * Default: `bigint` if the client has that setting, otherwise `mixed`.
@@ -38,6 +43,119 @@ export interface ChangesOptions {
 
 /** Batches in the order of their commits. It can be read once; leaving the loop ends it. */
 export interface ChangeStream extends AsyncIterable<ChangeBatch, undefined>, AsyncDisposable {
+  /**
+   * Begins without waiting for a batch. When it resolves, the cursor has been checked, and `now` is
+   * fixed. It rejects as the loop would.
+   */
+  ready(): Promise<void>
   /** A loop that waits for a batch ends without an error. Idempotent. */
   close(): Promise<void>
+}
+
+const RULES: OptionRules<ChangesOptions> = {
+  after: rule.text,
+  follow: rule.boolean,
+  exactlyOnce: rule.boolean,
+  reloadRows: rule.boolean,
+  snapshotRows: rule.integer(1, 1_000_000),
+  integers: rule.oneOf('mixed', 'bigint'),
+  readFrom: rule.where(
+    "a node id, 'leader' or 'any'",
+    (it) => it === 'leader' || it === 'any' || rule.integer(1).accepts(it),
+  ),
+  timeoutMs: rule.number(1),
+  signal: rule.signal,
+}
+
+/**
+ * Reads the change feed of a database, which `enableChanges` turns on. It needs the role `read`. It
+ * continues on other nodes after a failover, holds about 2 MiB of changes, and nothing on a node.
+ *
+ * @throws OptionError, or QuorumliteError INVALID_ARGUMENT for a text that is no cursor
+ * @throws QuorumliteError while it is read: CURSOR_TOO_OLD if the next changes are deleted;
+ * CURSOR_DIVERGED if the cursor is of another history; CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND,
+ * PERMISSION_DENIED, ABORTED, CLOSED
+ * @example
+ * for await (const batch of changes(db, { after: stored ?? 'snapshot' })) {
+ *   for (const change of batch.changes) await apply(change)
+ *   stored = batch.cursor
+ * }
+ */
+export function changes(db: Database, options: ChangesOptions = {}): ChangeStream {
+  checkOptions(options, rule.object(RULES))
+  return new FeedStream(db, options)
+}
+
+class FeedStream implements ChangeStream {
+  readonly #ended: AbortController
+  readonly #source: Source
+  readonly #reader: ChangeReader
+  readonly #follows: boolean
+  readonly #timeoutMs: number
+  #starting: Promise<number> | undefined
+  #isRead = false
+  #isClosed = false
+
+  constructor(db: Database, options: ChangesOptions) {
+    const origin = originOf(db)
+    const { after = 'now', follow = true, exactlyOnce = false, reloadRows = true } = options
+    const { integers = origin.integers === 'bigint' ? 'bigint' : 'mixed', readFrom } = options
+    this.#follows = follow
+    this.#timeoutMs = options.timeoutMs ?? (follow ? Infinity : origin.timeoutMs)
+    this.#ended = childController(options.signal)
+    const { signal } = this.#ended
+    this.#source = new Source(db, { readFrom, timeoutMs: this.#timeoutMs, signal })
+    this.#reader = new ChangeReader(this.#source, {
+      after,
+      exactlyOnce,
+      reloadRows,
+      integers,
+      snapshotRows: options.snapshotRows,
+    })
+    signal.addEventListener('abort', () => this.#reader[Symbol.dispose]())
+  }
+
+  async ready(): Promise<void> {
+    await this.#start()
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<ChangeBatch, undefined> {
+    if (this.#isRead)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
+    this.#isRead = true
+    return this.#batches()
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    this.#ended.abort()
+    return Promise.resolve()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #start(): Promise<number> {
+    return (this.#starting ??= this.#reader.start())
+  }
+
+  async *#batches(): AsyncGenerator<ChangeBatch, undefined> {
+    try {
+      const newest = await this.#start()
+      for (;;) {
+        const read = await this.#reader.next()
+        this.#source.throwIfAborted()
+        if (read) yield read.batch
+        const isAtPresent = !read || (read.batch.consistent && read.place.number >= newest)
+        if (isAtPresent && !this.#follows) return undefined
+        if (!read) await this.#reader.wait(this.#timeoutMs)
+      }
+    } catch (error) {
+      if (this.#isClosed) return undefined
+      throw error
+    } finally {
+      this.#ended.abort()
+    }
+  }
 }

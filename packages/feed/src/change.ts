@@ -104,7 +104,7 @@ export interface ResetChange {
   readonly op: 'reset'
   /** The captured tables. */
   readonly tables: readonly TableInfo[]
-  /** All of `sqlite_schema` that has SQL, in an order in which it can be run. */
+  /** These tables with their indexes and triggers, and all views, in an order in which they can be created. */
   readonly schema: readonly SchemaObject[]
 }
 

@@ -1,7 +1,17 @@
 // @quorumlite/feed: the change feed, its sinks, and live queries, on top of the driver.
 
 export type * from './change.ts'
-export type { ChangesOptions, ChangeStream } from './change-stream.ts'
+export { changes, type ChangesOptions, type ChangeStream } from './change-stream.ts'
+export { batchToJson } from './json.ts'
+export { readFeedExtent } from './reading/read-feed.ts'
+export { deliverWebhook, type WebhookDelivery } from './webhook/deliver-webhook.ts'
+export type { WebhookOptions } from './webhook/options.ts'
+export {
+  listWebhooks,
+  removeWebhook,
+  type WebhookError,
+  type WebhookInfo,
+} from './webhook/webhook-state.ts'
 export { type LiveQuery, liveQuery, type LiveQueryOptions } from './live/live-query.ts'
 export { valueToJson } from './value-json.ts'
 export {

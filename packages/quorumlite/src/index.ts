@@ -127,6 +127,16 @@ export type {
   UpdateChange,
 } from '@quorumlite/feed'
 export {
+  changes,
+  deliverWebhook,
+  listWebhooks,
+  removeWebhook,
+  type WebhookDelivery,
+  type WebhookError,
+  type WebhookInfo,
+  type WebhookOptions,
+} from '@quorumlite/feed'
+export {
   type ChangeSettings,
   changeSettings,
   disableChanges,

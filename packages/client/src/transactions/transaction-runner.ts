@@ -72,6 +72,11 @@ export class TransactionRunner {
     this.#options = options
   }
 
+  /** For read-only transactions that use other `reads`. */
+  withReads(reads: ReadRequests): TransactionRunner {
+    return new TransactionRunner({ ...this.#options, reads })
+  }
+
   async run<T>(
     database: string,
     work: (tx: Transaction) => Promise<T>,

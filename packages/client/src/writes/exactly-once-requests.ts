@@ -62,6 +62,8 @@ export class ExactlyOnceRequests {
         connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
       deadline,
       database,
+      // The application does not await it, and would miss the error.
+      operation.kind !== 'storeCursor',
     )
   }
 
@@ -70,13 +72,18 @@ export class ExactlyOnceRequests {
    *
    * @throws the error of the write itself; WriteError if the deadline ended
    */
-  async run(send: SendWrite, deadline: Deadline, database: string = ''): Promise<ExecutedWrite> {
+  async run(
+    send: SendWrite,
+    deadline: Deadline,
+    database: string = '',
+    reportsLoss: boolean = true,
+  ): Promise<ExecutedWrite> {
     this.#running++
     try {
       for (;;) {
         const number =
           this.#sessions.acquireNow(deadline, database) ?? (await this.#acquire(deadline, database))
-        const outcome = await this.#sendUntilAnswered(number, send, deadline)
+        const outcome = await this.#sendUntilAnswered(number, send, deadline, reportsLoss)
         if (outcome) return toExecuted(outcome)
       }
     } finally {
@@ -128,6 +135,7 @@ export class ExactlyOnceRequests {
     number: SequenceNumber,
     send: SendWrite,
     deadline: Deadline,
+    reportsLoss: boolean,
   ): Promise<RecordedOutcome | undefined> {
     /** An attempt was executed, or may still be. */
     let mayExecute = false
@@ -140,7 +148,7 @@ export class ExactlyOnceRequests {
         return this.#stop(number, deadline, mayExecute, cause, connection)
       }
       // A write that may have been executed has to report its own outcome.
-      const loss = mayExecute ? undefined : this.#positions.takeLoss()
+      const loss = mayExecute || !reportsLoss ? undefined : this.#positions.takeLoss()
       if (loss) {
         number.release()
         throw loss

@@ -12,6 +12,7 @@ import {
   type StoredTable,
 } from '@quorumlite/wire'
 import type { Change, RowChange, SchemaChange, TableInfo } from '../change.ts'
+import { keyOf } from './row-key.ts'
 
 export interface DecodeOptions {
   /** `mixed`: a number where that is exact, otherwise a bigint. */
@@ -88,11 +89,7 @@ function readChange(reader: ValueReader, kind: number, table: Table | undefined)
     rowidBefore = before?.[info.primaryKey[0]!]
     rowidAfter = after?.[info.primaryKey[0]!]
   }
-  const keyValues = info.primaryKey.map((name) => (before ?? after)![name] as SqlValue)
-  const key =
-    keyValues.length === 0 || keyValues.includes(null)
-      ? { rowid: rowidBefore ?? rowidAfter }
-      : toRow(info.primaryKey, keyValues)
+  const key = keyOf(info, (before ?? after)!, rowidBefore ?? rowidAfter)
   const change = { op, table: info.name, tableInfo: info, key }
   if (op === 'insert') return { ...change, after, rowidAfter } as RowChange
   if (op === 'delete') return { ...change, before, rowidBefore } as RowChange

@@ -1,0 +1,43 @@
+// Batches as JSON, for the command line, server-sent events and webhooks: see docs/changes.md.
+
+import type { Row } from '@quorumlite/client'
+import type { Change, ChangeBatch, RowChange, TableChange } from './change.ts'
+import { valueToJson } from './value-json.ts'
+
+/** One line. Its integers have to be bigints, so that they differ from reals. */
+export function batchToJson({ cursor, timeMs, last, consistent, changes }: ChangeBatch): string {
+  const head = JSON.stringify({ cursor, timeMs, last, consistent }).slice(0, -1)
+  return `${head},"changes":[${changes.map(changeToJson).join()}]}`
+}
+
+export function changeToJson(change: Change): string {
+  if (change.op === 'reload' || change.op === 'reset') return JSON.stringify(change)
+  if (change.op === 'schema')
+    return `{"op":"schema","sql":${JSON.stringify(change.sql)},"tables":[${change.tables.map(tableToJson).join()}]}`
+  const { op, table, key, before, after, snapshot } = change
+  let text = `{"op":"${op}","table":${JSON.stringify(table)},"key":${rowToJson(key)}`
+  if (before) text += `,"before":${rowToJson(before)}`
+  if (after) text += `,"after":${rowToJson(after)}`
+  if (needsRowid(change)) text += `,"rowidAfter":${valueToJson(change.rowidAfter!)}`
+  return snapshot ? `${text},"snapshot":true}` : `${text}}`
+}
+
+function tableToJson({ addedValue, ...tables }: TableChange): string {
+  const text = JSON.stringify(tables)
+  return addedValue === undefined
+    ? text
+    : `${text.slice(0, -1)},"addedValue":${valueToJson(addedValue)}}`
+}
+
+/** Whether later changes name the updated row by its rowid. That of an insert is in its key. */
+function needsRowid({ op, tableInfo: { primaryKey }, after }: RowChange): boolean {
+  if (op !== 'update') return false
+  return primaryKey.length === 0 || primaryKey.some((name) => after[name] === null)
+}
+
+function rowToJson(row: Row): string {
+  const fields = Object.entries(row).map(
+    ([name, value]) => `${JSON.stringify(name)}:${valueToJson(value)}`,
+  )
+  return `{${fields.join()}}`
+}

@@ -1,0 +1,249 @@
+// Merges the rows of the feed's table with the ranges of tables that are being copied.
+
+import assert from 'node:assert'
+import type { Transaction } from '@quorumlite/client'
+import type { LogPosition } from '@quorumlite/wire'
+import { decodeChanges } from '../capture/decode-changes.ts'
+import type { Change, ChangeBatch, Cursor } from '../change.ts'
+import { CommitWaiter } from './commit-waiter.ts'
+import {
+  COMPLETE,
+  type CopyProgress,
+  isComplete,
+  NOTHING_COPIED,
+  progressAfter,
+  restrict,
+} from './copy-progress.ts'
+import { decodeCursor, encodeCursor, type FeedPlace } from './cursor.ts'
+import {
+  type FeedHead,
+  type FeedRow,
+  readFeedHead,
+  readFeedHeadIn,
+  readFeedPage,
+} from './read-feed.ts'
+import { type CopyStep, readRanges } from './read-ranges.ts'
+import { readReset } from './read-schema.ts'
+import type { Source } from './source.ts'
+
+export interface ReaderOptions {
+  /** A cursor, `now` or `snapshot`. */
+  readonly after: string
+  readonly exactlyOnce: boolean
+  readonly reloadRows: boolean
+  readonly integers: 'mixed' | 'bigint'
+  readonly snapshotRows?: number | undefined
+}
+
+/** For a consumer that sends batches in messages of its own size. */
+export interface BatchLimits {
+  /** Asked for each change. A batch ends before one that does not fit. */
+  readonly fits?: (change: Change) => boolean
+  /** No batch goes beyond this place. */
+  readonly until?: FeedPlace | undefined
+  /** True: only batches that any reader with the same cursor would get, so no copied rows. */
+  readonly repeatableOnly?: boolean
+}
+
+export interface ReadBatch {
+  readonly batch: ChangeBatch
+  readonly place: FeedPlace
+  /** False for copied rows, which depend on when they were read. */
+  readonly isRepeatable: boolean
+}
+
+/** Copied rows, which are due when the consumer has all changes up to `head`. */
+interface Ranges {
+  readonly head: FeedHead
+  readonly steps: CopyStep[]
+}
+
+const SNAPSHOT_ROWS = 4096
+
+/** Holds one page of the feed and one of copied rows, and nothing on a node. */
+export class ChangeReader implements Disposable {
+  readonly #source: Source
+  readonly #options: ReaderOptions
+  readonly #waiter: CommitWaiter
+  #place: FeedPlace = { history: 0, number: 0, tag: 0 }
+  #progress: CopyProgress = COMPLETE
+  /** The consumer may have rows of the partial table beyond those that its cursor names. */
+  #restartsTable = false
+  #first: ChangeBatch | undefined
+  #rows: FeedRow[] = []
+  /** Those of the first row. */
+  #decoded: readonly Change[] | undefined
+  #ranges: Ranges | undefined
+  #mayHaveMore = true
+  #newest = 0
+
+  /** @throws QuorumliteError INVALID_ARGUMENT */
+  constructor(source: Source, options: ReaderOptions) {
+    this.#source = source
+    this.#options = options
+    this.#waiter = new CommitWaiter(source)
+    if (options.after === 'now' || options.after === 'snapshot') return
+    const parts = decodeCursor(options.after)
+    this.#place = parts.place
+    this.#progress = parts.progress
+    this.#restartsTable = !options.exactlyOnce
+  }
+
+  get cursor(): Cursor {
+    return encodeCursor({ place: this.#place, progress: this.#progress })
+  }
+
+  /** Checks the cursor, or finds the first one. Resolves with the number of the newest row. */
+  async start(): Promise<number> {
+    const { after } = this.#options
+    if (after === 'snapshot') this.#first = await this.#beginSnapshot()
+    else if (after !== 'now') await this.#readPage(true)
+    else {
+      const head = await this.#source.read(true, (options) =>
+        readFeedHead(this.#source.db, options),
+      )
+      this.#moveTo(head)
+      this.#first = this.#toBatch([], head, true)
+    }
+    return this.#newest
+  }
+
+  /** Undefined if it has to `wait`, or the limits allow nothing. */
+  async next(limits: BatchLimits = {}): Promise<ReadBatch | undefined> {
+    const first = this.#first
+    this.#first = undefined
+    if (first) return { batch: first, place: this.#place, isRepeatable: false }
+    const { repeatableOnly = false } = limits
+    for (;;) {
+      if (!this.#ranges && !repeatableOnly && !isComplete(this.#progress)) await this.#readRanges()
+      const head = this.#ranges?.head
+      if (head && this.#place.number >= head.number && this.#place.offset === undefined) {
+        if (this.#place.tag === head.tag)
+          return repeatableOnly ? undefined : this.#takeRanges(limits)
+        // The node of the ranges has lagged, or has another history, which this read reports.
+        this.#ranges = undefined
+        await this.#readPage(true)
+      } else if (this.#rows.length > 0) return this.#takeRow(limits)
+      else if (!head && !this.#mayHaveMore) return undefined
+      else if (!(await this.#readPage(false)) && head) this.#ranges = undefined
+    }
+  }
+
+  /** Resolves when there may be more. */
+  async wait(checkEveryMs: number): Promise<void> {
+    if (await this.#waiter.wait(checkEveryMs)) this.#mayHaveMore = true
+    else await this.#readPage(true)
+  }
+
+  [Symbol.dispose](): void {
+    this.#waiter[Symbol.dispose]()
+  }
+
+  /** Resolves with whether there are rows. */
+  async #readPage(isLinearizable: boolean): Promise<boolean> {
+    this.#waiter.clear()
+    const { rows, newest } = await this.#source.read(isLinearizable, (options) =>
+      readFeedPage(this.#source.db, this.#place, options),
+    )
+    this.#rows = rows
+    this.#decoded = undefined
+    this.#newest = newest
+    this.#mayHaveMore = (rows.at(-1)?.number ?? newest) < newest
+    return rows.length > 0
+  }
+
+  #takeRow({ fits, until }: BatchLimits): ReadBatch | undefined {
+    const row = this.#rows[0]!
+    const all = (this.#decoded ??= decodeChanges(row.data, { integers: this.#options.integers }))
+    const start = this.#place.offset ?? 0
+    const end = (until?.number === row.number ? until.offset : undefined) ?? all.length
+    const changes: Change[] = []
+    let offset = start
+    for (; offset < end; offset++) {
+      const kept = restrict(this.#progress, all[offset]!)
+      // A rename and its reload stay together.
+      if (kept[0] && fits?.(kept[0]) === false) break
+      changes.push(...kept)
+      for (const each of kept) this.#follow(each)
+    }
+    const isWhole = offset >= all.length
+    if (!isWhole && offset === start) return undefined
+    this.#place = {
+      history: row.history,
+      number: row.number,
+      tag: row.tag,
+      offset: isWhole ? undefined : offset,
+    }
+    if (isWhole) {
+      this.#rows.shift()
+      this.#decoded = undefined
+    }
+    const batch = this.#toBatch(changes, row, isWhole && row.last)
+    return { batch, place: this.#place, isRepeatable: true }
+  }
+
+  #follow(change: Change): void {
+    if (!this.#options.reloadRows && isComplete(this.#progress)) return
+    const progress = progressAfter(this.#progress, change)
+    // The ranges were chosen by the earlier progress.
+    if (progress !== this.#progress) this.#ranges = undefined
+    this.#progress = progress
+  }
+
+  async #readRanges(): Promise<void> {
+    const { integers, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
+    const options = { integers, rowsMax, restarts: this.#restartsTable }
+    this.#ranges = await this.#inTransaction(false, async (tx) => ({
+      head: await readFeedHeadIn(this.#source.db, tx),
+      steps: await readRanges(tx, this.#progress, options),
+    }))
+  }
+
+  #takeRanges({ fits }: BatchLimits): ReadBatch {
+    const { head, steps } = this.#ranges!
+    const changes: Change[] = []
+    let count = 0
+    for (const { change, progress } of steps) {
+      if (change && fits?.(change) === false) break
+      if (change) changes.push(change)
+      this.#progress = isComplete(progress) ? COMPLETE : progress
+      count++
+    }
+    assert(count > 0, 'the first change of a message fits')
+    steps.splice(0, count)
+    if (steps.length === 0) this.#ranges = undefined
+    this.#restartsTable = false
+    return { batch: this.#toBatch(changes, head, true), place: this.#place, isRepeatable: false }
+  }
+
+  async #beginSnapshot(): Promise<ChangeBatch> {
+    const { head, reset } = await this.#inTransaction(true, async (tx) => ({
+      head: await readFeedHeadIn(this.#source.db, tx),
+      reset: await readReset(tx),
+    }))
+    this.#moveTo(head)
+    this.#progress = NOTHING_COPIED
+    return this.#toBatch([reset], head, true)
+  }
+
+  #moveTo({ history, number, tag }: FeedHead): void {
+    this.#place = { history, number, tag }
+    this.#newest = number
+    this.#mayHaveMore = false
+  }
+
+  #inTransaction<T>(isLinearizable: boolean, work: (tx: Transaction) => Promise<T>): Promise<T> {
+    return this.#source.read(isLinearizable, (options) =>
+      this.#source.db.transaction(work, { ...options, readOnly: true }),
+    )
+  }
+
+  #toBatch(
+    changes: readonly Change[],
+    { timeMs, position }: { timeMs: number; position: LogPosition },
+    last: boolean,
+  ): ChangeBatch {
+    const consistent = last && isComplete(this.#progress)
+    return { cursor: this.cursor, timeMs, changes, last, consistent, position }
+  }
+}

@@ -1,0 +1,54 @@
+import { watchCommits } from '../commit-watch.ts'
+import type { Source } from './source.ts'
+
+/** Waits for a commit of a database that a read may have missed. It subscribes at the first wait. */
+export class CommitWaiter implements Disposable {
+  readonly #source: Source
+  #watch: Disposable | undefined
+  #hasNews = false
+  #failure: { readonly error: unknown } | undefined
+  #wake: (() => void) | undefined
+
+  constructor(source: Source) {
+    this.#source = source
+  }
+
+  /** Call it before each read. */
+  clear(): void {
+    this.#hasNews = false
+  }
+
+  /**
+   * Resolves with true if something may have been committed since `clear`, or with false after
+   * `timeoutMs`.
+   */
+  async wait(timeoutMs: number = Infinity): Promise<boolean> {
+    this.#source.throwIfAborted()
+    this.#watch ??= this.#subscribe()
+    if (!this.#hasNews && !this.#failure)
+      await this.#source.wait(timeoutMs, (end) => (this.#wake = end))
+    if (this.#failure) throw this.#failure.error
+    return this.#hasNews
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch?.[Symbol.dispose]()
+  }
+
+  #subscribe(): Disposable {
+    const report = (): void => {
+      this.#hasNews = true
+      this.#wake?.()
+    }
+    // A commit may have come between the last read and this subscription.
+    this.#hasNews = true
+    return watchCommits(this.#source.given, {
+      notice: report,
+      gap: report,
+      failed: (error) => {
+        this.#failure = { error }
+        this.#wake?.()
+      },
+    })
+  }
+}

@@ -1,0 +1,115 @@
+// The text of a cursor: see "Cursors" in docs/formats.md.
+
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Cursor } from '../change.ts'
+import { COMPLETE, type CopyProgress, isComplete, type PartialTable } from './copy-progress.ts'
+import { COLLATIONS, type KeyValue } from './row-order.ts'
+
+/** A row of the feed's table, or a point within its changes. */
+export interface FeedPlace {
+  /** Random, and new when the feed is enabled or the database loaded. */
+  readonly history: number
+  readonly number: number
+  /** Random, because numbers recur after a recovery, and in a copy of the database. */
+  readonly tag: number
+  /** How many of its changes are before this place. Undefined: all. */
+  readonly offset?: number | undefined
+}
+
+export interface CursorParts {
+  readonly place: FeedPlace
+  readonly progress: CopyProgress
+}
+
+type EncodedTerm = [column: number, collation: number, descending: number]
+type EncodedPartial = [table: string, order: EncodedTerm[], last: string[]]
+type EncodedProgress = [
+  unreadFrom: string | null,
+  waiting: string[],
+  partial: EncodedPartial | null,
+]
+
+const CURSOR = /^([\da-f]{1,14})-(\d{1,15})-([\da-f]{1,14})(?:-(\d{1,9}))?(?:_([\w-]+))?$/
+
+export function encodePlace({ history, number, tag, offset }: FeedPlace): string {
+  const row = `${history.toString(16)}-${number}-${tag.toString(16)}`
+  return offset === undefined ? row : `${row}-${offset}`
+}
+
+export function encodeCursor({ place, progress }: CursorParts): Cursor {
+  if (isComplete(progress)) return encodePlace(place)
+  const { unreadFrom = null, waiting, partial } = progress
+  const encoded: EncodedProgress = [
+    unreadFrom,
+    [...waiting],
+    partial ? encodePartial(partial) : null,
+  ]
+  return `${encodePlace(place)}_${Buffer.from(JSON.stringify(encoded)).toString('base64url')}`
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT */
+export function decodeCursor(cursor: Cursor): CursorParts {
+  let cause: unknown
+  try {
+    const [, history, number, tag, offset, progress] = CURSOR.exec(cursor)!
+    const place = {
+      history: Number(`0x${history}`),
+      number: Number(number),
+      tag: Number(`0x${tag}`),
+      offset: offset === undefined ? undefined : Number(offset),
+    }
+    const parts = { place, progress: progress ? decodeProgress(progress) : COMPLETE }
+    // The decoder converts each field to its type, so only a valid text is encoded as it was.
+    if (encodeCursor(parts) === cursor) return parts
+  } catch (error) {
+    cause = error
+  }
+  const message = `${JSON.stringify(cursor.slice(0, 80))} is not a cursor of a change feed`
+  const hint = "Pass the whole `cursor` of a batch, or 'now', or 'snapshot'."
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint, cause })
+}
+
+function encodePartial({ table, order, last }: PartialTable): EncodedPartial {
+  const terms = order.map(({ column, collation, descending }): EncodedTerm => [
+    column,
+    COLLATIONS.indexOf(collation),
+    Number(descending),
+  ])
+  return [table, terms, last.map(encodeValue)]
+}
+
+function decodeProgress(text: string): CopyProgress {
+  const json = Buffer.from(text, 'base64url').toString()
+  const [unreadFrom, waiting, partial] = JSON.parse(json) as EncodedProgress
+  return {
+    unreadFrom: unreadFrom === null ? undefined : unreadFrom.toString(),
+    waiting: waiting.map(String),
+    partial: partial ? decodePartial(partial) : undefined,
+  }
+}
+
+function decodePartial([table, terms, last]: EncodedPartial): PartialTable {
+  const order = terms.map(([column, collation, descending]) => ({
+    column: column >>> 0,
+    collation: COLLATIONS[collation] ?? 'BINARY',
+    descending: descending === 1,
+  }))
+  const length = Math.max(1, order.length)
+  return {
+    table: table.toString(),
+    order,
+    last: Array.from({ length }, (_, i) => decodeValue(last[i]!)),
+  }
+}
+
+function encodeValue(value: KeyValue): string {
+  if (typeof value !== 'object') return `${typeof value === 'bigint' ? 'i' : 'r'}${value}`
+  return `${value.isText ? 't' : 'b'}${value.bytes.toString('latin1')}`
+}
+
+function decodeValue(text: string): KeyValue {
+  const [type, rest] = [text[0], text.slice(1)]
+  if (type === 'i') return BigInt.asIntN(64, BigInt(rest))
+  if (type === 'r') return Number(rest) || 0
+  return { isText: type === 't', bytes: Buffer.from(rest, 'latin1') }
+}

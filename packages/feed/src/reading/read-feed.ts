@@ -1,0 +1,134 @@
+// The queries on the feed's table, and the check of a cursor.
+
+import type { Database, Transaction } from '@quorumlite/client'
+import { CHANGES_TABLE, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import type { Cursor } from '../change.ts'
+import { encodePlace, type FeedPlace } from './cursor.ts'
+import type { SourceRead } from './source.ts'
+
+export interface FeedHead extends FeedPlace {
+  readonly timeMs: number
+  /** Of the read. */
+  readonly position: LogPosition
+}
+
+export interface FeedRow extends FeedHead {
+  readonly last: boolean
+  readonly data: Uint8Array
+}
+
+export interface FeedPage {
+  readonly rows: FeedRow[]
+  /** The number of the newest row of the table. */
+  readonly newest: number
+}
+
+interface StoredRow {
+  readonly history: number
+  readonly number: number
+  readonly tag: number
+  readonly previous_tag: number
+  readonly time: number
+  readonly last: number
+  readonly rows: Uint8Array | null
+}
+
+const PAGE_ROWS = 512
+const PAGE_BYTES = 1 << 20
+
+const FIELDS = 'history, number, tag, previous_tag, time, last'
+const HEAD_SQL = `select ${FIELDS}, null as rows from ${CHANGES_TABLE} where number = (select max(number) from ${CHANGES_TABLE})`
+/** The newest row comes first, without its changes. One statement reads from one snapshot. */
+const PAGE_SQL = `${HEAD_SQL} union all select * from (
+  select ${FIELDS}, rows from ${CHANGES_TABLE} where number >= ?1 and number < ?1 + ${PAGE_ROWS}
+    and bytes_before < (select bytes_before from ${CHANGES_TABLE} where number = ?1) + ${PAGE_BYTES}
+  order by number)`
+
+/** @throws QuorumliteError CHANGES_NOT_ENABLED */
+export async function readFeedHead(db: Database, options: SourceRead): Promise<FeedHead> {
+  const rows = await orNotEnabled(
+    db,
+    db.query<StoredRow>(HEAD_SQL, [], { ...options, integers: 'number' }),
+  )
+  return toHead(rows[0]!, rows.position)
+}
+
+/** As `readFeedHead`, in a transaction of `db`. */
+export async function readFeedHeadIn(db: Database, tx: Transaction): Promise<FeedHead> {
+  const rows = await orNotEnabled(db, tx.query<StoredRow>(HEAD_SQL, [], { integers: 'number' }))
+  return toHead(rows[0]!, tx.position)
+}
+
+/**
+ * The rows with the next changes after a place.
+ *
+ * @throws QuorumliteError CURSOR_TOO_OLD, CURSOR_DIVERGED, CHANGES_NOT_ENABLED
+ */
+export async function readFeedPage(
+  db: Database,
+  place: FeedPlace,
+  options: SourceRead,
+): Promise<FeedPage> {
+  const next = place.offset === undefined ? place.number + 1 : place.number
+  const result = await orNotEnabled(
+    db,
+    db.query<StoredRow>(PAGE_SQL, [next], { ...options, integers: 'number' }),
+  )
+  const [head, ...stored] = result as readonly StoredRow[] as [StoredRow, ...StoredRow[]]
+  const [first] = stored
+  if (head.history !== place.history) throw diverged(db, 'another history')
+  if (!first && head.number >= next) {
+    const message = `the change feed of database '${db.name}' no longer has the changes after this cursor`
+    throw new QuorumliteError('CURSOR_TOO_OLD', message)
+  }
+  // The row of the cursor itself may be deleted.
+  const tag = first && place.offset === undefined ? first.previous_tag : (first ?? head).tag
+  if (tag !== place.tag) throw diverged(db, 'a commit that it does not have')
+  const rows = stored.map((row) => ({
+    ...toHead(row, result.position),
+    last: row.last === 1,
+    data: row.rows!,
+  }))
+  return { rows, newest: head.number }
+}
+
+/** What a feed has kept. */
+export interface FeedExtent {
+  /** After its newest commit. */
+  readonly cursor: Cursor
+  readonly oldestTimeMs: number
+  readonly batches: number
+  readonly bytes: number
+}
+
+/** @throws QuorumliteError CHANGES_NOT_ENABLED */
+export async function readFeedExtent(db: Database): Promise<FeedExtent> {
+  const sql = `select new.history, new.number, new.tag, old.time as oldestTimeMs, new.number - old.number + 1 as batches,
+      new.bytes_before + length(new.rows) - old.bytes_before as bytes
+    from ${CHANGES_TABLE} old, ${CHANGES_TABLE} new
+    where old.number = (select min(number) from ${CHANGES_TABLE}) and new.number = (select max(number) from ${CHANGES_TABLE})`
+  const [row] = await orNotEnabled(
+    db,
+    db.query<FeedPlace & FeedExtent>(sql, [], { integers: 'number' }),
+  )
+  const { oldestTimeMs, batches, bytes } = row!
+  return { cursor: encodePlace(row!), oldestTimeMs, batches, bytes }
+}
+
+function toHead({ history, number, tag, time }: StoredRow, position: LogPosition): FeedHead {
+  return { history, number, tag, timeMs: time, position }
+}
+
+function diverged({ name }: Database, what: string): QuorumliteError {
+  const message = `the cursor does not fit the change feed of database '${name}': it is of ${what}`
+  return new QuorumliteError('CURSOR_DIVERGED', message)
+}
+
+function orNotEnabled<T>({ name }: Database, read: Promise<T>): Promise<T> {
+  return read.catch((cause: unknown) => {
+    const isMissing =
+      cause instanceof QuorumliteError && cause.message.includes(`no such table: ${CHANGES_TABLE}`)
+    if (!isMissing) throw cause
+    throw new QuorumliteError('CHANGES_NOT_ENABLED', `database '${name}' has no change feed`)
+  })
+}

@@ -1,0 +1,197 @@
+// Reads the next rows that a consumer lacks, in one short read-only transaction.
+
+import { real, type Row, toRow, type Transaction } from '@quorumlite/client'
+import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { readCapturedTables } from '../capture/captured-tables.ts'
+import { keyOf } from '../capture/row-key.ts'
+import type { InsertChange, ReloadChange, TableInfo } from '../change.ts'
+import { compareNames, type CopyProgress, isUnread, withoutTable } from './copy-progress.ts'
+import { quote, readRowOrder } from './read-schema.ts'
+import { type KeyValue, type OrderKey, type RowOrder, toKeyValue } from './row-order.ts'
+
+/** A change of a snapshot, and what the consumer has after it. */
+export interface CopyStep {
+  readonly change: InsertChange | ReloadChange | undefined
+  readonly progress: CopyProgress
+}
+
+export interface RangeOptions {
+  readonly integers: 'mixed' | 'bigint'
+  readonly rowsMax: number
+  /** Whether the partial table is copied again from its start. */
+  readonly restarts: boolean
+}
+
+const BYTES_MAX = 1 << 20
+/** What a table and a value count for, beyond their data. Each table takes some round trips. */
+const TABLE_BYTES = 32 << 10
+const VALUE_BYTES = 8
+
+/** Returns at least one step. */
+export async function readRanges(
+  tx: Transaction,
+  start: CopyProgress,
+  { integers, rowsMax, restarts }: RangeOptions,
+): Promise<CopyStep[]> {
+  const existing = new Map((await readCapturedTables(tx)).map((it) => [it.name, it]))
+  const { partial, waiting } = start
+  const unread = [...existing.keys()].filter((name) => isUnread(start, name)).toSorted(compareNames)
+  const steps: CopyStep[] = []
+  const budget = { bytes: BYTES_MAX, rows: rowsMax }
+  let progress = start
+  for (const table of [...(partial ? [partial.table] : []), ...waiting, ...unread]) {
+    if (budget.bytes <= 0 || budget.rows <= 0) return [...steps, { change: undefined, progress }]
+    // No name lies between these two.
+    const unreadFrom = isUnread(progress, table) ? `${table}\0` : progress.unreadFrom
+    progress = { ...withoutTable(progress, table), unreadFrom }
+    const tableInfo = existing.get(table)
+    if (!tableInfo) continue
+    const after = table === partial?.table && !restarts ? partial.last : undefined
+    if (!after) {
+      const emptied = { ...progress, waiting: [table, ...progress.waiting] }
+      steps.push({ change: { op: 'reload', table, tableInfo }, progress: emptied })
+    }
+    const order = await readRowOrder(tx, tableInfo)
+    const { rows, isComplete } = await new TableRange(tx, tableInfo, order, integers).read(
+      after,
+      budget,
+    )
+    for (const { change, last } of rows)
+      steps.push({ change, progress: { ...progress, partial: { table, order, last } } })
+    if (!isComplete) return steps
+    budget.bytes -= TABLE_BYTES
+  }
+  return [...steps, { change: undefined, progress: { ...progress, unreadFrom: undefined } }]
+}
+
+interface Budget {
+  bytes: number
+  rows: number
+}
+
+interface CopiedRow {
+  readonly change: InsertChange
+  readonly last: OrderKey
+}
+
+interface Condition {
+  readonly sql: string
+  readonly params: SqlParameters
+}
+
+class TableRange {
+  readonly #tx: Transaction
+  readonly #info: TableInfo
+  readonly #order: RowOrder
+  readonly #integers: RangeOptions['integers']
+  readonly #columns: readonly string[]
+  /** The expressions that the rows are ordered by. */
+  readonly #terms: readonly string[]
+
+  constructor(
+    tx: Transaction,
+    info: TableInfo,
+    order: RowOrder,
+    integers: RangeOptions['integers'],
+  ) {
+    this.#tx = tx
+    this.#info = info
+    this.#order = order
+    this.#integers = integers
+    this.#columns = info.columns.filter((it) => it.generated !== 'virtual').map((it) => it.name)
+    this.#terms = info.withoutRowid
+      ? order.map((it) => `${quote(info.primaryKey[it.column]!)} collate ${it.collation}`)
+      : [rowidName(info)]
+  }
+
+  /** Reads until the budget is used up, and at least one row. */
+  async read(
+    after: OrderKey | undefined,
+    budget: Budget,
+  ): Promise<{ rows: CopiedRow[]; isComplete: boolean }> {
+    const rows: CopiedRow[] = []
+    const sizeSql = sum(this.#columns.map((it) => `ifnull(octet_length(${quote(it)}), 0)`))
+    // A string cannot hold all texts, so the key is also read as bytes.
+    const keySql = this.#terms.map((it) => (this.#info.withoutRowid ? `cast(${it} as blob)` : it))
+    const rowSql = [...this.#columns.map(quote), ...keySql].join(', ')
+    for (const condition of this.#conditionsAfter(after)) {
+      // SQLite finds the length of a value without reading it.
+      const sizes = await this.#select(sizeSql, condition, budget.rows)
+      let count = 0
+      while (count < sizes.length && budget.bytes > 0)
+        budget.bytes -= Number(sizes[count++]![0]) + this.#columns.length * VALUE_BYTES
+      budget.rows -= count
+      const selected = count > 0 ? await this.#select(rowSql, condition, count) : []
+      for (const values of selected) rows.push(this.#toCopiedRow(values))
+      if (budget.rows === 0 || budget.bytes <= 0) return { rows, isComplete: false }
+    }
+    return { rows, isComplete: true }
+  }
+
+  /** One range of the index for each term, in order. A row value cannot mix directions. */
+  #conditionsAfter(key: OrderKey | undefined): Condition[] {
+    if (!key) return [{ sql: '1', params: [] }]
+    return this.#terms
+      .map((_, end) => {
+        const values = key.slice(0, end + 1)
+        const beyond = this.#order[end]?.descending ? '<' : '>'
+        const parts = values.map(
+          (value, i) => `${this.#terms[i]} ${i < end ? '=' : beyond} ${placeholder(value)}`,
+        )
+        return { sql: parts.join(' and '), params: values.map(toParameter) }
+      })
+      .toReversed()
+  }
+
+  #select(what: string, { sql, params }: Condition, limit: number): Promise<SqlValue[][]> {
+    const order = this.#terms.map((it, i) => (this.#order[i]?.descending ? `${it} desc` : it))
+    const query = `select ${what} from main.${quote(this.#info.name)} where ${sql} order by ${order.join(', ')} limit ${limit}`
+    return this.#tx.query(query, params, { values: true, integers: this.#integers })
+  }
+
+  #toCopiedRow(values: readonly SqlValue[]): CopiedRow {
+    const tableInfo = this.#info
+    const after: Row = toRow(this.#columns, values)
+    const extra = values.slice(this.#columns.length)
+    const rowidAfter = tableInfo.withoutRowid ? undefined : (extra[0] as number | bigint)
+    const key = keyOf(tableInfo, after, rowidAfter)
+    const last =
+      rowidAfter !== undefined
+        ? [BigInt(rowidAfter)]
+        : this.#order.map(({ column }, i): KeyValue => {
+            const value = after[tableInfo.primaryKey[column]!] as SqlValue
+            if (typeof value !== 'string') return toKeyValue(value)
+            return { isText: true, bytes: Buffer.from(extra[i] as Uint8Array) }
+          })
+    const { name: table } = tableInfo
+    return {
+      change: { op: 'insert', table, tableInfo, key, after, rowidAfter, snapshot: true },
+      last,
+    }
+  }
+}
+
+/** Concatenation makes a text of the bytes. A cast would also give it an affinity. */
+function placeholder(value: KeyValue): string {
+  return typeof value === 'object' && value.isText ? "(? || '')" : '?'
+}
+
+function toParameter(value: KeyValue): Uint8Array | bigint | ReturnType<typeof real> {
+  if (typeof value === 'object') return value.bytes
+  return typeof value === 'number' ? real(value) : value
+}
+
+/** As a balanced tree, because SQLite limits the depth of an expression. */
+function sum(terms: readonly string[]): string {
+  if (terms.length === 1) return terms[0]!
+  const half = terms.length >> 1
+  return `(${sum(terms.slice(0, half))} + ${sum(terms.slice(half))})`
+}
+
+function rowidName({ name, columns }: TableInfo): string {
+  const isFree = (alias: string): boolean => !columns.some((it) => it.name.toLowerCase() === alias)
+  const free = ['rowid', '_rowid_', 'oid'].find(isFree)
+  if (free) return free
+  const message = `table '${name}' cannot be copied: it has columns named rowid, _rowid_ and oid`
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Rename one of these columns.' })
+}

@@ -1,0 +1,35 @@
+import type { Transaction } from '@quorumlite/client'
+import { readCapturedTables } from '../capture/captured-tables.ts'
+import type { ResetChange, SchemaObject, TableInfo } from '../change.ts'
+import type { OrderTerm, RowOrder } from './row-order.ts'
+
+/** A trigger may belong to a view. SQLite does not check what views and triggers refer to. */
+const SCHEMA_SQL = `select type, name, tbl_name as "table", sql from sqlite_schema where sql is not null
+  order by case type when 'table' then 0 when 'index' then 1 when 'view' then 2 else 3 end, rowid`
+
+const ORDER_SQL = `select name, upper(coll) as collation, "desc" from pragma_index_xinfo(?) where key order by seqno`
+
+export async function readReset(tx: Transaction): Promise<ResetChange> {
+  const tables = await readCapturedTables(tx)
+  const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
+  const views = objects.filter(({ type }) => type === 'view')
+  // A trigger has the name of its table as its statement spells it.
+  const owners = new Set([...tables, ...views].map(({ name }) => name.toLowerCase()))
+  const schema = objects.filter(({ table }) => owners.has(table.toLowerCase()))
+  return { op: 'reset', tables, schema }
+}
+
+export async function readRowOrder(tx: Transaction, table: TableInfo): Promise<RowOrder> {
+  if (!table.withoutRowid) return []
+  type Term = { name: string; collation: OrderTerm['collation']; desc: number }
+  const terms = await tx.query<Term>(ORDER_SQL, [table.name], { integers: 'number' })
+  return terms.map(({ name, collation, desc }) => ({
+    column: table.primaryKey.indexOf(name),
+    collation,
+    descending: desc === 1,
+  }))
+}
+
+export function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}

@@ -1,0 +1,125 @@
+import { type Database, originOf, type ReadFrom, type ReadOptions } from '@quorumlite/client'
+import type { Clock } from '@quorumlite/runtime'
+import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+
+export interface SourceOptions {
+  readonly readFrom?: ReadFrom | undefined
+  /** How long a call is repeated. */
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+export type SourceRead = ReadOptions & {
+  readonly signal: AbortSignal
+  readonly timeoutMs: number
+  readonly rowsBytesMax: number
+}
+
+const RETRY_MS = 250
+/** Besides retryable ones. A later attempt of a read or a compare-and-set may succeed after these. */
+const PASSING_CODES: ReadonlySet<ErrorCode> = new Set([
+  'TIMELINE_CHANGED',
+  'SNAPSHOT_TOO_OLD',
+  'TRANSACTION_LOST',
+  'TRANSACTION_TIMEOUT',
+  'OUTCOME_UNKNOWN',
+])
+/** A node that lags could give these for a cursor that is valid. */
+const DOUBTED_CODES: ReadonlySet<ErrorCode> = new Set([
+  'CURSOR_DIVERGED',
+  'CURSOR_TOO_OLD',
+  'CHANGES_NOT_ENABLED',
+  'DATABASE_NOT_FOUND',
+])
+
+/** The database of a consumer, with calls that outlast outages. */
+export class Source {
+  readonly db: Database
+  /** As the application has given it. */
+  readonly given: Database
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  readonly #options: SourceOptions
+  readonly #attemptMs: number
+
+  constructor(db: Database, options: SourceOptions) {
+    const { background, clock, timeoutMs } = originOf(db)
+    this.db = background.database(db.name)
+    this.given = db
+    this.clock = clock
+    this.signal = options.signal
+    this.#options = options
+    this.#attemptMs = Math.min(timeoutMs, options.timeoutMs)
+  }
+
+  /** Reads at least what this client has seen, or if `isLinearizable`, what any client has. */
+  async read<T>(isLinearizable: boolean, read: (options: SourceRead) => Promise<T>): Promise<T> {
+    const { readFrom, signal } = this.#options
+    const options: SourceRead = {
+      consistency: isLinearizable ? 'linearizable' : 'session',
+      ...(readFrom !== undefined && { readFrom }),
+      signal,
+      timeoutMs: this.#attemptMs,
+      // The queries limit their results themselves, but need one row of any size.
+      rowsBytesMax: 2 ** 31 - 1,
+    }
+    try {
+      return await this.repeat(() => read(options))
+    } catch (error) {
+      const isDoubted = error instanceof QuorumliteError && DOUBTED_CODES.has(error.code)
+      if (isLinearizable || !isDoubted) throw error
+      return this.read(true, read)
+    }
+  }
+
+  /** For a call that is idempotent. */
+  async repeat<T>(call: () => Promise<T>): Promise<T> {
+    const untilMs = this.clock.nowMs() + this.#options.timeoutMs
+    for (;;) {
+      try {
+        return await call()
+      } catch (error) {
+        const passes =
+          error instanceof QuorumliteError && (error.retryable || PASSING_CODES.has(error.code))
+        if (!passes || this.clock.nowMs() + RETRY_MS >= untilMs) throw error
+        await this.sleep(RETRY_MS)
+      }
+    }
+  }
+
+  /** @throws QuorumliteError ABORTED */
+  async sleep(durationMs: number): Promise<void> {
+    await this.wait(durationMs, () => undefined)
+  }
+
+  /** Resolves after `durationMs`, or when the function that `onWait` gets is called. @throws QuorumliteError ABORTED */
+  async wait(durationMs: number, onWait: (end: () => void) => void): Promise<void> {
+    this.throwIfAborted()
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        timer?.cancel()
+        this.signal.removeEventListener('abort', end)
+        resolve()
+      }
+      const timer = durationMs === Infinity ? undefined : this.clock.setTimer(durationMs, end)
+      this.signal.addEventListener('abort', end)
+      onWait(end)
+    })
+    this.throwIfAborted()
+  }
+
+  throwIfAborted(): void {
+    if (!this.signal.aborted) return
+    const cause: unknown = this.signal.reason
+    throw new QuorumliteError('ABORTED', 'the call was aborted by its signal', { cause })
+  }
+}
+
+/** A controller that also aborts with `parent`. Abort it in the end, to remove its listener. */
+export function childController(parent: AbortSignal | undefined): AbortController {
+  const child = new AbortController()
+  const abort = (): void => child.abort(parent?.reason)
+  if (parent?.aborted) abort()
+  else parent?.addEventListener('abort', abort, { signal: child.signal })
+  return child
+}

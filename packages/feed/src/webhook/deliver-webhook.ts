@@ -1,0 +1,295 @@
+// Any number of processes deliver one webhook. Each attempt begins and ends with a compare-and-set of
+// the stored state, so only one process sends at a time. An idle webhook writes nothing.
+
+import { type Database, originOf } from '@quorumlite/client'
+import { randomBetween, systemRandom } from '@quorumlite/runtime'
+import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
+import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
+import { ChangeReader } from '../reading/change-reader.ts'
+import { CommitWaiter } from '../reading/commit-waiter.ts'
+import { encodePlace } from '../reading/cursor.ts'
+import { readFeedHead } from '../reading/read-feed.ts'
+import { childController, Source } from '../reading/source.ts'
+import { nextMessage, type WebhookMessage } from './next-message.ts'
+import { WEBHOOK_RULES, type WebhookOptions } from './options.ts'
+import { type Failure, postMessage } from './post-message.ts'
+import { storedNameOf, type WebhookState } from './webhook-state.ts'
+
+export interface WebhookDelivery extends AsyncDisposable {
+  /**
+   * Resolves with the error that has ended the delivery: CURSOR_TOO_OLD, CURSOR_DIVERGED,
+   * PERMISSION_DENIED, CLOSED with the client, and others. Failed requests and outages do not end it.
+   */
+  readonly failed: Promise<QuorumliteError>
+  /** Waits for the answer to a request in progress, and leaves the webhook to other processes. Idempotent. */
+  close(): Promise<void>
+}
+
+const TIMEOUT_MS = 15_000
+const BODY_BYTES_MAX = 64 << 10
+/** The time of a holder from a commit, or from the end of a pause, to its next write of the state. */
+const IDLE_LEASE_MS = 2000
+/** Its time for both writes of an attempt. */
+const WRITES_LEASE_MS = 5000
+/** How often other processes read the state, while the database has commits. */
+const STANDBY_CHECK_MS = 500
+const BACKOFF_FIRST_MS = 500
+const BACKOFF_MAX_MS = 60_000
+const RETRY_AFTER_MAX_MS = 600_000
+const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint' } as const
+
+/**
+ * Sends the changes of a database to a URL: in order, at least once, and signed as Standard Webhooks
+ * specifies. Call it in every process of a service: one sends, and another takes over if that dies.
+ * It needs the role `write`. Resolves when the webhook is stored, and delivers until it is closed.
+ *
+ * @throws OptionError
+ * @throws QuorumliteError CHANGES_NOT_ENABLED, PERMISSION_DENIED, TIMEOUT; CURSOR_TOO_OLD or
+ * CURSOR_DIVERGED for the option `after` of a new webhook
+ * @example
+ * await using delivery = await deliverWebhook(db, { name: 'search', url, secret })
+ */
+export async function deliverWebhook(
+  db: Database,
+  options: WebhookOptions,
+): Promise<WebhookDelivery> {
+  checkOptions(options, rule.object(WEBHOOK_RULES))
+  await register(db, options)
+  return new Delivery(db, options)
+}
+
+async function register(db: Database, options: WebhookOptions): Promise<void> {
+  const { name, after = 'now', signal = new AbortController().signal } = options
+  const source = new Source(db, { timeoutMs: originOf(db).timeoutMs, signal })
+  if ((await readState(source, name, true)) !== undefined) return
+  using reader = new ChangeReader(source, {
+    ...READER_OPTIONS,
+    after: after === 'snapshot' ? 'now' : after,
+  })
+  await reader.start()
+  const cursor = after === 'snapshot' ? after : reader.cursor
+  const value = JSON.stringify({ cursor, leaseMs: 0, revision: 0 } satisfies WebhookState)
+  // It has no effect if another process was first.
+  await source.repeat(() =>
+    storeCursor(source.db, storedNameOf(name), { expected: undefined, value }, { signal }),
+  )
+}
+
+async function readState(
+  source: Source,
+  name: string,
+  isLinearizable: boolean,
+): Promise<string | undefined> {
+  const all = await source.read(isLinearizable, (options) => readStoredCursors(source.db, options))
+  return all.get(storedNameOf(name))
+}
+
+class Delivery implements WebhookDelivery {
+  readonly failed: Promise<QuorumliteError>
+  readonly #options: WebhookOptions
+  readonly #id = Buffer.from(systemRandom.bytes(8)).toString('hex')
+  /** Ends everything but a request, and the write of its outcome. */
+  readonly #stop: AbortController
+  readonly #source: Source
+  /** For what outlasts `#stop`. It does not outlast an outage. */
+  readonly #finishing: Source
+  readonly #running: Promise<void>
+  /** As this process has last read or written it. */
+  #text = ''
+
+  constructor(db: Database, options: WebhookOptions) {
+    this.#options = options
+    const { signal = new AbortController().signal } = options
+    this.#stop = childController(signal)
+    this.#source = new Source(db, { timeoutMs: Infinity, signal: this.#stop.signal })
+    this.#finishing = new Source(db, { timeoutMs: WRITES_LEASE_MS, signal })
+    let fail!: (error: QuorumliteError) => void
+    this.failed = new Promise((resolve) => (fail = resolve))
+    this.#running = this.#run().catch((error: unknown) => this.#end(error, fail))
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort()
+    await this.#running
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #state(): WebhookState {
+    return JSON.parse(this.#text) as WebhookState
+  }
+
+  async #run(): Promise<never> {
+    for (;;) {
+      await this.#standBy()
+      await this.#deliver()
+    }
+  }
+
+  /** Resolves when the state is free, or its holder has not done its work in time. */
+  async #standBy(): Promise<void> {
+    const { clock } = this.#source
+    using waiter = new CommitWaiter(this.#source)
+    for (let dueSinceMs = Infinity; ;) {
+      waiter.clear()
+      if (await this.#refreshState()) dueSinceMs = Infinity
+      const { holder = this.#id, cursor, leaseMs } = this.#state
+      if (holder === this.#id) return
+      const head = await this.#source.read(false, (options) =>
+        readFeedHead(this.#source.db, options),
+      )
+      if (cursor === encodePlace(head)) await waiter.wait()
+      else if (clock.nowMs() >= dueSinceMs + leaseMs) return
+      else dueSinceMs = Math.min(dueSinceMs, clock.nowMs())
+      await this.#source.sleep(STANDBY_CHECK_MS)
+    }
+  }
+
+  /** Resolves with whether it has changed. */
+  async #refreshState(): Promise<boolean> {
+    const earlier = this.#text
+    const text = await readState(this.#source, this.#options.name, true)
+    if (text === undefined) {
+      const message = 'its cursor is gone: it was removed, or the database was replaced'
+      throw new QuorumliteError('CURSOR_DIVERGED', message)
+    }
+    this.#text = text
+    return text !== earlier
+  }
+
+  /** Resolves when another process has changed the state. */
+  async #deliver(): Promise<void> {
+    const { reloadRows = true, bodyBytesMax = BODY_BYTES_MAX } = this.#options
+    using reader = new ChangeReader(this.#source, {
+      ...READER_OPTIONS,
+      after: this.#state.cursor,
+      reloadRows,
+    })
+    try {
+      await reader.start()
+      for (;;) {
+        const { cursor: after, sending: repeats } = this.#state
+        const database = this.#source.db.name
+        const message = await nextMessage(reader, { database, bodyBytesMax, after, repeats })
+        if (!message) await reader.wait(Infinity)
+        else if (!(await this.#send(message))) return
+      }
+    } catch (error) {
+      // Another process may have got further while this one stood still.
+      if (!isLostCursor(error) || !(await this.#refreshState())) throw error
+    }
+  }
+
+  /** Resolves with true when the message is accepted and that is stored, or false if this process has lost the state. */
+  async #send(message: WebhookMessage): Promise<boolean> {
+    const { timeoutMs = TIMEOUT_MS } = this.#options
+    const { clock, signal } = this.#finishing
+    for (;;) {
+      this.#source.throwIfAborted()
+      const claimedAtMs = clock.nowMs()
+      const sending = message.isRepeatable ? message.id : undefined
+      if (!(await this.#write({ sending, leaseMs: timeoutMs + WRITES_LEASE_MS }))) return false
+      // After a slow write, the request could outlast the lease.
+      if (clock.nowMs() - claimedAtMs > WRITES_LEASE_MS) continue
+      const failure = await postMessage(message, this.#options, { clock, timeoutMs, signal })
+      this.#finishing.throwIfAborted()
+      if (!failure) {
+        const done = {
+          cursor: message.cursor,
+          deliveredAtMs: clock.wallMs(),
+          leaseMs: IDLE_LEASE_MS,
+        }
+        return this.#write({ ...done, sending: undefined, error: undefined })
+      }
+      if (!(await this.#backOff(message, failure))) return false
+    }
+  }
+
+  async #backOff(
+    { id }: WebhookMessage,
+    { reason, cause, retryAfterMs = 0 }: Failure,
+  ): Promise<boolean> {
+    const attempts = (this.#state.error?.attempts ?? 0) + 1
+    const ceilingMs = Math.min(BACKOFF_FIRST_MS * 2 ** (attempts - 1), BACKOFF_MAX_MS)
+    const ownMs = randomBetween(systemRandom, ceilingMs / 2, ceilingMs)
+    const delayMs = Math.ceil(Math.max(ownMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS)))
+    const message = `${this.#subject}, message ${id}, attempt ${attempts}: ${reason}`
+    this.#report(new QuorumliteError('WEBHOOK_FAILED', message, { cause }), attempts === 1)
+    const timeMs = this.#source.clock.wallMs()
+    const error = { code: 'WEBHOOK_FAILED', message: reason, attempts, timeMs } as const
+    if (!(await this.#write({ error, leaseMs: delayMs + IDLE_LEASE_MS }))) return false
+    await this.#source.sleep(delayMs)
+    return true
+  }
+
+  /** It outlasts an outage, and is tried for some seconds even after `close`. */
+  async #write(fields: Partial<WebhookState>): Promise<boolean> {
+    const { name } = this.#options
+    const [expected, state] = [this.#text, this.#state]
+    const value = JSON.stringify({
+      ...state,
+      holder: this.#id,
+      revision: state.revision + 1,
+      ...fields,
+    })
+    const write = async (source: Source): Promise<boolean> => {
+      const options = { signal: source.signal, timeoutMs: WRITES_LEASE_MS }
+      const store = () => storeCursor(source.db, storedNameOf(name), { expected, value }, options)
+      // An earlier attempt with an unknown outcome may have written it.
+      return (await source.repeat(store)) || (await readState(source, name, true)) === value
+    }
+    const isWritten = await write(this.#finishing).catch(() => write(this.#source))
+    if (isWritten) this.#text = value
+    return isWritten
+  }
+
+  async #end(cause: unknown, fail: (error: QuorumliteError) => void): Promise<void> {
+    const error = this.#stop.signal.aborted ? undefined : this.#toFatalError(cause)
+    this.#stop.abort()
+    const isLost = !!error && isLostCursor(error)
+    if (this.#text !== '' && (isLost || this.#state.holder === this.#id)) {
+      const timeMs = this.#source.clock.wallMs()
+      const noted = isLost && {
+        error: { code: error.code, message: (cause as Error).message, attempts: 0, timeMs },
+      }
+      // If this fails, others take over when the lease ends.
+      await this.#write({ holder: undefined, ...noted }).catch(() => undefined)
+    }
+    if (!error) return
+    fail(error)
+    // A service closes its client when it stops.
+    if (error.code !== 'CLOSED') this.#report(error, true)
+  }
+
+  #toFatalError(cause: unknown): QuorumliteError {
+    const known =
+      cause instanceof QuorumliteError ? cause : new QuorumliteError('INTERNAL', String(cause))
+    const hint = isLostCursor(known)
+      ? "The receiver has missed changes. Remove the webhook (`removeWebhook`, `quorumlite changes remove-webhook`), and deliver it again, with `after: 'snapshot'` if the receiver keeps a copy."
+      : known.hint
+    return new QuorumliteError(known.code, `${this.#subject} has ended: ${known.message}`, {
+      cause,
+      hint,
+    })
+  }
+
+  get #subject(): string {
+    return `webhook '${this.#options.name}' of database '${this.#source.db.name}'`
+  }
+
+  #report(error: QuorumliteError, isNews: boolean): void {
+    const { onError } = this.#options
+    try {
+      if (onError) onError(error)
+      else if (isNews) process.emitWarning(error.message, { code: error.code, detail: error.hint })
+    } catch (thrown) {
+      process.emitWarning(`onError of ${this.#subject} has thrown ${String(thrown)}`)
+    }
+  }
+}
+
+function isLostCursor(error: unknown): boolean {
+  return error instanceof QuorumliteError && error.code.startsWith('CURSOR_')
+}

@@ -1,0 +1,65 @@
+import { systemRandom } from '@quorumlite/runtime'
+import type { Change, ChangeBatch, Cursor } from '../change.ts'
+import { batchToJson, changeToJson } from '../json.ts'
+import type { ChangeReader } from '../reading/change-reader.ts'
+import { decodeCursor, encodePlace } from '../reading/cursor.ts'
+
+export interface WebhookMessage {
+  readonly id: string
+  readonly body: string
+  /** That of its last batch. */
+  readonly cursor: Cursor
+  /** Whether another process can make the same message from the cursor before it and `id`. */
+  readonly isRepeatable: boolean
+}
+
+export interface MessageOptions {
+  readonly database: string
+  readonly bodyBytesMax: number
+  /** A cursor, or `snapshot`. */
+  readonly after: string
+  /** The id of a repeatable message that may have been sent. It is made again. */
+  readonly repeats: string | undefined
+}
+
+/** For the fields of the body, and of a batch with a usual cursor. */
+const BODY_BYTES = 256
+const BATCH_BYTES = 128
+
+/** Joins the batches that are there without waiting. Undefined if there are none. */
+export async function nextMessage(
+  reader: ChangeReader,
+  { database, bodyBytesMax, after, repeats }: MessageOptions,
+): Promise<WebhookMessage | undefined> {
+  const until = repeats === undefined ? undefined : decodeCursor(repeats).place
+  const batches: ChangeBatch[] = []
+  let leftBytes = until ? Infinity : bodyBytesMax - BODY_BYTES - after.length
+  let isEmpty = true
+  const fits = (change: Change): boolean => {
+    leftBytes -= Buffer.byteLength(changeToJson(change)) + 1
+    if (leftBytes < 0 && !isEmpty) return false
+    isEmpty = false
+    return true
+  }
+  let [id, isRepeatable] = ['', true]
+  do {
+    leftBytes -= BATCH_BYTES + reader.cursor.length
+    if (leftBytes < 0 && batches.length > 0) break
+    const read = await reader.next({ fits, until, repeatableOnly: !!until || batches.length > 0 })
+    if (!read) break
+    batches.push(read.batch)
+    id = encodePlace(read.place)
+    isRepeatable = read.isRepeatable
+  } while (isRepeatable && id !== repeats)
+  const last = batches.at(-1)
+  if (!last) return undefined
+  // A receiver drops a message whose id it knows, so other content needs another id.
+  if (!isRepeatable) id += `_${Buffer.from(systemRandom.bytes(8)).toString('hex')}`
+  const head = JSON.stringify({
+    type: 'changes',
+    timestamp: new Date(last.timeMs),
+    data: { database, after },
+  })
+  const body = `${head.slice(0, -2)},"batches":[${batches.map(batchToJson).join()}]}}`
+  return { id, body, cursor: last.cursor, isRepeatable }
+}

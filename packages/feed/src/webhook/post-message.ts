@@ -1,0 +1,76 @@
+// https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
+
+import { createHmac } from 'node:crypto'
+import type { Clock } from '@quorumlite/runtime'
+import { childController } from '../reading/source.ts'
+import type { WebhookOptions } from './options.ts'
+
+export interface Failure {
+  /** Without the URL, which may be a secret. */
+  readonly reason: string
+  readonly cause?: unknown
+  /** What the receiver has asked for. */
+  readonly retryAfterMs?: number
+}
+
+export interface Posting {
+  readonly clock: Clock
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+/** Makes one attempt. Resolves with undefined if the receiver has accepted the message. */
+export async function postMessage(
+  { id, body }: { readonly id: string; readonly body: string },
+  options: WebhookOptions,
+  { clock, timeoutMs, signal }: Posting,
+): Promise<Failure | undefined> {
+  const timestamp = String(Math.floor(clock.wallMs() / 1000))
+  const signatures = [options.secret].flat().map((it) => sign(it, `${id}.${timestamp}.${body}`))
+  const headers = new Headers(options.headers)
+  headers.set('content-type', 'application/json')
+  headers.set('webhook-id', id)
+  headers.set('webhook-timestamp', timestamp)
+  headers.set('webhook-signature', signatures.join(' '))
+  const request = childController(signal)
+  const timer = clock.setTimer(timeoutMs, () => request.abort())
+  try {
+    const init = {
+      method: 'POST',
+      headers,
+      body,
+      redirect: 'manual',
+      signal: request.signal,
+    } as const
+    const response = await (options.fetch ?? fetch)(options.url, init)
+    // The body means nothing, and could have any size.
+    await response.body?.cancel().catch(() => undefined)
+    if (response.ok) return undefined
+    const retryAfterMs = toDelayMs(response.headers.get('retry-after') ?? '', clock)
+    const advice = response.status === 413 ? ': raise its limit, or lower bodyBytesMax' : ''
+    return {
+      reason: `the receiver has answered with status ${response.status}${advice}`,
+      retryAfterMs,
+    }
+  } catch (cause) {
+    if (request.signal.aborted) return { reason: `there was no answer within ${timeoutMs} ms` }
+    const code = (cause as { cause?: { code?: unknown } } | undefined)?.cause?.code
+    return {
+      reason: `the request has failed${typeof code === 'string' ? ` with ${code}` : ''}`,
+      cause,
+    }
+  } finally {
+    timer.cancel()
+    request.abort()
+  }
+}
+
+function sign(secret: string, content: string): string {
+  const key = Buffer.from(secret.slice('whsec_'.length), 'base64')
+  return `v1,${createHmac('sha256', key).update(content).digest('base64')}`
+}
+
+/** Retry-After has seconds or a date. */
+function toDelayMs(value: string, clock: Clock): number {
+  return (/^\d+$/.test(value) ? Number(value) * 1000 : Date.parse(value) - clock.wallMs()) || 0
+}
