@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { generateToken } from '@quorumlite/transport'
+import { enableChanges } from 'quorumlite'
 import { createGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SEED } from '../../support/seed.ts'
@@ -30,7 +31,7 @@ const PUBLIC = /^GET (\/d\/:database)?\/(v2|v3|readyz|api\/openapi\.json|console
 /** They show only what the token may see. */
 const FOR_ANY_TOKEN = /^GET (\/d\/:database)?\/(status|nodes|api\/(me|cluster|databases|activity))$/
 /** They need `read`. */
-const FOR_READERS = /^POST \/api\/databases\/:database\/live$/
+const FOR_READERS = / \/api\/databases\/:database\/(live|changes)$/
 /** They report a refusal within their response. */
 const FOR_SQL = /\/(pipeline|cursor|db\/(execute|query|request|load))$/
 
@@ -38,6 +39,7 @@ const FOR_SQL = /\/(pipeline|cursor|db\/(execute|query|request|load))$/
 const QUERIES: Record<string, string> = {
   query: `?q=${encodeURIComponent(READ)}`,
   file: '?replace=true',
+  changes: '?after=snapshot&follow=false&more=',
 }
 
 interface Sample {
@@ -62,6 +64,7 @@ beforeAll(async () => {
     .execute(
       `create table customer (${CONFIDENTIAL}_name); insert into customer values ('${CONFIDENTIAL}')`,
     )
+  await enableChanges(client.database('shop'))
   tokens = {
     root: await fixture.tokenFor('admin', '*'),
     writer: await fixture.tokenFor('write', 'shop'),

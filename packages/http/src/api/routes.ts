@@ -3,6 +3,7 @@ import type { GatewayContext, GatewayEnv } from '../context.ts'
 import { ACCESS_ENDPOINTS } from './access.ts'
 import { ACTIVITY_ENDPOINTS } from './activity.ts'
 import { ARCHIVE_ENDPOINTS } from './archive.ts'
+import { CHANGES_ENDPOINTS } from './changes.ts'
 import { CLUSTER_ENDPOINTS } from './cluster.ts'
 import { DATABASE_ENDPOINTS } from './databases.ts'
 import { LIVE_QUERY_ENDPOINTS } from './live-query.ts'
@@ -12,6 +13,7 @@ const ENDPOINTS = {
   activity: ACTIVITY_ENDPOINTS,
   databases: DATABASE_ENDPOINTS,
   live: LIVE_QUERY_ENDPOINTS,
+  changes: CHANGES_ENDPOINTS,
   archive: ARCHIVE_ENDPOINTS,
   access: ACCESS_ENDPOINTS,
 }

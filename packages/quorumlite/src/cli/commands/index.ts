@@ -32,6 +32,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   ['migrate', 'applies the SQL files that a database lacks', () => import('./data/migrate.ts')],
   ['load', 'fills a database from an SQLite file or a script', () => import('./data/load.ts')],
   ['export', 'writes a database to an SQLite file', () => import('./data/export.ts')],
+  ['changes', 'follows the change feed, and delivers webhooks', () => import('./data/changes.ts')],
   ['join-token', 'creates a token for one new node', () => import('./access/join-token.ts')],
   ['policy', 'manages the number of voters and standbys', () => import('./cluster/policy.ts')],
   ['role', 'makes a node a voter, standby or spare', () => import('./cluster/role.ts')],

@@ -1,0 +1,63 @@
+import { batchToJson, type ChangeStream, changes } from '@quorumlite/feed'
+import * as v from 'valibot'
+import { Count, described, endpoint } from './endpoint.ts'
+import type { ServerEvent } from './event-stream.ts'
+
+const Flag = v.optional(v.picklist(['true', 'false']))
+
+const Batch = v.object({
+  cursor: described(v.string(), 'Also the id of the event.'),
+  timeMs: Count,
+  last: described(v.boolean(), 'False if the next batch has more of the same commit.'),
+  consistent: described(v.boolean(), 'Whether a copy now equals a state that the database had.'),
+  changes: v.array(
+    described(
+      v.looseObject({
+        op: v.picklist(['insert', 'update', 'delete', 'schema', 'reload', 'reset']),
+      }),
+      'docs/changes.md has the fields of each kind.',
+    ),
+  ),
+})
+
+export const CHANGES_ENDPOINTS = [
+  endpoint(
+    {
+      method: 'GET',
+      path: '/databases/:database/changes',
+      operationId: 'followChanges',
+      summary:
+        'The change feed as server-sent events, one for each batch. An event `error` ends it',
+      needs: '`read` for the database',
+      query: v.object({
+        after: described(
+          v.optional(v.string()),
+          'A cursor, `now` (default) or `snapshot`. The header Last-Event-ID replaces it.',
+        ),
+        follow: described(Flag, 'With false, an event `end` closes the stream at the present.'),
+        reloadRows: described(Flag, 'With false, a `reload` is not followed by its rows.'),
+      }),
+      result: { events: Batch },
+    },
+    ({ client, param, header, query, respondEvents }) =>
+      respondEvents(async (signal) => {
+        const lastEventId = header('last-event-id')
+        const stream = changes(client.database(param('database')), {
+          after: lastEventId || query.after,
+          // It names the last event that the client has got.
+          exactlyOnce: !!lastEventId,
+          follow: query.follow !== 'false',
+          reloadRows: query.reloadRows !== 'false',
+          integers: 'bigint',
+          signal,
+        })
+        await stream.ready()
+        return toEvents(stream)
+      }),
+  ),
+]
+
+async function* toEvents(stream: ChangeStream): AsyncGenerator<ServerEvent> {
+  for await (const batch of stream) yield { id: batch.cursor, data: batchToJson(batch) }
+  yield { event: 'end', data: '{}' }
+}
