@@ -104,7 +104,7 @@ export interface ResetChange {
   readonly op: 'reset'
   /** The captured tables. */
   readonly tables: readonly TableInfo[]
-  /** These tables with their indexes and triggers, and all views, in an order in which they can be created. */
+  /** These tables with their indexes and triggers, and the views if all tables are captured, in an order in which they can be created. */
   readonly schema: readonly SchemaObject[]
 }
 

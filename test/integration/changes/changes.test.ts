@@ -197,6 +197,28 @@ describe('a stream', () => {
     expect(await codeOf(readAll(db, { signal: aborter.signal }))).toBe('ABORTED')
   })
 
+  test('gives up its stream of notices while its consumer stands still', async () => {
+    const { cluster, root, cursor: after, write, follow, run } = await setUp()
+    const streams = async (): Promise<number | undefined> => {
+      const { limits } = await run(root.status(1))
+      return limits.find(({ name }) => name === 'commitStreamsMax')?.used
+    }
+    const next = follow({ after })
+    const first = next()
+    await cluster.clock.advance(100)
+    expect(await streams()).toBe(1)
+    for (const v of [1, 2, 3]) {
+      await write(`insert into t values (${v})`)
+      await cluster.clock.advance(2000)
+    }
+    expect(await streams()).toBe(0)
+    expect(valuesOf([await first, await run(next()), await run(next())])).toEqual([1, 2, 3])
+    const waiting = next()
+    await cluster.clock.advance(100)
+    await write('insert into t values (4)')
+    expect(valuesOf([await run(waiting)])).toEqual([4])
+  })
+
   test('has what is committed after `ready`', async () => {
     const { db, write, run } = await setUp()
     await using stream = changes(db)
@@ -286,6 +308,22 @@ describe('a snapshot', () => {
     )
     const values = valuesOf(await read({ after: 'snapshot', snapshotRows: 1 }))
     expect(values.filter((it) => typeof it === 'number')).toEqual([1, 2, 3, 4, 5])
+  })
+
+  test('has short cursors, also if keys are long', async () => {
+    const { write, read } = await setUp()
+    await write(
+      `create table s (k primary key, v) without rowid; ${fill('s', 3, "printf('%.20000c', 'k') || i, i")}`,
+    )
+    const { cursor: after } = (await read({ after: 'snapshot', snapshotRows: 2 }))[1]!
+    expect(after.length).toBeLessThan(200)
+    expect(valuesOf(await read({ after, exactlyOnce: true }))).toEqual([
+      'reload',
+      1,
+      2,
+      3,
+      'reload',
+    ])
   })
 
   test('begins its table again for a consumer that may have got further than its cursor', async () => {

@@ -44,6 +44,7 @@ export function iteratorConsumer(
 ): Consumer {
   const copy = new TableCopy()
   let after = 'snapshot'
+  let isConsistent = false
   const read = async (db: Database, options: ChangesOptions): Promise<void> => {
     const snapshotRows = randomInteger(random, 1, 60)
     for await (const batch of changes(db, {
@@ -54,6 +55,9 @@ export function iteratorConsumer(
       ...options,
     })) {
       copy.apply(batch.changes, exactlyOnce)
+      if (isConsistent && exactlyOnce && !batch.changes.some(({ op }) => /reload|reset/.test(op)))
+        expect(batch.changes.filter((it) => 'snapshot' in it)).toEqual([])
+      isConsistent = batch.consistent
       for (const change of batch.changes)
         seen.add('snapshot' in change ? `copied ${change.op}` : change.op)
       // A change of the schema cannot be applied twice.

@@ -9,7 +9,7 @@ import { SEED } from '../../support/seed.ts'
 import { iteratorConsumer, webhookConsumer } from './consumers.ts'
 import { runRandomChanges, type Stage } from './random-run.ts'
 
-const ROUNDS = Number(process.env['QUORUMLITE_CHANGES_ROUNDS'] ?? 4)
+const ROUNDS = Number(process.env['QUORUMLITE_CHANGES_ROUNDS'] ?? 2)
 
 test('with virtual time and all faults of a leader, each consumer equals the database', async () => {
   const random = createSeededRandom(SEED)

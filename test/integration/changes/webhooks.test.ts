@@ -135,6 +135,19 @@ test('a message is repeated with growing pauses, and its error is visible until 
   expect((await run(listWebhooks(db)))[0]!.error).toBeUndefined()
 })
 
+test('it ends with its client, also within a pause', async () => {
+  const { cluster, receiver, start, insert, until } = await setUp()
+  const client = await cluster.connect({ database: 'shop' })
+  const { failed } = await start({}, client)
+  receiver.answer = () =>
+    Promise.resolve(new Response(null, { status: 503, headers: { 'retry-after': '600' } }))
+  await insert(1)
+  await until(1)
+  await cluster.clock.advance(100)
+  await cluster.run(client.close())
+  expect(await cluster.run(failed, 1000)).toMatchObject({ code: 'CLOSED' })
+})
+
 test('a snapshot and a large commit are sent in bodies of bounded size', async () => {
   const { cluster, db, run, requests, start } = await setUp()
   const fill =

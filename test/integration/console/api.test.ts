@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { backup, openArchive } from '@quorumlite/archive'
+import { enableChanges } from '@quorumlite/feed'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -50,9 +51,19 @@ async function call<T = unknown>(token: string, request: string, body?: object):
   succeeded.add(operationId)
   const { schema } = responses[200].content[response.headers.get('content-type')!]!
   if (!schema) return new Uint8Array(await response.arrayBuffer()) as T
-  const json = await response.json()
+  const isStream = response.headers.get('content-type') === 'text/event-stream'
+  const json = await (isStream ? firstEvent(response) : response.json())
   expect(ajv.validate(schema, json) || ajv.errorsText()).toBe(true)
   return json as T
+}
+
+async function firstEvent({ body }: Response): Promise<unknown> {
+  let text = ''
+  for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
+    const [, data] = /^data: (.*)\n/m.exec((text += chunk)) ?? []
+    if (data) return JSON.parse(data)
+  }
+  throw new Error(`no event in ${text}`)
 }
 
 const DENIED = '403 PERMISSION_DENIED'
@@ -160,6 +171,17 @@ test('only an administrator of all databases reaches the archive, and only that 
   await restore(admin, dropped!.id, 'old-shop', dropped!.ranges.at(-1)!.to)
   expect(await notesOf('old-shop')).toEqual([{ text: 'of the first tenant' }])
   expect(await call(tenant, 'GET /databases/old-shop/file')).toBe(DENIED)
+})
+
+test('streams of events fit their description', async () => {
+  await createWithNote(node, 'followed', 'first')
+  await enableChanges(node.ql.database('followed'))
+  expect(await call(admin, 'GET /databases/followed/changes?after=snapshot')).toMatchObject({
+    changes: [{ op: 'reset' }],
+  })
+  expect(
+    await call(admin, 'POST /databases/followed/live', { sql: 'select * from note' }),
+  ).toMatchObject({ rows: [['first']] })
 })
 
 test('the tests above have called every operation', () => {

@@ -1,6 +1,9 @@
 import { watchCommits } from '../commit-watch.ts'
 import type { Source } from './source.ts'
 
+/** A consumer that leaves a notice unread for this long needs no further ones. */
+const UNREAD_MS = 1000
+
 /** Waits for a commit of a database that a read may have missed. It subscribes at the first wait. */
 export class CommitWaiter implements Disposable {
   readonly #source: Source
@@ -33,10 +36,15 @@ export class CommitWaiter implements Disposable {
 
   [Symbol.dispose](): void {
     this.#watch?.[Symbol.dispose]()
+    this.#watch = undefined
   }
 
   #subscribe(): Disposable {
+    let newsAtMs = this.#source.clock.nowMs()
     const report = (): void => {
+      const nowMs = this.#source.clock.nowMs()
+      if (!this.#hasNews) newsAtMs = nowMs
+      else if (nowMs - newsAtMs > UNREAD_MS) this[Symbol.dispose]()
       this.#hasNews = true
       this.#wake?.()
     }

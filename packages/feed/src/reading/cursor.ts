@@ -29,6 +29,7 @@ type EncodedProgress = [
   partial: EncodedPartial | null,
 ]
 
+const PARTIAL_CHARS_MAX = 1024
 const CURSOR = /^([\da-f]{1,14})-(\d{1,15})-([\da-f]{1,14})(?:-(\d{1,9}))?(?:_([\w-]+))?$/
 
 export function encodePlace({ history, number, tag, offset }: FeedPlace): string {
@@ -38,7 +39,7 @@ export function encodePlace({ history, number, tag, offset }: FeedPlace): string
 
 export function encodeCursor({ place, progress }: CursorParts): Cursor {
   if (isComplete(progress)) return encodePlace(place)
-  const { unreadFrom = null, waiting, partial } = progress
+  const { unreadFrom = null, waiting, partial } = withoutLongKey(progress)
   const encoded: EncodedProgress = [
     unreadFrom,
     [...waiting],
@@ -67,6 +68,14 @@ export function decodeCursor(cursor: Cursor): CursorParts {
   const message = `${JSON.stringify(cursor.slice(0, 80))} is not a cursor of a change feed`
   const hint = "Pass the whole `cursor` of a batch, or 'now', or 'snapshot'."
   throw new QuorumliteError('INVALID_ARGUMENT', message, { hint, cause })
+}
+
+/** A cursor has to fit into a header of HTTP. A consumer that continues from it gets that table again. */
+function withoutLongKey(progress: CopyProgress): CopyProgress {
+  const { unreadFrom, waiting, partial } = progress
+  if (!partial || JSON.stringify(encodePartial(partial)).length <= PARTIAL_CHARS_MAX)
+    return progress
+  return { unreadFrom, waiting: [partial.table, ...waiting], partial: undefined }
 }
 
 function encodePartial({ table, order, last }: PartialTable): EncodedPartial {

@@ -1,5 +1,6 @@
 import type { Transaction } from '@quorumlite/client'
 import { readCapturedTables } from '../capture/captured-tables.ts'
+import { readSettings } from '../capture/stored-cursors.ts'
 import type { ResetChange, SchemaObject, TableInfo } from '../change.ts'
 import type { OrderTerm, RowOrder } from './row-order.ts'
 
@@ -12,7 +13,9 @@ const ORDER_SQL = `select name, upper(coll) as collation, "desc" from pragma_ind
 export async function readReset(tx: Transaction): Promise<ResetChange> {
   const tables = await readCapturedTables(tx)
   const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
-  const views = objects.filter(({ type }) => type === 'view')
+  // A feed of some tables has no changes of views.
+  const hasViews = (await readSettings(tx))?.tables.length === 0
+  const views = objects.filter(({ type }) => hasViews && type === 'view')
   // A trigger has the name of its table as its statement spells it.
   const owners = new Set([...tables, ...views].map(({ name }) => name.toLowerCase()))
   const schema = objects.filter(({ table }) => owners.has(table.toLowerCase()))

@@ -23,6 +23,10 @@ const PASSING_CODES: ReadonlySet<ErrorCode> = new Set([
   'TRANSACTION_LOST',
   'TRANSACTION_TIMEOUT',
   'OUTCOME_UNKNOWN',
+  'SESSION_EXPIRED',
+  'DATABASE_FULL',
+  'DISK_FULL',
+  'MEMORY_LOW',
 ])
 /** A node that lags could give these for a cursor that is valid. */
 const DOUBTED_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -79,9 +83,7 @@ export class Source {
       try {
         return await call()
       } catch (error) {
-        const passes =
-          error instanceof QuorumliteError && (error.retryable || PASSING_CODES.has(error.code))
-        if (!passes || this.clock.nowMs() + RETRY_MS >= untilMs) throw error
+        if (!mayPass(error) || this.clock.nowMs() + RETRY_MS >= untilMs) throw error
         await this.sleep(RETRY_MS)
       }
     }
@@ -113,6 +115,10 @@ export class Source {
     const cause: unknown = this.signal.reason
     throw new QuorumliteError('ABORTED', 'the call was aborted by its signal', { cause })
   }
+}
+
+export function mayPass(error: unknown): error is QuorumliteError {
+  return error instanceof QuorumliteError && (error.retryable || PASSING_CODES.has(error.code))
 }
 
 /** A controller that also aborts with `parent`. Abort it in the end, to remove its listener. */

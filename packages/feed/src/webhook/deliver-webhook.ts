@@ -9,7 +9,7 @@ import { ChangeReader } from '../reading/change-reader.ts'
 import { CommitWaiter } from '../reading/commit-waiter.ts'
 import { encodePlace } from '../reading/cursor.ts'
 import { readFeedHead } from '../reading/read-feed.ts'
-import { childController, Source } from '../reading/source.ts'
+import { childController, mayPass, Source } from '../reading/source.ts'
 import { nextMessage, type WebhookMessage } from './next-message.ts'
 import { WEBHOOK_RULES, type WebhookOptions } from './options.ts'
 import { type Failure, postMessage } from './post-message.ts'
@@ -220,8 +220,16 @@ class Delivery implements WebhookDelivery {
     const timeMs = this.#source.clock.wallMs()
     const error = { code: 'WEBHOOK_FAILED', message: reason, attempts, timeMs } as const
     if (!(await this.#write({ error, leaseMs: delayMs + IDLE_LEASE_MS }))) return false
-    await this.#source.sleep(delayMs)
+    await this.#pause(delayMs)
     return true
+  }
+
+  /** A plain timer would keep the process alive after its client is closed. */
+  async #pause(durationMs: number): Promise<void> {
+    const { clock } = this.#source
+    using waiter = new CommitWaiter(this.#source)
+    for (const untilMs = clock.nowMs() + durationMs; clock.nowMs() < untilMs; waiter.clear())
+      await waiter.wait(Math.ceil(untilMs - clock.nowMs()))
   }
 
   /** It outlasts an outage, and is tried for some seconds even after `close`. */
@@ -240,7 +248,15 @@ class Delivery implements WebhookDelivery {
       // An earlier attempt with an unknown outcome may have written it.
       return (await source.repeat(store)) || (await readState(source, name, true)) === value
     }
-    const isWritten = await write(this.#finishing).catch(() => write(this.#source))
+    const isWritten = await write(this.#finishing).catch((cause: unknown) => {
+      if (!mayPass(cause) || this.#stop.signal.aborted) throw cause
+      const message = `${this.#subject} waits until it can store its cursor: ${cause.message}`
+      this.#report(
+        new QuorumliteError('WEBHOOK_FAILED', message, { cause, hint: cause.hint }),
+        true,
+      )
+      return write(this.#source)
+    })
     if (isWritten) this.#text = value
     return isWritten
   }

@@ -22,7 +22,7 @@ export interface WebhookOptions {
   /** The size of a body. A single larger change is sent alone. Default: 64 KiB. */
   readonly bodyBytesMax?: number | undefined
   /**
-   * Gets WEBHOOK_FAILED after each failed attempt, and the error that ends the delivery. Default: the
+   * Gets WEBHOOK_FAILED after each failed attempt and when the cursor cannot be stored, and the error that ends the delivery. Default: the
    * first failure of a message, and that error, are warnings of the process.
    */
   readonly onError?: ((error: QuorumliteError) => void) | undefined
