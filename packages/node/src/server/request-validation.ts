@@ -1,14 +1,13 @@
 // Limits that codecs do not check.
 
 import {
-  CAPTURE_BYTES_MAX,
-  CAPTURE_BYTES_MIN,
   type CaptureRequest,
   DATABASE_PAGES_MAX,
   QuorumliteError,
   COALESCED_WRITES_BYTES_MAX,
   COALESCED_WRITES_MAX,
   checkDatabaseName,
+  isCaptureSettings,
   malformed,
   type ClientRequest,
   type RequestKey,
@@ -63,10 +62,7 @@ export function checkedCaptureRequest(request: CaptureRequest): CaptureRequest {
     if (CURSOR_NAME.test(value.name)) return request
     throw invalid('the name of a stored cursor has 1 to 256 characters')
   }
-  if (!value.settings) return request
-  const { keepMs, keepBytes, bytesMax } = value.settings
-  const isLargeEnough = keepMs > 0 && Math.min(keepBytes, bytesMax) >= CAPTURE_BYTES_MIN
-  if (isLargeEnough && bytesMax <= CAPTURE_BYTES_MAX) return request
+  if (!value.settings || isCaptureSettings(value.settings)) return request
   throw invalid('a setting of the change feed is out of range')
 }
 

@@ -1,8 +1,7 @@
-// Creates and removes the tables of the change feed, and writes its settings and stored cursors.
+// What creates and removes the tables of the change feed: requests of clients, and loads.
 import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
-  CAPTURE_STATE_TABLE,
   type CaptureRequest,
   type CaptureSettings,
   CHANGES_TABLE,
@@ -13,18 +12,14 @@ import {
 } from '@quorumlite/wire'
 import { isUnreadable } from '../execution/errors.ts'
 import { CapturedSchema } from './captured-schema.ts'
-import { ChangeCapture, READ_STATE } from './change-capture.ts'
+import { ChangeCapture } from './change-capture.ts'
 import { createChangesTable } from './changes-table.ts'
 import { OwnStatements, quote } from './own-statements.ts'
+import { countState, createStateTable, hasStateTable, readAllState, readSettings, readState, writeState } from './state-table.ts'
 
 /** The rows of the state table, by name. */
 export type CaptureState = ReadonlyMap<string, string>
 
-const STATE = `main.${CAPTURE_STATE_TABLE}`
-const CREATE_STATE = `CREATE TABLE IF NOT EXISTS ${STATE}(name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID`
-const WRITE_STATE = `REPLACE INTO ${STATE} VALUES (?, ?)`
-const DELETE_STATE = `DELETE FROM ${STATE} WHERE name = ?`
-const COUNT_STATE = `SELECT count(*) FROM ${STATE}`
 const STORED_CURSORS_MAX = 256
 const SQLITE_CORRUPT = 11
 
@@ -47,8 +42,8 @@ export function runCaptureRequest(writer: Connection, { kind, value }: CaptureRe
     kind === 'storeCursor'
       ? storeCursor(capture.own, value)
       : value.settings
-        ? enable(capture, value.settings)
-        : disable(writer, capture.own)
+        ? enable(writer, capture, value.settings)
+        : disable(writer, capture)
   capture.commit()
   return hasChanged
 }
@@ -57,8 +52,9 @@ export function runCaptureRequest(writer: Connection, { kind, value }: CaptureRe
 export function readCaptureState(connection: Connection): CaptureState {
   const own = new OwnStatements(connection)
   try {
-    if (!own.hasTable(CAPTURE_STATE_TABLE)) return new Map()
-    return new Map(own.once(`SELECT name, value FROM ${STATE}`) as [string, string][])
+    const state = readAllState(own)
+    if (!readSettings(own)) state.delete(CAPTURE_SETTINGS_NAME)
+    return state
   } catch (error) {
     const isCorrupt = error instanceof SqliteError && error.primaryCode === SQLITE_CORRUPT
     if (isCorrupt || isUnreadable(error)) return new Map()
@@ -72,17 +68,11 @@ export function readCaptureState(connection: Connection): CaptureState {
  */
 export function adoptCaptureState(file: Connection, state: CaptureState): void {
   const own = new OwnStatements(file)
-  const hasReserved = own.once(`SELECT 1 FROM main.sqlite_schema WHERE ${IS_RESERVED}`).length > 0
-  if (!hasReserved && state.size === 0) return
+  if (state.size === 0 && !hasReservedObjects(own)) return
   file.begin()
-  if (hasReserved) drop(file, own, IS_RESERVED)
-  if (state.size > 0) own.changeSchema(CREATE_STATE)
-  for (const entry of state) own.write(WRITE_STATE, entry)
-  const settings = state.get(CAPTURE_SETTINGS_NAME)
-  if (settings !== undefined) {
-    new CapturedSchema(own, JSON.parse(settings) as CaptureSettings).refuseReferences()
-    createChangesTable(own)
-  }
+  recreate(file, own, state)
+  const settings = readSettings(own)
+  if (settings) new CapturedSchema(own, settings).refuseReferences()
   file.commit()
 }
 
@@ -101,18 +91,17 @@ export function findLooseRowids(writer: Connection): string[] {
   return tables.map(({ id }) => id)
 }
 
-function enable(capture: ChangeCapture, { tables, ...limits }: CaptureSettings): boolean {
+function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSettings): boolean {
   const { own } = capture
-  const { keepMs, keepBytes, bytesMax } = limits
+  const { tables, keepMs, keepBytes, bytesMax } = wanted
   const settings = { tables, keepMs, keepBytes, bytesMax }
   const text = JSON.stringify(settings)
-  const isOn = own.hasTable(CHANGES_TABLE)
-  const oldText = isOn ? String(own.get(READ_STATE, [CAPTURE_SETTINGS_NAME])?.[0]) : undefined
-  if (text === oldText) return false
+  const old = capture.isEnabled() ? readSettings(own) : undefined
+  if (text === JSON.stringify(old)) return false
   const schema = new CapturedSchema(own, settings)
   schema.refuseReferences()
   // A table that was listed before may have been dropped for a while.
-  const listed = oldText ? (JSON.parse(oldText) as CaptureSettings).tables.map(foldName) : []
+  const listed = old?.tables.map(foldName) ?? []
   const unknown = tables.find(
     (it) => !schema.tables.has(foldName(it)) && !listed.includes(foldName(it)),
   )
@@ -125,34 +114,45 @@ function enable(capture: ChangeCapture, { tables, ...limits }: CaptureSettings):
       },
     )
   }
-  if (isOn) capture.changeSettings(settings)
-  else {
-    own.changeSchema(CREATE_STATE)
-    createChangesTable(own)
-  }
-  own.write(WRITE_STATE, [CAPTURE_SETTINGS_NAME, text])
+  if (old) {
+    capture.changeSettings(settings)
+    writeState(own, CAPTURE_SETTINGS_NAME, text)
+  } else recreate(writer, own, readAllState(own).set(CAPTURE_SETTINGS_NAME, text))
   return true
 }
 
 /** Stored cursors stay, so that their consumers fail in a later history, and do not skip to it. */
-function disable(writer: Connection, own: OwnStatements): boolean {
-  if (!own.hasTable(CHANGES_TABLE)) return false
-  own.write(DELETE_STATE, [CAPTURE_SETTINGS_NAME])
-  drop(writer, own, own.number(COUNT_STATE) > 0 ? `name = '${CHANGES_TABLE}'` : IS_RESERVED)
+function disable(writer: Connection, capture: ChangeCapture): boolean {
+  if (!capture.isEnabled()) return false
+  const { own } = capture
+  writeState(own, CAPTURE_SETTINGS_NAME, undefined)
+  drop(writer, own, countState(own) > 0 ? `name = '${CHANGES_TABLE}'` : IS_RESERVED)
   return true
 }
 
 function storeCursor(own: OwnStatements, { name, expected, value }: StoreCursorRequest): boolean {
-  if (!own.hasTable(CAPTURE_STATE_TABLE))
+  if (!hasStateTable(own))
     throw new QuorumliteError('CHANGES_NOT_ENABLED', 'the database has no change feed')
   const key = STORED_CURSOR_PREFIX + name
-  if (own.get(READ_STATE, [key])?.[0] !== expected) return false
-  if (value === undefined) own.write(DELETE_STATE, [key])
-  else if (expected === undefined && own.number(COUNT_STATE) > STORED_CURSORS_MAX) {
+  if (readState(own, key) !== expected) return false
+  if (expected === undefined && value !== undefined && countState(own) > STORED_CURSORS_MAX) {
     const message = `a database stores at most ${STORED_CURSORS_MAX} cursors`
     throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Remove unused webhooks.' })
-  } else own.write(WRITE_STATE, [key, value])
+  }
+  writeState(own, key, value)
   return true
+}
+
+function hasReservedObjects(own: OwnStatements): boolean {
+  return own.once(`SELECT 1 FROM main.sqlite_schema WHERE ${IS_RESERVED} LIMIT 1`).length > 0
+}
+
+/** Replaces all that has a reserved name by this state, and by a new history if it has settings. */
+function recreate(connection: Connection, own: OwnStatements, state: CaptureState): void {
+  if (hasReservedObjects(own)) drop(connection, own, IS_RESERVED)
+  if (state.size > 0) createStateTable(own)
+  for (const [name, text] of state) writeState(own, name, text)
+  if (state.has(CAPTURE_SETTINGS_NAME)) createChangesTable(own)
 }
 
 /** Removes the rows of sqlite_schema that match, and frees their pages, whatever they are. */
@@ -168,8 +168,7 @@ function drop(connection: Connection, own: OwnStatements, condition: string): vo
     for (const [table] of names) own.changeSchema(`DROP TABLE main.${quote(String(table))}`)
   } catch (error) {
     // SQLite would keep the edited schema after the rollback.
-    if (error instanceof SqliteError && !connection.closed) connection.rollback()
-    if (!connection.closed) own.changeSchema('PRAGMA writable_schema = RESET')
+    connection[Symbol.dispose]()
     throw error
   }
 }

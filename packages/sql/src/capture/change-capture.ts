@@ -1,9 +1,7 @@
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
-  CAPTURE_STATE_TABLE,
   type CaptureSettings,
-  CHANGES_TABLE,
   foldName,
   QuorumliteError,
   type StoredSchemaChange,
@@ -11,11 +9,11 @@ import {
 import { changesRows } from '../execution/statement-execution.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
 import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
-import { appendChanges, commitBytesMax } from './changes-table.ts'
+import { appendChanges, commitBytesMax, hasChangesTable } from './changes-table.ts'
 import { OwnStatements, quote } from './own-statements.ts'
+import { readSettings, readState } from './state-table.ts'
 
 const SCHEMA_VERSION = 'PRAGMA main.schema_version'
-export const READ_STATE: string = `SELECT value FROM main.${CAPTURE_STATE_TABLE} WHERE name = ?`
 /** Tells the buffer of savepoints and rollbacks until the transaction ends. */
 const JOIN_TRANSACTION = 'INSERT INTO main.sqlite_quorumlite_capture SELECT 0 WHERE 0'
 /** Of the schema changes of one transaction, which are in memory until it ends. */
@@ -39,8 +37,9 @@ export class ChangeCapture implements StatementObserver {
   /** The version of the schema for which `#isOn` and `#atBegin` hold. */
   #beginVersion: number | undefined
   #isOn = false
-  /** The JSON of `#settings`; undefined while the buffer does not have the tables of `#atBegin`. */
+  /** The JSON of `#settings`; undefined if the next transaction has to read the schema again. */
   #settingsText: string | undefined
+  #hasChangedSchema = false
   #settings!: CaptureSettings
   #atBegin!: CapturedSchema
   #schema!: CapturedSchema
@@ -67,7 +66,7 @@ export class ChangeCapture implements StatementObserver {
     const version = this.own.number(SCHEMA_VERSION)
     if (version === this.#beginVersion) return this.#isOn
     this.#beginVersion = this.#settingsText = undefined
-    this.#isOn = this.own.hasTable(CHANGES_TABLE)
+    this.#isOn = hasChangesTable(this.own) && readSettings(this.own) !== undefined
     if (!this.#isOn) this.own.buffer.stop()
     this.#beginVersion = version
     return this.#isOn
@@ -77,11 +76,12 @@ export class ChangeCapture implements StatementObserver {
   begin(): void {
     if (!this.isEnabled()) return
     const { own } = this
-    const text = String(own.get(READ_STATE, [CAPTURE_SETTINGS_NAME])?.[0])
+    const text = readState(own, CAPTURE_SETTINGS_NAME)!
     if (text !== this.#settingsText) {
       this.#settingsText = undefined
       this.#settings = JSON.parse(text) as CaptureSettings
       own.buffer.start()
+      this.#hasChangedSchema = false
       this.#tables = []
       this.#numbers.clear()
       this.#schemaChanges = []
@@ -96,7 +96,7 @@ export class ChangeCapture implements StatementObserver {
 
   around<T>(statement: Statement, run: () => T): T {
     if (!this.#isOn) return run()
-    if (this.#settingsText === undefined) this.#orRollBack(() => this.#followRollback())
+    if (this.#hasChangedSchema) this.#orRollBack(() => this.#followRollback())
     let hasFailed = true
     try {
       const result = run()
@@ -106,8 +106,8 @@ export class ChangeCapture implements StatementObserver {
       const mayChangeSchema = !statement.closed && !changesRows(statement)
       if ((hasFailed || mayChangeSchema) && this.#isOpen) {
         this.#orRollBack(() => {
+          if (hasFailed) this.#verifyLastDeletion()
           if (mayChangeSchema) this.#followStatement(statement.sql)
-          else this.#verifyLastDeletion()
         })
       }
     }
@@ -117,7 +117,7 @@ export class ChangeCapture implements StatementObserver {
   commit(): void {
     const { own } = this
     if (this.#isOn && own.buffer.bytes > 0) {
-      if (this.#settingsText === undefined) this.#followRollback()
+      if (this.#hasChangedSchema) this.#followRollback()
       appendChanges(own, this.#settings, {
         buffer: own.buffer,
         tables: this.#tables,
@@ -175,6 +175,7 @@ export class ChangeCapture implements StatementObserver {
   #recordSchemaChange(version: number, sql: string | undefined): void {
     const { own } = this
     const before = this.#schema
+    this.#hasChangedSchema = true
     this.#settingsText = undefined
     this.#readSchema(version)
     if (sql !== undefined) this.#schema.refuseReferences()

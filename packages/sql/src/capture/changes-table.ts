@@ -1,11 +1,11 @@
 // Appends to the table of the change feed, and trims it.
-import { type CaptureSettings, CHANGES_TABLE, PAGE_BYTES } from '@quorumlite/wire'
+import { type CaptureSettings, CHANGES_TABLE, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { type CapturedTransaction, type ChangePart, toParts } from './change-parts.ts'
 import type { OwnStatements } from './own-statements.ts'
 
 const TABLE = `main.${CHANGES_TABLE}`
 /** The blob is last, so that reading the others does not walk its pages. */
-const CREATE = `CREATE TABLE ${TABLE}(number INTEGER PRIMARY KEY, history INTEGER, tag INTEGER, previous_tag INTEGER, time INTEGER, last INTEGER, bytes_before INTEGER, rows BLOB)`
+const DEFINITION = `${CHANGES_TABLE}(number INTEGER PRIMARY KEY, history INTEGER, tag INTEGER, previous_tag INTEGER, time INTEGER, last INTEGER, bytes_before INTEGER, rows BLOB)`
 const INSERT = `INSERT INTO ${TABLE} VALUES (?, ?, ?, ?, ?, ?, ?, ?)`
 /** What a row takes besides its blob. */
 const ROW_BYTES = 64
@@ -34,9 +34,13 @@ type Newest = [
 ]
 type Position = [number: number, timeMs: number, bytesBefore: number]
 
+export function hasChangesTable(own: OwnStatements): boolean {
+  return own.hasTable(DEFINITION)
+}
+
 /** Begins a history with a row without changes, whose cursor stands for the present state. */
 export function createChangesTable(own: OwnStatements): void {
-  own.changeSchema(CREATE)
+  own.changeSchema(`CREATE TABLE main.${DEFINITION}`)
   own.write(`INSERT INTO ${TABLE} VALUES (1, ${RANDOM}, ${RANDOM}, 0, ${NOW}, 1, 0, x'')`)
 }
 
@@ -55,7 +59,7 @@ export function appendChanges(
   settings: CaptureSettings,
   transaction: CapturedTransaction,
 ): void {
-  const [number, history, tag, end, nowMs, random] = own.get(NEWEST) as Newest
+  const [number, history, tag, end, nowMs, random] = checked(own.get(NEWEST)) as Newest
   let parts = toParts(transaction, false)
   const added = bytesOf(parts)
   const oldest = trim(own, {
@@ -82,6 +86,19 @@ export function appendChanges(
   }
 }
 
+function firstFrom(own: OwnStatements, number: number): Position | undefined {
+  const row = own.get(FIRST_FROM, [number])
+  return row && (checked(row) as Position)
+}
+
+/** Release 0.2.0 has loaded files with any rows in this table, which must not fail the node. */
+function checked(row: readonly unknown[] | undefined): number[] {
+  if (row?.every((value) => Number.isSafeInteger(value))) return row as number[]
+  throw new QuorumliteError('SQL_ERROR', 'another program has written the table of the change feed', {
+    hint: 'Call disableChanges(), and enable the feed again.',
+  })
+}
+
 function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings): number {
   return Math.min(keepBytes, buffer.pagesMax * PAGE_BYTES * DATABASE_SHARE)
 }
@@ -91,13 +108,14 @@ function trim(
   own: OwnStatements,
   due: { timeMs: number; bytesBefore: number; rowsMax: number; bytesMax: number },
 ): Position | undefined {
-  const first = own.get(FIRST_FROM, [0]) as Position
+  const first = firstFrom(own, 0)
+  if (!first) return undefined
   let row: Position | undefined = first
   let end = first[0]
   while (row && (row[1] < due.timeMs || row[2] < due.bytesBefore)) {
     if (row[0] - first[0] >= due.rowsMax || row[2] - first[2] >= due.bytesMax) break
     end = row[0] + 1
-    row = own.get(FIRST_FROM, [end]) as Position | undefined
+    row = firstFrom(own, end)
   }
   if (row !== first) own.write(DELETE_BELOW, [end])
   return row
@@ -105,10 +123,10 @@ function trim(
 
 /** Removes the oldest rows until the parts fit. Returns false if they do not fit into the empty table. */
 function makeRoom(own: OwnStatements, parts: readonly ChangePart[]): boolean {
-  while (freePages(own) < pagesOf(parts)) {
-    const oldest = own.get(FIRST_FROM, [0]) as Position | undefined
+  for (let end = 0; freePages(own) < pagesOf(parts);) {
+    const oldest = firstFrom(own, end)
     if (!oldest) return bytesOf(parts) <= ROOT_PAGE_BYTES
-    own.write(DELETE_BELOW, [oldest[0] + 1])
+    own.write(DELETE_BELOW, [(end = oldest[0] + 1)])
   }
   return true
 }

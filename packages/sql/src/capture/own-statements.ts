@@ -22,7 +22,7 @@ export class OwnStatements {
 
   /** The first row of a query with a constant text. */
   get(sql: string, parameters?: readonly SqlParameter[]): SqlValue[] | undefined {
-    return this.#keep(sql).get(parameters)
+    return this.#keep(sql).get(parameters, { integers: 'mixed' })
   }
 
   /** The number that a query with a constant text returns. */
@@ -46,9 +46,10 @@ export class OwnStatements {
     this.buffer.trusting('schema', () => this.once(sql))
   }
 
-  hasTable(name: string): boolean {
-    const sql = "SELECT 1 FROM main.sqlite_schema WHERE name = ? AND type = 'table'"
-    return this.get(sql, [name]) !== undefined
+  /** `definition`: the text of its CREATE TABLE, from the name on. */
+  hasTable(definition: string): boolean {
+    const sql = 'SELECT 1 FROM main.sqlite_schema WHERE sql = ?'
+    return this.get(sql, [`CREATE TABLE ${definition}`]) !== undefined
   }
 
   #keep(sql: string): Statement {

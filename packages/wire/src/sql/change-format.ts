@@ -3,6 +3,7 @@
 
 import type * as pb from '../../generated/messages.js'
 import type { SqlValue } from '../codecs/value-codec.ts'
+import { integer } from '../options/option-rules.ts'
 
 export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
 
@@ -96,6 +97,17 @@ export function toStoredTable(
     rowid: isWithoutRowid ? 'none' : isKeyRowid ? 'key' : 'own',
     ...(indexes.some((index) => index[2] === 1 && index[3] !== 'pk') && { unique: true }),
   }
+}
+
+export function isCaptureSettings(value: unknown): value is pb.CaptureSettings {
+  const { tables, keepMs, keepBytes, bytesMax } = Object(value) as Record<string, unknown>
+  return (
+    Array.isArray(tables) &&
+    tables.every((name) => typeof name === 'string') &&
+    integer(1).accepts(keepMs) &&
+    integer(CAPTURE_BYTES_MIN).accepts(keepBytes) &&
+    integer(CAPTURE_BYTES_MIN, CAPTURE_BYTES_MAX).accepts(bytesMax)
+  )
 }
 
 /** SQLite ignores the case of ASCII letters in names, and of no others. */
