@@ -41,7 +41,7 @@ ${list}
   --warm-up S   duration of the load before each measurement (default: 10; for peers: 3)
   --repeats R   number of repeats (default: 3)
   --mib N       size of the database for join, rejoin, space, large, large-faults, archive and hostile (default: 1024)
-  --base DIR    another checkout for compare, peers, restart and freeze. Run 'npm ci && npm run build' in it first
+  --base DIR    another checkout for compare, feed, peers, restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '
   --json FILE   writes machine, versions and results to this file, too
   --svg FILE    draws the ratios of peers into this file

@@ -172,6 +172,8 @@ test.runIf(release)(
     for (const leader of [2, 1]) {
       await lead(leader)
       await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+      // An older leader would commit without writing the feed.
+      await expect(enableChanges(client)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
     }
     const status = await clusterOf(client).status({ timeoutMs: 60_000 })
     expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)

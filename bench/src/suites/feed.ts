@@ -1,9 +1,10 @@
 import type { Result, Suite } from '../suite.ts'
+import { capture } from './feed/capture.ts'
 import { liveQueries } from './feed/live-queries.ts'
 
 /** Each part is a file in feed/. It starts no cluster unless `--only` selects one of its rows. */
 const PARTS: readonly Suite['run'][] = [
-  // Capture.
+  capture,
   liveQueries,
   // Read replicas.
 ]

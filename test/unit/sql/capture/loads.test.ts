@@ -43,7 +43,7 @@ const reserved = async (): Promise<unknown[]> =>
 const HOSTILE = `
   create table sqlite_quorumlite_changes (number text primary key, x unique);
   insert into sqlite_quorumlite_changes values (1, zeroblob(100000));
-  create index mine on sqlite_quorumlite_changes (x);
+  create index sqlite_quorumlite_state_index on t (v);
   create view SQLITE_QUORUMLITE_state as select 'settings' as name, '{' as value;
   create table sqlite_quorumlite_capture (x);
   create table sqlite_stat_dropped_4 (x);

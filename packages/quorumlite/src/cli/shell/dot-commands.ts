@@ -177,7 +177,8 @@ const ALIASES: Readonly<Record<string, string>> = { '.exit': '.quit' }
 const TABLES = `select name from sqlite_schema
   where type in ('table', 'view') and name not like 'sqlite\\_%' escape '\\' order by name`
 const SCHEMA = `select sql from sqlite_schema
-  where sql is not null and (?1 is null or tbl_name = ?1 collate nocase or name = ?1 collate nocase)
+  where sql is not null and name not glob 'sqlite_quorumlite_*'
+    and (?1 is null or tbl_name = ?1 collate nocase or name = ?1 collate nocase)
   order by tbl_name = name desc, rowid`
 
 /** @throws QuorumliteError */
