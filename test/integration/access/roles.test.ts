@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
+import { disableChanges, enableChanges } from '@quorumlite/feed'
 import {
   encodeBatch,
   encodeWrite,
@@ -8,13 +9,14 @@ import {
   type WriteOperation,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
+import { storeCursor } from '../../../packages/feed/src/capture/stored-cursors.ts'
 import { recordedOf, statement, write } from '../../support/raw-client.ts'
 import { startTenants } from './tenants.ts'
 
 const INSERT = 'insert into t values (1)'
 const READ = ['query', 'stream', 'snapshot']
-const WRITE = [...READ, 'execute', 'coalesced', 'transaction']
-const ADMIN = [...WRITE, 'export', 'import', 'drop']
+const WRITE = [...READ, 'execute', 'coalesced', 'transaction', 'storeCursor']
+const ADMIN = [...WRITE, 'export', 'import', 'enableChanges', 'disableChanges', 'drop']
 const CLUSTER = [
   'create',
   'importNew',
@@ -37,6 +39,7 @@ test.each([
 ] as const)('the role %s for %s allows exactly its calls', async (role, database, allowed) => {
   const { root, run, codeOf, tokenFor, connect } = await startTenants({ nodes: 2 })
   const file = await run(buffer(root.database('shop').export()))
+  await run(enableChanges(root.database('shop')))
   const db = await connect(await tokenFor('app', role, database))
   const { access } = clusterOf(db)
   const calls: Record<string, () => Promise<unknown>> = {
@@ -48,6 +51,9 @@ test.each([
     transaction: () => db.transaction((tx) => tx.execute(INSERT)),
     export: () => buffer(db.export()),
     import: () => db.importDatabase('shop', file),
+    enableChanges: () => enableChanges(db.database('shop')),
+    storeCursor: () => storeCursor(db.database('shop'), 'c', { expected: undefined, value: '' }),
+    disableChanges: () => disableChanges(db.database('shop')),
     importNew: () => db.importDatabase('imported', file),
     create: () => db.createDatabase('new'),
     copy: () => db.copyDatabase('shop', 'copy'),

@@ -46,7 +46,10 @@ async function measureOnAndOff(options: SuiteOptions, load: InsertLoad): Promise
   await measurements[1]!.once()
   const [off, on] = await inTurns({ ...options, selects: () => true }, measurements)
   const ratio = on!.opsPerSecond! / off!.opsPerSecond!
-  return [off!, { ...on!, reference: `${ratio.toFixed(2)}x the rate without capture; the bar is 0.7x` }]
+  return [
+    off!,
+    { ...on!, reference: `${ratio.toFixed(2)}x the rate without capture; the bar is 0.7x` },
+  ]
 }
 
 /** Both builds run at the same time, as in the suite `compare`. */
@@ -60,5 +63,8 @@ async function measureBesideBase(options: SuiteOptions, load: InsertLoad): Promi
     base.measureInserts({ ...each, progress: () => undefined }, [load]),
   ])
   const [other, off] = besideBase(ours!, theirs!)
-  return [other!, { ...off!, name: 'capture off', reference: `${off!.reference}; the bar is 0.97x` }]
+  return [
+    other!,
+    { ...off!, name: 'capture off', reference: `${off!.reference}; the bar is 0.97x` },
+  ]
 }

@@ -15,7 +15,15 @@ import { CapturedSchema } from './captured-schema.ts'
 import { ChangeCapture } from './change-capture.ts'
 import { createChangesTable } from './changes-table.ts'
 import { OwnStatements, quote } from './own-statements.ts'
-import { countState, createStateTable, hasStateTable, readAllState, readSettings, readState, writeState } from './state-table.ts'
+import {
+  countState,
+  createStateTable,
+  hasStateTable,
+  readAllState,
+  readSettings,
+  readState,
+  writeState,
+} from './state-table.ts'
 
 /** The rows of the state table, by name. */
 export type CaptureState = ReadonlyMap<string, string>

@@ -94,9 +94,13 @@ function firstFrom(own: OwnStatements, number: number): Position | undefined {
 /** Release 0.2.0 has loaded files with any rows in this table, which must not fail the node. */
 function checked(row: readonly unknown[] | undefined): number[] {
   if (row?.every((value) => Number.isSafeInteger(value))) return row as number[]
-  throw new QuorumliteError('SQL_ERROR', 'another program has written the table of the change feed', {
-    hint: 'Call disableChanges(), and enable the feed again.',
-  })
+  throw new QuorumliteError(
+    'SQL_ERROR',
+    'another program has written the table of the change feed',
+    {
+      hint: 'Call disableChanges(), and enable the feed again.',
+    },
+  )
 }
 
 function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings): number {

@@ -44,7 +44,14 @@ describe('rows', () => {
     expect(await db.follow()).toMatchObject([
       { op: 'insert', table: 'p', key: { k: 'a' }, after: row, rowidAfter: 1n },
       { op: 'insert', key: { rowid: 2n }, after: { r: 2 ** 63 } },
-      { op: 'update', key: { k: 'a' }, before: row, after: { k: 'b' }, rowidBefore: 1n, rowidAfter: 7n },
+      {
+        op: 'update',
+        key: { k: 'a' },
+        before: row,
+        after: { k: 'b' },
+        rowidBefore: 1n,
+        rowidAfter: 7n,
+      },
       { op: 'delete', key: { rowid: 2n }, rowidBefore: 2n },
     ])
   })
@@ -52,7 +59,8 @@ describe('rows', () => {
   test('keep the bytes of a text that is not UTF-8', async () => {
     await open()
     await db.run("insert into t values (1, cast(x'61ff0062' as text))")
-    const sql = "select count(*) from sqlite_quorumlite_changes where instr(rows, x'040400000061ff0062')"
+    const sql =
+      "select count(*) from sqlite_quorumlite_changes where instr(rows, x'040400000061ff0062')"
     expect(await number(sql)).toBe(1)
   })
 
@@ -77,7 +85,10 @@ describe('rows', () => {
 
   test('that a failed statement keeps are reported, and no others', async () => {
     await open()
-    await db.run('create table s (id integer primary key, n integer) strict', 'insert into s values (1, 1)')
+    await db.run(
+      'create table s (id integer primary key, n integer) strict',
+      'insert into s values (1, 1)',
+    )
     await db.follow()
     await transaction(
       'insert or fail into t values (1, 1), (1, 2)',
@@ -103,18 +114,30 @@ describe('changes of the schema', () => {
     await db.run('insert into t values (1, 1)', 'alter table t rename to u')
     await db.run('create table c as select * from u')
     await db.run('analyze')
-    const expected = ['insert t', 'alter table t rename to u', 'CREATE TABLE c(id INT,v)', 'reload c']
+    const expected = [
+      'insert t',
+      'alter table t rename to u',
+      'CREATE TABLE c(id INT,v)',
+      'reload c',
+    ]
     expect(await ops()).toEqual(expected)
   })
 
   test('bring tables into and out of the listed ones, as do the settings', async () => {
     await open({ tables: ['T'] })
-    await db.run('create table fresh (a)', 'insert into fresh values (1)', 'create view w as select 1')
+    await db.run(
+      'create table fresh (a)',
+      'insert into fresh values (1)',
+      'create view w as select 1',
+    )
     expect(await ops()).toEqual([])
     await db.run('alter table t rename to old', 'alter table fresh rename to t')
     expect(await ops()).toEqual(['reload t', 'DROP TABLE "t"', 'CREATE TABLE "t" (a)', 'reload t'])
     await db.enable({ tables: ['other'] })
-    expect((await ops())[0]!.split(';\n').sort()).toEqual(['CREATE TABLE other (v)', 'DROP TABLE "t"'])
+    expect((await ops())[0]!.split(';\n').sort()).toEqual([
+      'CREATE TABLE other (v)',
+      'DROP TABLE "t"',
+    ])
     const { error } = await db.configure({ tables: ['w'] })
     expect(error?.message).toBe('there is no table "w" to capture')
   })
@@ -138,7 +161,11 @@ describe('a large commit', () => {
     await open()
     await db.run(fill(25, 100_000))
     expect(await db.follow()).toHaveLength(25)
-    expect(await db.rows('select last from sqlite_quorumlite_changes where number > 1')).toEqual([[0n], [0n], [1n]])
+    expect(await db.rows('select last from sqlite_quorumlite_changes where number > 1')).toEqual([
+      [0n],
+      [0n],
+      [1n],
+    ])
   })
 
   test('beyond bytesMax reloads only the table with the most changes', async () => {
@@ -158,7 +185,9 @@ describe('a large commit', () => {
   test('in a write thread needs no memory for all changes of one statement', async () => {
     await open({}, { limits: { shortWriteSteps: 1000 } })
     await db.run('insert into t values (1, zeroblob(1000000))')
-    await db.run('create trigger again after insert on other begin update t set v = iif(new.v % 2, 1, zeroblob(1000000)); end')
+    await db.run(
+      'create trigger again after insert on other begin update t set v = iif(new.v % 2, 1, zeroblob(1000000)); end',
+    )
     await db.follow()
     // 400 MB of changes, in a thread with 128 MiB.
     await db.run(`${series(400)} insert into other select i from n`)
@@ -221,7 +250,9 @@ describe.each(['execute', 'long'] as const)('a database at its size limit (%s)',
     await db.run('vacuum')
     db.worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 1 })
     await succeeds('delete from wide')
-    expect(await db.rows('select number, previous_tag from sqlite_quorumlite_changes')).toEqual([[3n, 0n]])
+    expect(await db.rows('select number, previous_tag from sqlite_quorumlite_changes')).toEqual([
+      [3n, 0n],
+    ])
   })
 })
 
@@ -285,7 +316,11 @@ describe('the tables of the feed', () => {
       const request = { database: '', name: 'hook', expected, value }
       return (await db.ask({ kind: 'storeCursor', value: request })).results[0]?.changes
     }
-    expect([await store(undefined, 'a'), await store(undefined, 'b'), await store('a', 'c')]).toEqual([1, 0, 1])
+    expect([
+      await store(undefined, 'a'),
+      await store(undefined, 'b'),
+      await store('a', 'c'),
+    ]).toEqual([1, 0, 1])
     expect(await number(`select max(number) from ${CHANGES}`)).toBe(1)
     await db.configure(undefined)
     await db.enable()

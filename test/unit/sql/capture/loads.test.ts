@@ -75,16 +75,21 @@ test('a load does not turn the feed on', async () => {
   expect(await reserved()).toEqual([])
 })
 
-test.each([true, false])('a load removes all objects with reserved names (feed on: %s)', async (isOn) => {
-  const file = edited(HOSTILE)
-  if (isOn) await db.enable()
-  await load(file)
-  expect(await reserved()).toEqual(isOn ? ['sqlite_quorumlite_changes', 'sqlite_quorumlite_state'] : [])
-  await db.enable()
-  await db.takeCopy()
-  await db.run('insert into other values (1)', 'insert into t values (1, 1)')
-  expect(await db.follow()).toHaveLength(2)
-})
+test.each([true, false])(
+  'a load removes all objects with reserved names (feed on: %s)',
+  async (isOn) => {
+    const file = edited(HOSTILE)
+    if (isOn) await db.enable()
+    await load(file)
+    expect(await reserved()).toEqual(
+      isOn ? ['sqlite_quorumlite_changes', 'sqlite_quorumlite_state'] : [],
+    )
+    await db.enable()
+    await db.takeCopy()
+    await db.run('insert into other values (1)', 'insert into t values (1, 1)')
+    expect(await db.follow()).toHaveLength(2)
+  },
+)
 
 test('a file with a foreign key to the feed is refused, and changes nothing', async () => {
   const file = edited('create table child (n references sqlite_quorumlite_changes)')

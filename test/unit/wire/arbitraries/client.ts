@@ -58,6 +58,19 @@ const write: Arbitrary<WriteRequest> = fc.record({
     executeUploaded: fc.record({ upload: natural }),
     changeAccess: accessChange,
     setSizeLimit: fc.record({ database: text, pagesMax: natural }),
+    configureChanges: fc.record({
+      database: text,
+      settings: fc.option(
+        fc.record({ tables: list(text), keepMs: natural, keepBytes: natural, bytesMax: natural }),
+        { nil: undefined },
+      ),
+    }),
+    storeCursor: fc.record({
+      database: text,
+      name: text,
+      expected: fc.option(text, { nil: undefined }),
+      value: fc.option(text, { nil: undefined }),
+    }),
   }),
 })
 

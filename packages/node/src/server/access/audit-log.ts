@@ -171,6 +171,7 @@ function describe(request: ClientRequestBody): Act {
     if (typeof value === 'string') details[name] = printable(value)
     else if (typeof value === 'number' || typeof value === 'boolean') details[name] = value
   }
+  if (act.kind === 'configureChanges') details['enabled'] = act.value.settings !== undefined
   // The request may claim another id.
   if (act.kind === 'createToken') details['id'] = tokenIdOf(act.value)
   return { action: act.kind, details }

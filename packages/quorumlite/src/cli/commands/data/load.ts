@@ -73,7 +73,8 @@ export async function readImage(
 }
 
 async function countTables(client: Client, database: string): Promise<number> {
-  const count = "select count(*) as n from sqlite_schema where type = 'table' and name not glob 'sqlite_quorumlite_*'"
+  const count =
+    "select count(*) as n from sqlite_schema where type = 'table' and name not glob 'sqlite_quorumlite_*'"
   const [row] = await client.database(database).query(count)
   return Number(row?.['n'] ?? 0)
 }
