@@ -1,8 +1,10 @@
 import type { OutcomeUnknownError, WriteHandle } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { liveQuery } from '@quorumlite/feed'
 import { expect, test } from 'vitest'
 import { describeSurvivor, planRecovery } from '../../../packages/node/src/offline/recovery-plan.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
+import { Observer } from '../live/observer.ts'
 import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'
 
 const GAP = 2 ** 32
@@ -96,6 +98,24 @@ test('an old position fails with TIMELINE_CHANGED: the position of the client it
   expect([...(await read())]).toEqual([{ a: 1 }])
   await expect(read({ position })).rejects.toMatchObject({ code: 'TIMELINE_CHANGED' })
   expect(client.position!.index).toBeGreaterThan(GAP)
+})
+
+test('a live query continues after a recovery, and leaves TIMELINE_CHANGED to the next call', async () => {
+  const { cluster, inline, client, leader, survivor, third, insert, recover } = await setUp()
+  cluster.kill(survivor)
+  await insert(2)
+  const observer = new Observer(liveQuery(client, 'select count(*) as n from t'))
+  const sees = (n: number) =>
+    inline.until(() => observer.last?.[0]?.['n'] === n, `the result ${n}`)
+  await sees(2)
+  for (const server of [leader, third]) cluster.wipe(server)
+  await recover(survivor)
+  await sees(1)
+  await expect(inline.run(client.query('select 1'))).rejects.toMatchObject({
+    code: 'TIMELINE_CHANGED',
+  })
+  await insert(3)
+  await sees(2)
 })
 
 test('a write in flight has an unknown outcome, and does not run again', async () => {

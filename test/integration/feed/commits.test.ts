@@ -178,6 +178,29 @@ test('closing ends a waiting loop, and frees the stream on the node', async () =
   await expect(open.next()).rejects.toMatchObject({ code: 'CLOSED' })
 })
 
+test('a notice unites the tables of its commits, and a description has those of a query', async () => {
+  const { cluster, client, insert, caughtUp } = await setUp(1)
+  const tablesAfter = async (...texts: string[]) => {
+    const after = client.position
+    for (const text of texts) await cluster.run(client.execute(text))
+    await insert()
+    const [notice] = await caughtUp(client.commits({ after, pages: false }))
+    return notice?.kind === 'changed' && notice.tables
+  }
+  expect(await tablesAfter('create table Other (a); create view v as select * from t')).toBeNull()
+  expect(await tablesAfter('insert into other values (1)')).toEqual(['Other', 't'])
+  const names = Array.from({ length: 50 }, (_, i) => `t${i}_${'x'.repeat(100)}`)
+  await tablesAfter(names.map((name) => `create table ${name} (a)`).join(';'))
+  const inserts = names.map((name) => `insert into ${name} values (1)`)
+  expect(await tablesAfter(inserts.join(';'))).toBeNull()
+  expect(await tablesAfter(...inserts)).toBeNull()
+
+  const read = async (sql: string) =>
+    (await cluster.run(client.describe(sql, { tables: true }))).tables
+  expect(await read('select 1 from v join other using (a) where ?')).toEqual(['t', 'Other'])
+  expect([await read('select 1'), await read('delete from t')]).toEqual([[], null])
+})
+
 test('a backup of release 0.2 is told what has replaced it', async () => {
   const { cluster } = await setUp(1)
   const raw = await RawClient.open(cluster, 0, 'raw')

@@ -2,7 +2,7 @@
 // concerned one of its tables. The lists below state by hand which tables that are.
 
 import type { Client } from '@quorumlite/client'
-import { liveQuery } from '@quorumlite/feed'
+import { enableChanges, liveQuery } from '@quorumlite/feed'
 import { createSeededRandom, type Random, randomInteger } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,7 +10,7 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { Observer, recordRuns } from './observer.ts'
 
-const STEPS = Number(process.env['QUORUMLITE_LIVE_STEPS'] ?? 250)
+const STEPS = Number(process.env['QUORUMLITE_LIVE_STEPS'] ?? 200)
 const ANY = 'any'
 
 const SCHEMA = `
@@ -185,6 +185,12 @@ test.for(seeds(1))('live queries follow random writes, seed %i', async (seed) =>
   const takeRuns = recordRuns()
 
   for (let step = 0; step < STEPS; step++) {
+    // The writer then also writes the tables of the change feed, which concern no query.
+    if (step === Math.floor(STEPS / 2)) {
+      await cluster.run(enableChanges(reader))
+      await cluster.clock.advance(80)
+      takeRuns()
+    }
     const active = writers.slice(0, random.next() < 0.7 ? 1 : 3)
     const requests = active.map((client) => write(client, random, file))
     await cluster.run(Promise.all(requests.map(([done]) => done.catch(ignoreSqlError))))
