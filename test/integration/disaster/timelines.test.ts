@@ -105,8 +105,7 @@ test('a live query continues after a recovery, and leaves TIMELINE_CHANGED to th
   cluster.kill(survivor)
   await insert(2)
   const observer = new Observer(liveQuery(client, 'select count(*) as n from t'))
-  const sees = (n: number) =>
-    inline.until(() => observer.last?.[0]?.['n'] === n, `the result ${n}`)
+  const sees = (n: number) => inline.until(() => observer.last?.[0]?.['n'] === n, `the result ${n}`)
   await sees(2)
   for (const server of [leader, third]) cluster.wipe(server)
   await recover(survivor)

@@ -10,7 +10,7 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { Observer, recordRuns } from './observer.ts'
 
-const STEPS = Number(process.env['QUORUMLITE_LIVE_STEPS'] ?? 200)
+const STEPS = 200
 const ANY = 'any'
 
 const SCHEMA = `
@@ -165,58 +165,62 @@ function ignoreSqlError(error: QuorumliteError): void {
   if (!/^(CONSTRAINT|SQL_ERROR|TRANSACTION_CONFLICT)/.test(error.code)) throw error
 }
 
-test.for(seeds(1))('live queries follow random writes, seed %i', async (seed) => {
-  const random = createSeededRandom(seed)
-  const limits = {
-    fragmentBytesMax: 64 * 1024,
-    transactionBytesMax: 1 << 20,
-    transactionPagesMax: 256,
-  }
-  const cluster = await InlineCluster.start({ seed, node: { limits } })
-  onTestFinished(() => cluster.close())
-  const reader = await cluster.connect()
-  const writers = [await cluster.connect(), await cluster.connect(), await cluster.connect()]
-  await cluster.run(reader.execute(`${SCHEMA}; analyze`))
-  const file = await cluster.run(exportFile(reader))
-  const observers = QUERIES.map(
-    ([sql], i) => new Observer(liveQuery(reader, sql, [], { values: true, readFrom: 1 + (i % 3) })),
-  )
-  await cluster.until(() => observers.every(({ last, end }) => last ?? end), 'first results')
-  const takeRuns = recordRuns()
-
-  for (let step = 0; step < STEPS; step++) {
-    // The writer then also writes the tables of the change feed, which concern no query.
-    if (step === Math.floor(STEPS / 2)) {
-      await cluster.run(enableChanges(reader))
-      await cluster.clock.advance(80)
-      takeRuns()
+test.for(seeds(Number(process.env['QUORUMLITE_LIVE_SEEDS'] ?? 1)))(
+  'live queries follow random writes, seed %i',
+  async (seed) => {
+    const random = createSeededRandom(seed)
+    const limits = {
+      fragmentBytesMax: 64 * 1024,
+      transactionBytesMax: 1 << 20,
+      transactionPagesMax: 256,
     }
-    const active = writers.slice(0, random.next() < 0.7 ? 1 : 3)
-    const requests = active.map((client) => write(client, random, file))
-    await cluster.run(Promise.all(requests.map(([done]) => done.catch(ignoreSqlError))))
-    await cluster.clock.advance(80)
-
-    const written = new Set(requests.flatMap(([, tables]) => tables))
-    const mayRun = (tables: string): boolean =>
-      tables === ANY || written.has(ANY) || tables.split(' ').some((name) => written.has(name))
-    const runs = takeRuns()
-    const needless = QUERIES.filter(([sql, tables]) => runs.includes(sql) && !mayRun(tables))
-    const when = `step ${step}, which wrote ${[...written].join()}`
-    expect(needless, when).toEqual([])
-    const fresh = await cluster.run(
-      Promise.all(QUERIES.map(([sql]) => reader.query(sql, [], { values: true }))),
+    const cluster = await InlineCluster.start({ seed, node: { limits } })
+    onTestFinished(() => cluster.close())
+    const reader = await cluster.connect()
+    const writers = [await cluster.connect(), await cluster.connect(), await cluster.connect()]
+    await cluster.run(reader.execute(`${SCHEMA}; analyze`))
+    const file = await cluster.run(exportFile(reader))
+    const observers = QUERIES.map(
+      ([sql], i) =>
+        new Observer(liveQuery(reader, sql, [], { values: true, readFrom: 1 + (i % 3) })),
     )
-    const describe = (rows: (typeof fresh)[number], i: number): string =>
-      JSON.stringify([QUERIES[i]![0], rows.columns, rows])
-    const live = observers.map(({ last, end }, i) => end ?? describe(last!, i))
-    expect(live, when).toEqual(fresh.map(describe))
-  }
+    await cluster.until(() => observers.every(({ last, end }) => last ?? end), 'first results')
+    const takeRuns = recordRuns()
 
-  for (const { results } of observers) {
-    const texts = results.map((rows) => JSON.stringify([rows.columns, rows]))
-    expect(texts.filter((text, i) => text === texts[i - 1])).toEqual([])
-  }
-})
+    for (let step = 0; step < STEPS; step++) {
+      // The writer then also writes the tables of the change feed, which concern no query.
+      if (step === Math.floor(STEPS / 2)) {
+        await cluster.run(enableChanges(reader))
+        await cluster.clock.advance(80)
+        takeRuns()
+      }
+      const active = writers.slice(0, random.next() < 0.7 ? 1 : 3)
+      const requests = active.map((client) => write(client, random, file))
+      await cluster.run(Promise.all(requests.map(([done]) => done.catch(ignoreSqlError))))
+      await cluster.clock.advance(80)
+
+      const written = new Set(requests.flatMap(([, tables]) => tables))
+      const mayRun = (tables: string): boolean =>
+        tables === ANY || written.has(ANY) || tables.split(' ').some((name) => written.has(name))
+      const runs = takeRuns()
+      const needless = QUERIES.filter(([sql, tables]) => runs.includes(sql) && !mayRun(tables))
+      const when = `step ${step}, which wrote ${[...written].join()}`
+      expect(needless, when).toEqual([])
+      const fresh = await cluster.run(
+        Promise.all(QUERIES.map(([sql]) => reader.query(sql, [], { values: true }))),
+      )
+      const describe = (rows: (typeof fresh)[number], i: number): string =>
+        JSON.stringify([QUERIES[i]![0], rows.columns, rows])
+      const live = observers.map(({ last, end }, i) => end ?? describe(last!, i))
+      expect(live, when).toEqual(fresh.map(describe))
+    }
+
+    for (const { results } of observers) {
+      const texts = results.map((rows) => JSON.stringify([rows.columns, rows]))
+      expect(texts.filter((text, i) => text === texts[i - 1])).toEqual([])
+    }
+  },
+)
 
 async function exportFile(client: Client): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []

@@ -217,7 +217,8 @@ class SharedQuery {
     const { statement, options } = this.#definition
     const { signal } = this.#ended
     const startedMs = this.#clock.nowMs()
-    this.#isOutdated = false
+    // If the schema has changed during the description, another run gets a new one.
+    this.#isOutdated = this.#tables === undefined
     this.#runs++
     const rows = await this.#db.query(statement, undefined, { ...options, values: true, signal })
     const nowMs = this.#clock.nowMs()
