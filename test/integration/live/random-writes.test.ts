@@ -25,6 +25,7 @@ const SCHEMA = `
   create table counted (id integer primary key autoincrement, v);
   create table copy (id integer primary key, v);
   create table big (v);
+  create table huge (v);
   create view shown as select * from a;
   create view inbox as select * from b;
   create trigger deliver instead of insert on inbox begin replace into b values (new.id, new.v); end;
@@ -54,7 +55,8 @@ const QUERIES: readonly (readonly [string, string])[] = [
   ['select * from child', 'child'],
   ['select * from parent', 'parent'],
   ['select * from copy', 'copy'],
-  ['select count(*), total(length(v)) from big', 'big'],
+  ['select hex(substr(v, -4)) from big', 'big'],
+  ['select hex(substr(v, -4)) from huge', ''],
   ['values (1)', ''],
   [`select rowid, v from words('w1 OR w2') order by rank, rowid`, 'words'],
   ['select 1 from a join words using (v)', 'a words'],
@@ -106,8 +108,9 @@ const SCRIPTS: readonly (readonly [string, string])[] = [
   ['delete from audit', 'audit'],
   [`insert into words (words) values ('optimize')`, 'words'],
   [`insert into words (words, rank) values ('automerge', 4); delete from copy`, 'words copy'],
+  // A fragmented commit, and a draft.
   ['delete from big; insert into big values (randomblob(150000))', 'big'],
-  ['delete from big; insert into big values (randomblob(1500000))', ANY],
+  ['delete from huge; insert into huge values (randomblob(1500000))', ANY],
   [
     `create temp trigger t after insert on source begin insert into audit values (0, 0); end;
      replace into source values (0, 0)`,
