@@ -7,11 +7,12 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { systemClock } from '@quorumlite/runtime'
 import { EventSource } from 'eventsource'
 import { type ChangeBatch, changes, disableChanges, enableChanges } from 'quorumlite'
 import { serveGateway } from 'quorumlite/http'
 import { Webhook } from 'standardwebhooks'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
 import { BIN } from '../disaster/support.ts'
 import { type GatewayFixture, send, startGateway } from '../http/gateway-fixture.ts'
@@ -95,6 +96,20 @@ describe('server-sent events', () => {
     await fixture.ql.cluster.access.revokeToken(token)
     expect(await second.text()).toContain('event: error\ndata: {"code":"AUTHENTICATION_FAILED"')
     expect((await get()).status).toBe(401)
+  })
+
+  test('have comments while nothing is committed', async () => {
+    const { get } = await setUp()
+    const setTimer = systemClock.setTimer.bind(systemClock)
+    using _sooner = vi
+      .spyOn(systemClock, 'setTimer')
+      .mockImplementation((delayMs, callback) =>
+        setTimer(delayMs === 15_000 ? 1 : delayMs, callback),
+      )
+    let events = ''
+    for await (const chunk of (await get()).body!.pipeThrough(new TextDecoderStream()))
+      if ((events += chunk).includes('}\n\n:\n\n:\n\n')) return
+    expect.unreachable(events)
   })
 
   test('are read from the feed only as fast as the client takes them', async () => {

@@ -52,7 +52,7 @@ export class TableCopy {
           )
         rows.delete(key)
         if (!change.after) continue
-        const primary = info.primaryKey.map((name) => change.after![name]!)
+        const primary: SqlValue[] = info.primaryKey.map((name) => change.after![name]!)
         const isKeyed = primary.length > 0 && !primary.includes(null)
         const keyAfter =
           change.op === 'insert' ? key : rowText(isKeyed ? primary : [change.rowidAfter!])
@@ -94,7 +94,7 @@ export function dumpDatabase(db: Database): Promise<Dump> {
   return db.transaction(dumpIn, { readOnly: true })
 }
 
-export async function dumpIn(tx: Transaction): Promise<Dump> {
+async function dumpIn(tx: Transaction): Promise<Dump> {
   const tables = await tx.query<{ name: string }>(
     "select name from sqlite_schema where type = 'table' and name not glob 'sqlite_*'",
   )
