@@ -204,7 +204,7 @@ test.runIf(release)(
 )
 
 test.runIf(release)(
-  'an old node applies results with declared types, and is not asked to describe a statement',
+  'an old node applies results with declared types, and is not asked to describe or attach',
   async () => {
     await found(OLD, NEW, NEW)
     await lead(1)
@@ -215,6 +215,10 @@ test.runIf(release)(
     const onOld = { readFrom: idOf(0) }
     const select = 'select price / ? as half from jar'
     expect(await client.query(select, [real(2)], { ...options, ...onOld })).toEqual([{ half: 3.5 }])
+    const attaching = { ...onOld, attach: { other: 'main' }, readOnly: true }
+    const tooOld = { code: 'UPGRADE_REQUIRED' }
+    await expect(client.query('select 1', [], attaching)).rejects.toMatchObject(tooOld)
+    await expect(client.begin(attaching)).rejects.toMatchObject(tooOld)
     await expect(client.describe(select, onOld)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
     await expect(
       client.transaction((tx) => tx.describe(select), { ...onOld, readOnly: true }),

@@ -331,6 +331,13 @@ sqlite3 *QL_EXPORT(ql_unwound)(void);
 /* Frees a connection of ql_open and its statements, in whatever state they are. An open transaction is rolled back. */
 void QL_EXPORT(ql_abandon)(sqlite3 *conn);
 
+/* Makes the committed version of another store readable as `alias`, on a connection that is not writable. It cannot be undone. */
+int QL_EXPORT(ql_conn_attach)(sqlite3 *conn, ql_store *store, const char *alias);
+
+/* Pins the committed versions that the stores of the connection have at one moment. It reads these until it is closed, which it
+** has to be after an error. No statement may be running. */
+int QL_EXPORT(ql_conn_freeze)(sqlite3 *conn);
+
 /* Restricts SQL. INTERNAL: no restrictions. READER, WRITER: the
 ** allow-list of authorizer.c; READER also refuses VACUUM. */
 #define QL_PROFILE_INTERNAL 0

@@ -9,11 +9,13 @@ import {
   type SqlParameters,
   type Statement,
   limitExceeded,
+  writeWithAttachments,
 } from '@quorumlite/wire'
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
 import type { Database } from './api/database.ts'
 import type {
+  AttachOptions,
   BeginOptions,
   ChunkedReadOptions,
   DescribeOptions,
@@ -41,6 +43,7 @@ import { decodeStatementResult, type RowFormat, toDescription } from './encoding
 import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
 import type { OpenCalls } from './open-calls.ts'
+import { toAttachments } from './reads/attachments.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { checkCounters } from './scripts/check-counters.ts'
@@ -287,6 +290,7 @@ export class RemoteDatabase implements Database {
   ): Promise<ExecuteResult[]> {
     this.context.transactions.checkOutsideTransaction(this.name)
     checkCounters(statements)
+    if (toAttachments(options as AttachOptions)) throw writeWithAttachments()
     const { foreignKeysOff = false, migration = false } = options
     // A migration has its own rules for settings.
     const settings = migration ? new HandleSettings() : this.#settingsOf(options)

@@ -38,7 +38,7 @@ export class InProcessReads {
     params: SqlParameters | undefined,
     options: QueryOptions,
   ): Rows | undefined {
-    if (!this.#isLocal(options) || !this.#hasTime()) return undefined
+    if (options.attach || !this.#isLocal(options) || !this.#hasTime()) return undefined
     return queryInProcess(this.#client, statement, params, options, (encoded) => {
       const rows = this.#databases.pointRead(database, encoded)
       return rows && Object.assign(rows, { nodeId: this.#node.info.nodeId })

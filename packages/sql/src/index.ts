@@ -45,6 +45,7 @@ export type {
 } from './protocol/replication-messages.ts'
 export type { SqlCommand, SqlReport } from './protocol/messages.ts'
 export type {
+  AttachedDatabase,
   Executed,
   Execution,
   Refused,

@@ -10,7 +10,9 @@ export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'
 export type { ScratchFile } from './engine/scratch-files.ts'
 export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
 export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
+export { attachStores } from './page-store/attach-stores.ts'
 export type {
+  AttachableStore,
   CommitFragments,
   EncodedCommit,
   PageStore,
@@ -19,6 +21,7 @@ export type {
 } from './page-store/page-store.ts'
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
 export type { FunctionDefinition } from './functions/function-definition.ts'
+export { StagedPages } from './page-store/staged-pages.ts'
 export { exportDatabase } from './page-store/export-database.ts'
 export { convertDatabaseFile } from './conversion/convert-database-file.ts'
 export {

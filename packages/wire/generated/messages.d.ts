@@ -525,9 +525,20 @@ export interface QueryRequest {
    * does not delay other requests of the stream. 0: no limit.
    */
   readonly window: number
+  /** From protocol 4 on. */
+  readonly attach?: readonly Attachment[] | undefined
 }
 
 export declare const QueryRequest: MessageCodec<QueryRequest>
+
+/** Another database that a read sees, at the same log position. */
+export interface Attachment {
+  /** Its name in SQL. */
+  readonly alias: string
+  readonly database: string
+}
+
+export declare const Attachment: MessageCodec<Attachment>
 
 /** Requests a consistent copy of a database as an SQLite file, in chunks. */
 export interface ExportRequest {
@@ -556,6 +567,10 @@ export interface CommitsRequest {
   readonly pages: boolean
   /** As for an export. */
   readonly window: number
+  /** Instead of `database`: several names. */
+  readonly databases?: readonly string[] | undefined
+  /** A progress follows all applied entries, also those that the stream leaves out. */
+  readonly promptProgress?: boolean | undefined
 }
 
 export declare const CommitsRequest: MessageCodec<CommitsRequest>
@@ -609,6 +624,8 @@ export interface BeginRequest {
   readonly hasRaisedTimeout?: boolean | undefined
   /** It yields the writer between its statements. Ignored with `long`, and before protocol 4. */
   readonly concurrent?: boolean | undefined
+  /** Only with `readOnly`. From protocol 4 on. */
+  readonly attach?: readonly Attachment[] | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>

@@ -3699,6 +3699,10 @@ export const QueryRequest = {
     )
       w.uint32(40).uint64(m.stalenessMaxMs)
     if (m.window != null && m.window !== 0) w.uint32(48).uint32(m.window)
+    if (m.attach != null && m.attach.length) {
+      for (var i = 0; i < m.attach.length; ++i)
+        Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3758,6 +3762,73 @@ export const QueryRequest = {
           if (u !== 0) break
           if ((v = r.uint32())) m.window = v
           else m.window = 0
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if (!(m.attach && m.attach.length)) m.attach = []
+          m.attach.push(Attachment.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const Attachment = {
+  create: () => ({ alias: '', database: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.alias != null && m.alias !== '') w.uint32(10).string(m.alias)
+    if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Attachment.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.alias = v
+          else m.alias = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
           continue
         }
       }
@@ -3924,6 +3995,10 @@ export const CommitsRequest = {
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
     if (m.pages != null && m.pages !== false) w.uint32(24).bool(m.pages)
     if (m.window != null && m.window !== 0) w.uint32(32).uint32(m.window)
+    if (m.databases != null && m.databases.length) {
+      for (var i = 0; i < m.databases.length; ++i) w.uint32(162).string(m.databases[i])
+    }
+    if (m.promptProgress != null && m.promptProgress !== false) w.uint32(168).bool(m.promptProgress)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3971,6 +4046,18 @@ export const CommitsRequest = {
           if (u !== 0) break
           if ((v = r.uint32())) m.window = v
           else m.window = 0
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if (!(m.databases && m.databases.length)) m.databases = []
+          m.databases.push(r.stringVerify())
+          continue
+        }
+        case 21: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.promptProgress = v
+          else delete m.promptProgress
           continue
         }
       }
@@ -4221,6 +4308,10 @@ export const BeginRequest = {
     if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
       w.uint32(56).bool(m.isDefaultDuration)
     if (m.concurrent != null && m.concurrent !== false) w.uint32(64).bool(m.concurrent)
+    if (m.attach != null && m.attach.length) {
+      for (var i = 0; i < m.attach.length; ++i)
+        Attachment.encode(m.attach[i], w.uint32(162).fork(), q + 1).ldelim()
+    }
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
     if (m.hasRaisedTimeout != null && m.hasRaisedTimeout !== false)
       w.uint32(1688).bool(m.hasRaisedTimeout)
@@ -4307,6 +4398,12 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.concurrent = v
           else delete m.concurrent
+          continue
+        }
+        case 20: {
+          if (u !== 2) break
+          if (!(m.attach && m.attach.length)) m.attach = []
+          m.attach.push(Attachment.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }

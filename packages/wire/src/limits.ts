@@ -213,3 +213,6 @@ for (const { holds, because } of LIMIT_RELATIONS) assert(holds, `limits: ${becau
 export const TRANSACTION_DEFAULT_MS = 30_000
 /** As the duration in a BEGIN: as long as the node allows. */
 export const LONGEST_TRANSACTION: number = Number.MAX_SAFE_INTEGER
+
+/** Other databases of one read: SQLite's SQLITE_MAX_ATTACHED. */
+export const ATTACHED_DATABASES_MAX = 10

@@ -148,11 +148,16 @@ export function requireKnownRequest(
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-type RequestKind = Exclude<ClientRequestBody['kind'], 'write'> | WriteOperation['kind'] | 'describe'
+type RequestKind =
+  | Exclude<ClientRequestBody['kind'], 'write'>
+  | WriteOperation['kind']
+  | 'describe'
+  | 'attach'
 
 function kindOf(body: ClientRequestBody): RequestKind {
   if (body.kind === 'write') return body.value.operation.kind
-  // An older node would ignore the field, and run the statement.
+  // An older node would ignore these fields, and run the statement.
+  if ((body.kind === 'query' || body.kind === 'begin') && body.value.attach?.length) return 'attach'
   const describes =
     body.kind === 'query' && decodeMessage(pb.Statement, body.value.statement).describe
   return describes ? 'describe' : body.kind
@@ -165,6 +170,7 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   closeSession: 2,
   query: 2,
   describe: 4,
+  attach: 4,
   begin: 2,
   step: 2,
   commit: 2,

@@ -32,6 +32,19 @@ test('numbers keep their type and all digits', async () => {
   )
 })
 
+test('a query attaches databases, and a write does not', async () => {
+  const query = 'q=select+count(*)+from+a.parent,b.child&attach=a:main&attach=b:main'
+  for (const flag of ['', '&transaction'])
+    expect(await json(`/db/query?${query}${flag}`)).toMatchObject({ results: [{ values: [[1]] }] })
+  for (const [path, status] of [
+    ['query?attach=a:secret', 403],
+    ['query?attach=main', 400],
+    ['query?attach=temp:main', 400],
+    ['request?attach=a:main', 400],
+  ] as const)
+    expect((await send(`${fixture.url}/db/${path}`, token, ['select 1'])).status, path).toBe(status)
+})
+
 test('a request has writes and queries, also with rows as objects', async () => {
   const body = [
     'insert into child values (1)',

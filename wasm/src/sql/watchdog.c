@@ -37,7 +37,7 @@ sqlite3 *ql_unwound(void) {
 
 void ql_abandon(sqlite3 *db) {
   ql_conn *conn = ql_conn_of(db);
-  ql_main_methods.xClose(&conn->file->base);
+  ql_files_abandon(conn->file);
   ql_allocations_free(&conn->allocations);
   ql_free(conn);
 }

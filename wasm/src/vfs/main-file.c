@@ -18,6 +18,9 @@ static int main_close(sqlite3_file *base) {
   if (file->prev) file->prev->next = file->next;
   else store->files = file->next;
   if (file->next) file->next->prev = file->prev;
+  ql_file *before = file;
+  while (before->sibling != file) before = before->sibling;
+  before->sibling = file->sibling;
   store->connection_count--;
   ql_file_closed();
   if (store->dropped) ql_store_release(store);

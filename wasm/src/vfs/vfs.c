@@ -10,17 +10,29 @@
 #define UNIX_EPOCH_MS 210866760000000.0 /* in milliseconds of the Julian day */
 
 static uint32_t file_count;
+static QL_PER_INSTANCE ql_file *attaching;
 
 uint32_t ql_file_count(void) { return file_count; }
 
 void ql_file_closed(void) { file_count--; }
 
+void ql_files_attach_to(ql_file *main) { attaching = main; }
+
+void ql_files_abandon(ql_file *main) {
+  attaching = 0; /* an ATTACH may have been unwound */
+  while (main->sibling != main) ql_main_methods.xClose(&main->sibling->base);
+  ql_main_methods.xClose(&main->base);
+}
+
 static int open_main(const char *name, ql_file *file) {
+  QL_CRITICAL_SECTION();
   ql_store *store = name ? ql_store_find(name) : 0;
   if (!store || store->committed.page_count == 0) return SQLITE_CANTOPEN;
   memset(file, 0, sizeof *file);
   file->base.pMethods = &ql_main_methods;
   file->store = store;
+  file->sibling = attaching ? attaching->sibling : file;
+  if (attaching) attaching->sibling = file;
   file->next = store->files;
   if (store->files) store->files->prev = file;
   store->files = file;

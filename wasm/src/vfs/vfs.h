@@ -15,6 +15,8 @@ struct ql_file {
   ql_store *store;
   ql_file *prev; /* neighbours among the store's files */
   ql_file *next;
+  ql_file *sibling; /* the next in the ring of the database files of its connection */
+  int is_frozen;    /* keeps its pin until it is closed */
   int speculative; /* reads S instead of C */
   int writable;
   int doomed;      /* has read a version that was aborted: it can only be closed */
@@ -47,6 +49,12 @@ static inline int ql_file_writes(const ql_file *file) { return file->store->tran
 uint32_t ql_file_count(void);
 void ql_file_closed(void);
 
+/* The database file that is opened next belongs to the connection of `main`. 0: to a new connection. */
+void ql_files_attach_to(ql_file *main);
+
+/* Closes all database files of a connection, without SQLite. */
+void ql_files_abandon(ql_file *main);
+
 /* The file of a connection's main database; 0 if another VFS opened it. */
 ql_file *ql_file_of(sqlite3 *conn);
 
@@ -76,6 +84,8 @@ int ql_shm_map(sqlite3_file *file, int region, int bytes, int extend, void volat
 int ql_shm_lock(sqlite3_file *file, int offset, int n, int flags);
 void ql_shm_barrier(sqlite3_file *file);
 int ql_shm_unmap(sqlite3_file *file, int delete_flag);
+/* Pins C until the file is closed, or this is called again. Sets *has_moved unless the file had pinned that version. */
+int ql_shm_freeze(ql_file *file, int *has_moved);
 /* Releases pin and write transaction when the file is closed. */
 void ql_shm_release(ql_file *file);
 /* The page of a frame (counted from 1) according to the wal-index; 0 if it is unknown. */

@@ -80,7 +80,8 @@ int ql_shm_map(sqlite3_file *base, int region, int bytes, int extend, void volat
       if (!memory) return SQLITE_IOERR_NOMEM;
       regions[file->region_count++] = memory;
       if (file->region_count == 1) {
-        write_header(file, file->speculative ? &file->store->speculative : &file->store->committed);
+        const ql_mark *newest = file->speculative ? &file->store->speculative : &file->store->committed;
+        write_header(file, file->pin ? &file->pin->mark : newest);
       }
     }
   }
@@ -137,10 +138,25 @@ static void unpin(ql_file *file) {
   if (pin) ql_pin_release(pin);
 }
 
+int ql_shm_freeze(ql_file *file, int *has_moved) {
+  if (file->doomed) return QL_FILE_DOOMED;
+  ql_store *store = file->store;
+  ql_pin *pin = store->remote ? 0 : ql_pin_take(store, 0);
+  int code = store->remote ? ql_remote_pin(store, &pin) : pin ? SQLITE_OK : SQLITE_NOMEM;
+  if (code != SQLITE_OK) return code;
+  /* A store has one pin for each version. */
+  if (pin != file->pin) *has_moved = 1;
+  unpin(file);
+  file->pin = pin;
+  file->is_frozen = 1;
+  if (file->region_count > 0 && file->change_id != pin->mark.change_id) write_header(file, &pin->mark);
+  return SQLITE_OK;
+}
+
 static void unlock_read(ql_file *file, uint16_t locks) {
   file->shared_locks &= (uint16_t)~locks;
   /* When a writer restarts the WAL, it replaces its read lock by another one, and keeps its pin. */
-  if (!(file->shared_locks & READ_LOCKS) && !ql_file_writes(file)) unpin(file);
+  if (!(file->shared_locks & READ_LOCKS) && !ql_file_writes(file) && !file->is_frozen) unpin(file);
 }
 
 static int lock_write(ql_file *file) {
@@ -182,7 +198,7 @@ static void unlock_write(ql_file *file) {
       ql_transaction_rollback(store);
     }
   }
-  if (!(file->shared_locks & READ_LOCKS)) unpin(file);
+  if (!(file->shared_locks & READ_LOCKS) && !file->is_frozen) unpin(file);
 }
 
 void ql_shm_release(ql_file *file) {

@@ -59,6 +59,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
     "a node id, 'leader' or 'any'",
     (it) => it === 'leader' || it === 'any' || isId(it),
   ),
+  attach: { ...rule.anyObject, isRequired: false },
   window: rule.integer(1, CHUNK_CREDIT_MAX),
   commit: rule.oneOf('all', 'chunk'),
   chunkRows: rule.integer(1),

@@ -4,11 +4,12 @@ import {
   type ErrorCode,
   type ExportChunk,
   type LogPosition,
+  type QueryRequest,
   QuorumliteError,
   type Rows as RowsChunk,
   type Statement,
 } from '@quorumlite/wire'
-import type { ChunkedReadOptions, ReadFrom, ReadOptions } from '../api/options.ts'
+import type { AttachOptions, ChunkedReadOptions, ReadFrom, ReadOptions } from '../api/options.ts'
 import type { Row, Rows } from '../api/result.ts'
 import type { ClusterTopology } from '../connections/cluster-topology.ts'
 import {
@@ -21,6 +22,7 @@ import type { Router } from '../connections/router.ts'
 import { ChunkJoiner, type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
 import { STREAM_WINDOW } from '../limits.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
+import { toAttachments } from './attachments.ts'
 import { ChunkStream, type ChunkStreamOptions } from './chunk-stream.ts'
 
 /** What a query or a BEGIN requires of the state that it reads. */
@@ -69,13 +71,12 @@ export class ReadRequests {
   async query(
     database: string,
     statement: Statement,
-    options: ReadOptions,
+    options: ReadOptions & AttachOptions,
     format: QueryFormat,
     deadline: Deadline,
   ): Promise<Rows<Row>> {
     // Without a window: all chunks are decoded on arrival, up to the size limit of the result.
-    const encoded = encodeStatement(statement)
-    const value = { database, statement: encoded, ...this.requirement(options), window: 0 }
+    const value = this.#toQuery(database, statement, options, 0)
     const body: ClientRequestBody = { kind: 'query', value }
     const read = (connection: NodeConnection): Promise<Rows<Row>> =>
       this.#readRows(connection, body, format, deadline)
@@ -95,12 +96,10 @@ export class ReadRequests {
   stream(
     database: string,
     statement: Statement,
-    options: ChunkedReadOptions,
+    options: ChunkedReadOptions & AttachOptions,
     timeouts: StreamTimeouts,
   ): ChunkStream<RowsChunk> {
-    const window = options.window ?? STREAM_WINDOW
-    const encoded = encodeStatement(statement)
-    const value = { database, statement: encoded, ...this.requirement(options), window }
+    const value = this.#toQuery(database, statement, options, options.window ?? STREAM_WINDOW)
     return this.#openStream({ kind: 'query', value }, options, timeouts, () => {
       const joiner = new ChunkJoiner()
       return (body) => joiner.add(expectAnswer(body, 'rows'))
@@ -181,6 +180,18 @@ export class ReadRequests {
         onFailure({ connection, error })
       }
     }
+  }
+
+  #toQuery(
+    database: string,
+    statement: Statement,
+    options: ReadOptions & AttachOptions,
+    window: number,
+  ): QueryRequest {
+    const encoded = encodeStatement(statement)
+    const value = { database, statement: encoded, ...this.requirement(options), window }
+    const attach = toAttachments(options)
+    return attach ? { ...value, attach } : value
   }
 
   /** A read waits for the node that it names while that restarts or catches up, but not for a promotion. */

@@ -1,5 +1,6 @@
 import {
   encodeStatement as encodeForWire,
+  type Attachment,
   type Begun,
   type LogPosition,
   QuorumliteError,
@@ -31,6 +32,7 @@ import {
 import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import { CounterCheck } from '../scripts/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import { checkAttachedAtBegin } from '../reads/attachments.ts'
 import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
 import { RunningFunction } from './running-function.ts'
@@ -48,6 +50,7 @@ export interface LevelContext {
   readonly position: LogPosition
   readonly format: RowFormat
   readonly rowsBytesMax: number
+  readonly attach: readonly Attachment[] | undefined
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   readonly pragmas: string
@@ -178,7 +181,10 @@ export abstract class TransactionLevel implements Transaction {
   ): Promise<T> {
     let statement: Uint8Array
     try {
-      if (options !== undefined) checkCallOptions(options)
+      if (options !== undefined) {
+        checkCallOptions(options)
+        checkAttachedAtBegin(options, this.#context.attach)
+      }
       // Encoded now, because the caller may change the parameters while the statement waits.
       const encoded = encodeStatement(input, params, options?.columnTypes)
       statement = encodeForWire(withRowsLimit(encoded, this.#context.rowsBytesMax))

@@ -5,6 +5,7 @@ import {
   LONGEST_TRANSACTION,
   QuorumliteError,
   TRANSACTION_DEFAULT_MS,
+  writeWithAttachments,
 } from '@quorumlite/wire'
 import { callError } from '../api/call-error.ts'
 import type { BeginOptions, TransactionOptions } from '../api/options.ts'
@@ -15,6 +16,7 @@ import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
 import { CONCURRENT_BEGINS_MAX, OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
+import { toAttachments } from '../reads/attachments.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
@@ -187,10 +189,12 @@ export class TransactionRunner {
     const { reads, commits, majority, clock } = this.#options
     const { readOnly = false, long } = options
     const { concurrent } = defaults
+    const attach = toAttachments(options)
+    if (attach && !readOnly) throw writeWithAttachments()
     if (!readOnly) this.checkOutsideTransaction(database)
     const duration = durationOf(options, defaults)
     const hasRaisedTimeout = !concurrent && asksForThread(options)
-    const mode = { long: long ?? false, hasRaisedTimeout, concurrent }
+    const mode = { long: long ?? false, hasRaisedTimeout, concurrent, ...(attach && { attach }) }
     const request = { database, readOnly, ...duration, ...mode, ...reads.requirement(options) }
     return {
       ...defaults,
@@ -202,6 +206,7 @@ export class TransactionRunner {
       observe: (position) => void reads.observe(position),
       position: reads.observe(undefined),
       readOnly,
+      attach,
       needsMajority: !readOnly || options.consistency !== 'stale',
       durationMs: duration.durationMs,
       clock,

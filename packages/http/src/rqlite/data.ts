@@ -1,8 +1,8 @@
 // `/db/execute`, `/db/query` and `/db/request`. Each request is one session.
 
-import type { ReadOptions } from '@quorumlite/client'
+import type { AttachOptions, ReadOptions } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import { endsClient } from '../authenticate.ts'
 import { databaseOf, type GatewayContext, type RequestContext } from '../context.ts'
 import { badRequest, describeError, mayBeCommitted } from '../http-error.ts'
@@ -51,7 +51,8 @@ export async function answerStatements(
 ): Promise<Response> {
   const startMs = systemClock.nowMs()
   const flags = c.req.query()
-  const scope = new RequestScope(c, context.limits, toReadOptions(flags))
+  const reads = { ...toReadOptions(flags), ...toAttachOptions(c.req.queries('attach'), endpoint) }
+  const scope = new RequestScope(c, context.limits, reads)
   const statements = (await readStatements(c, scope)).filter(
     ({ parsed }) => parsed.kind !== 'empty',
   )
@@ -178,6 +179,21 @@ function toReadOptions({ level, freshness }: Record<string, string>): ReadOption
   if (name !== 'none') return {}
   const maxStalenessMs = freshness ? toMs(freshness) : 0
   return { consistency: 'stale', readFrom: 'any', ...(maxStalenessMs > 0 && { maxStalenessMs }) }
+}
+
+/** `attach=ALIAS:DATABASE`, once for each database. rqlite has no such parameter. */
+function toAttachOptions(values: readonly string[] | undefined, endpoint: Endpoint): AttachOptions {
+  if (!values) return {}
+  if (endpoint !== 'query') throw badRequest('attach is only for reads', 'Send it to /db/query.')
+  const attachments = values.map((value) => {
+    const [alias = '', database, ...rest] = value.split(':')
+    if (database === undefined || rest.length > 0)
+      throw badRequest('attach has to be ALIAS:DATABASE')
+    return { alias, database }
+  })
+  checkAttachments(attachments)
+  const attach = Object.fromEntries(attachments.map(({ alias, database }) => [alias, database]))
+  return { attach }
 }
 
 /** A duration of Go, such as `1m30s`. */

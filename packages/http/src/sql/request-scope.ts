@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import type { ColumnTypes, ReadOptions } from '@quorumlite/client'
+import type { AttachOptions, ColumnTypes, ReadOptions } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { type BodyReader, SMALL_BODY_BYTES, tooManyBodies } from '../body-reader.ts'
 import type { RequestContext } from '../context.ts'
@@ -32,7 +32,7 @@ const VALUE_BYTES = 16
 export class RequestScope {
   /** Aborted when the client has gone. */
   readonly signal: AbortSignal
-  readonly readOptions: ReadOptions
+  readonly readOptions: ReadOptions & AttachOptions
   /** Whether something is or may be committed. The request must then not get a status that invites a retry. */
   hasWritten = false
   readonly #limits: GatewayLimits
@@ -40,7 +40,11 @@ export class RequestScope {
   #bytes = 0
   #statements = 0
 
-  constructor(c: RequestContext, limits: GatewayLimits, readOptions: ReadOptions = {}) {
+  constructor(
+    c: RequestContext,
+    limits: GatewayLimits,
+    readOptions: ReadOptions & AttachOptions = {},
+  ) {
     this.signal = signalOf(c)
     this.readOptions = readOptions
     this.#limits = limits

@@ -1,14 +1,17 @@
 // Limits that codecs do not check.
 
+import type { AttachedDatabase } from '@quorumlite/sql'
 import {
   type CaptureRequest,
   DATABASE_PAGES_MAX,
   QuorumliteError,
   COALESCED_WRITES_BYTES_MAX,
   COALESCED_WRITES_MAX,
+  checkAttachments,
   checkDatabaseName,
   isCaptureSettings,
   malformed,
+  type Attachment,
   type ClientRequest,
   type RequestKey,
   type SetSizeLimitRequest,
@@ -80,6 +83,19 @@ export function requireDatabase({ databases }: StateMachine, name: string): numb
   const database = databases.find(name)
   if (database) return database.id
   throw new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`)
+}
+
+/** Undefined if there are none. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND */
+export function requireAttached(
+  state: StateMachine,
+  attach: readonly Attachment[] | undefined,
+): AttachedDatabase[] | undefined {
+  if (!attach?.length) return undefined
+  checkAttachments(attach)
+  return attach.map(({ alias, database }) => ({
+    alias,
+    database: requireDatabase(state, database),
+  }))
 }
 
 function invalid(message: string): QuorumliteError {

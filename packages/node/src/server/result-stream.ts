@@ -1,5 +1,5 @@
 import { freeBuffer } from '@quorumlite/runtime'
-import { raisedTimeOf } from '@quorumlite/sql'
+import { type AttachedDatabase, raisedTimeOf } from '@quorumlite/sql'
 import {
   PAGE_BYTES,
   CHUNK_CREDIT_MAX,
@@ -10,12 +10,13 @@ import {
   type ActivityWait,
   type ClientRequest,
   type LogPosition,
+  type QueryRequest,
   type Rows,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { QuerySlots } from './quotas/query-slots.ts'
-import { requireDatabase } from './request-validation.ts'
+import { requireAttached, requireDatabase } from './request-validation.ts'
 import type { ChunkBody, Responder } from './responder.ts'
 
 /** Chunks that the SQL worker produces before they are sent, whatever credit the client grants. Bounds the memory of a read. */
@@ -83,7 +84,7 @@ export class ResultStream {
     if (this.#isCancelled) throw cancelled()
     this.#isRecent = true
     const database = requireDatabase(this.#replica.state, this.#read.value.database)
-    if (this.#read.kind === 'query') this.#query(database, this.#read.value.statement)
+    if (this.#read.kind === 'query') this.#query(database, this.#read.value)
     else this.#export(database)
   }
 
@@ -135,18 +136,20 @@ export class ResultStream {
     this.cancel()
   }
 
-  #query(database: number, statement: Uint8Array): void {
-    const rows = this.#replica.points.query(database, statement)
+  #query(database: number, request: QueryRequest): void {
+    const { statement } = request
+    const attach = requireAttached(this.#replica.state, request.attach)
+    const rows = !attach && this.#replica.points.query(database, statement)
     if (rows)
       return this.#sendRows({ ...rows, last: true, unfinished: false, ...this.#getOrigin() })
     if (this.#clientGrantsCredit) {
       this.#countAsOpen(database)
-      return this.#queryWorker(database, statement)
+      return this.#queryWorker(database, statement, attach)
     }
     this.#startInSlot = () => {
       const release = (): void => this.#slots.release(database)
       this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(release))
-      this.#queryWorker(database, statement)
+      this.#queryWorker(database, statement, attach)
     }
     this.#slots.acquire(this.#startInSlot, database)
   }
@@ -159,17 +162,17 @@ export class ResultStream {
     this.#responder.whenAnswered(() => openReads.release(stream, 1, database))
   }
 
-  #queryWorker(database: number, statement: Uint8Array): void {
+  #queryWorker(database: number, statement: Uint8Array, attach?: AttachedDatabase[]): void {
     const { points, sql } = this.#replica
     const { id: stream, principal } = this.#responder.stream
     const credit = this.#takeCredit()
     const time = raisedTimeOf({ principal }, this.#timeoutMs)
     const command = { kind: 'query' as const, database, statement, credit, stream, principal, time }
-    this.#requestId = sql.ask(command, (report) => {
+    this.#requestId = sql.ask(attach ? { ...command, attach } : command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
       const { columns, columnTypes, rowCount, cells, last } = report
-      if (last) points.noteAnswered(statement)
+      if (last && !attach) points.noteAnswered(statement)
       const rows = { columns, rowCount, cells, last, unfinished: false, ...this.#getOrigin() }
       this.#sendRows(columnTypes ? { ...rows, columnTypes } : rows)
     })

@@ -6,6 +6,7 @@ import {
   RESULT_PART_BYTES,
   TRANSACTIONS_PER_STREAM_MAX,
   limitExceeded,
+  writeWithAttachments,
   type BeginRequest,
   type ClientRequest,
   type CommitRequest,
@@ -22,7 +23,7 @@ import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { StreamIds } from './quotas/quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
-import { checkRequestKey, requireDatabase } from './request-validation.ts'
+import { checkRequestKey, requireAttached, requireDatabase } from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { grantTime } from './transaction-time.ts'
@@ -177,6 +178,7 @@ export class TransactionHandler {
     const time = grantTime(request, responder.stream, this.#replica.limits)
     const start = (): void => this.#start(request, time, timeoutMs, responder)
     if (!request.readOnly) {
+      if (request.attach?.length) throw writeWithAttachments()
       this.#replica.writes.assertCanBegin()
       assertFormed(this.#replica.state)
       if (this.#replica.stalls.blockage) throw this.#replica.stalls.blockage
@@ -193,6 +195,7 @@ export class TransactionHandler {
       long: isLong,
       hasRaisedTimeout,
       concurrent: mayYield,
+      attach: names,
     }: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
@@ -202,6 +205,7 @@ export class TransactionHandler {
     if (this.#closed) throw new QuorumliteError('CLOSED', 'the stream was closed')
     const { state, sql, reads, writes, nodeId, clock, limits } = this.#replica
     const database = requireDatabase(state, name)
+    const attach = requireAttached(state, names)
     const { id: stream, principal } = this.#stream
     const concurrent = Boolean(mayYield) && !readOnly && !isLong
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
@@ -235,7 +239,18 @@ export class TransactionHandler {
     }
     const long = isLong ? 'always' : hasRaisedTimeout ? 'if free' : undefined
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly, time, long, concurrent, stream, principal },
+      {
+        kind: 'begin',
+        transaction,
+        database,
+        readOnly,
+        time,
+        long,
+        concurrent,
+        attach,
+        stream,
+        principal,
+      },
       (report) => {
         if (!open.refuseBegin) return
         open.refuseBegin = undefined

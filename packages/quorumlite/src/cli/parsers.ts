@@ -1,7 +1,12 @@
 // Parsers for the values of options and arguments. Commander adds name and value to their errors.
 
 import type { NodeReference } from '@quorumlite/cluster'
-import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import {
+  type Attachment,
+  checkAttachments,
+  checkDatabaseName,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import { usage } from './command.ts'
 
 type Parser<Value> = (text: string) => Value
@@ -52,6 +57,19 @@ export function checkedBy(check: (text: string) => unknown): Parser<string> {
 }
 
 export const databaseName: Parser<string> = checkedBy(checkDatabaseName)
+
+/** `ALIAS=DATABASE`, added to the earlier ones. */
+export function attachment(text: string, earlier: Attachment[] = []): Attachment[] {
+  const [alias = '', database, ...rest] = text.split('=')
+  if (database === undefined || rest.length > 0) throw usage('It must be ALIAS=DATABASE.')
+  const attachments = [...earlier, { alias, database }]
+  try {
+    checkAttachments(attachments)
+  } catch (error) {
+    throw error instanceof QuorumliteError ? usage(error.message) : error
+  }
+  return attachments
+}
 
 export function repeatable(text: string, earlier: string[] = []): string[] {
   return [...earlier, text]

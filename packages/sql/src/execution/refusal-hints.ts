@@ -8,11 +8,14 @@ export const SETTING_HINT =
   'Send the PRAGMA with execute(), batch() or transaction(). Drivers of release 0.2 have to send it together with the statements that need it.'
 export const TEMPORARY_HINT =
   'Create and use it in one script, batch(), transaction() or migration, at whose end it is dropped. In the shell, enter BEGIN first.'
+const ATTACH_HINT =
+  "To read other databases, give a query or a read-only transaction the option attach: { alias: 'database' }. To copy one, use export() or copyDatabase()."
 
 /** `reason`: from the authorizer (wasm/src/sql/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
 export function refusalHint(reason: string): string | undefined {
   const [verb = '', name = ''] = reason.toLowerCase().split(' ')
   if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT
+  if (verb === 'attach' || verb === 'detach') return ATTACH_HINT
   if (verb === 'temp') return TEMPORARY_HINT
   if (verb !== 'pragma') return undefined
   const hint = PRAGMA_HINTS.find(([names]) => names.includes(name))?.[1]

@@ -70,7 +70,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         return true
       case 'query': {
         const { requestId, database, statement, credit } = command
-        if (statement.length > PACKED_BYTES_MAX || command.time) return false
+        if (statement.length > PACKED_BYTES_MAX || command.time || command.attach) return false
         writer.u8(Tag.query)
         writer.number(requestId)
         writer.number(database)

@@ -65,18 +65,25 @@ export type ReaderCommand =
   | CancelCommand
   | CloseStoreCommand
 
-interface ForOwner {
-  readonly owner: RequestOwner
+/** Another database of a read. */
+export interface Attached<Store> {
+  readonly alias: string
+  readonly store: Store
 }
 
-export interface ReaderQuery extends ForOwner, Pick<QueryCommand, 'time'> {
+interface ReaderRead {
+  readonly owner: RequestOwner
+  readonly attached: readonly Attached<StoreAddress>[]
+}
+
+export interface ReaderQuery extends ReaderRead, Pick<QueryCommand, 'time'> {
   readonly kind: 'query'
   readonly requestId: number
   readonly store: StoreAddress
   readonly statement: Statement
   readonly credit: number
 }
-export interface ReaderBegin extends ForOwner {
+export interface ReaderBegin extends ReaderRead {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number

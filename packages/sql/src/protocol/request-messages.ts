@@ -129,6 +129,11 @@ export interface UploadedFile {
   /** In shared memory: how often its check has read a page. */
   readonly pagesRead: Int32Array
 }
+/** Another database of a read, by its id. */
+export interface AttachedDatabase {
+  readonly alias: string
+  readonly database: number
+}
 /** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; at once if it is concurrent; or `refused`. */
 export interface BeginCommand extends FromStream {
   readonly kind: 'begin'
@@ -142,6 +147,8 @@ export interface BeginCommand extends FromStream {
   readonly long?: 'always' | 'if free' | undefined
   /** It yields the writer between its statements, and never runs in a write thread. Default: no. */
   readonly concurrent?: boolean | undefined
+  /** Only if it is read-only. */
+  readonly attach?: readonly AttachedDatabase[] | undefined
 }
 /** When a transaction is ended. Only its duration applies to a read-only one. */
 export interface TransactionTime {
@@ -186,6 +193,7 @@ export interface QueryCommand extends FromStream {
   readonly credit?: number
   /** See `raisedTimeOf`. */
   readonly time?: TransactionTime | undefined
+  readonly attach?: readonly AttachedDatabase[] | undefined
 }
 /** Sends the committed version as an SQLite file. Answers: `exportChunk`, until one has `last`; or `refused`. */
 export interface ExportCommand {

@@ -3,8 +3,17 @@ import { limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import { connectOrRefuse } from '../execution/errors.ts'
 import type { ReadableStore } from './snapshot-registry.ts'
 
+/** Where a read gets its connection. */
+export interface ConnectionSource {
+  /** Those whose pages the connection may pin. */
+  readonly stores: readonly ReadableStore[]
+  acquire(options?: { fresh?: boolean }): Connection
+  release(connection: Connection): void
+  discard(connection: Connection): void
+}
+
 /** Connections to the committed version of a database. Each serves one read at a time, on its own snapshot. */
-export class ConnectionPool {
+export class ConnectionPool implements ConnectionSource {
   readonly store: ReadableStore
   readonly #limits: NodeLimits
   readonly #idle: Connection[] = []
@@ -13,6 +22,10 @@ export class ConnectionPool {
   constructor(store: ReadableStore, limits: NodeLimits) {
     this.store = store
     this.#limits = limits
+  }
+
+  get stores(): readonly ReadableStore[] {
+    return [this.store]
   }
 
   /** No read is running. */

@@ -45,7 +45,7 @@ export class DatabaseExports {
   start(requestId: number, store: PageStore, credit: number): void {
     const running: RunningExport = {
       requestId,
-      store,
+      stores: [store],
       pin: this.#memory.retry(() => store.pin()),
       openedAtMs: this.#services.scheduler.clock.nowMs(),
       ageLimit: 'exportAgeMaxMs',

@@ -5,7 +5,7 @@ import {
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
 } from '@quorumlite/wire'
-import type { ConnectionPool } from './connection-pool.ts'
+import type { ConnectionSource } from './connection-pool.ts'
 import { describeStatement } from '../execution/describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
@@ -33,7 +33,7 @@ export class QueryRunner {
   start(
     requestId: number,
     owner: RequestOwner,
-    pool: ConnectionPool,
+    pool: ConnectionSource,
     text: StatementText,
     credit: number = Infinity,
     time?: TransactionTime,
@@ -71,7 +71,7 @@ export class QueryRunner {
   }
 
   /** Runs a query that ends within one slice and the engine's time limit. Otherwise returns false, without any report. */
-  tryShort(requestId: number, pool: ConnectionPool, text: StatementText): boolean {
+  tryShort(requestId: number, pool: ConnectionSource, text: StatementText): boolean {
     const { sliceRowsMax } = this.#services.limits
     let connection: Connection | undefined
     try {
@@ -119,7 +119,7 @@ export class QueryRunner {
       ...query,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
       ageLimit: 'snapshotAgeMaxMs',
-      store: query.pool.store,
+      stores: query.pool.stores,
       evict: (why) => {
         this.#end(running)
         running.pool.discard(running.connection)
@@ -234,7 +234,7 @@ const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 interface RunningQuery extends OpenSnapshot {
   readonly requestId: number
   readonly owner: RequestOwner
-  readonly pool: ConnectionPool
+  readonly pool: ConnectionSource
   readonly connection: Connection
   readonly statement: Statement
   /** Whether the rows are reported with the declared types of their columns. */

@@ -6,7 +6,7 @@ import { encodeStepped, ResultBudget, transferable } from '../execution/result-e
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
-import type { ConnectionPool } from './connection-pool.ts'
+import type { ConnectionSource } from './connection-pool.ts'
 import { raisedTimeOf, readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
@@ -15,7 +15,7 @@ export function beginReadTransaction(
   services: ReadServices,
   { requestId, transaction, time }: Pick<BeginCommand, 'requestId' | 'transaction' | 'time'>,
   owner: RequestOwner,
-  pool: ConnectionPool,
+  pool: ConnectionSource,
 ): void {
   const { transactions, snapshots, report } = services
   try {
@@ -36,7 +36,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly time: TransactionTime | undefined
   readonly #services: ReadServices
   readonly #owner: RequestOwner
-  readonly #pool: ConnectionPool
+  readonly #pool: ConnectionSource
   readonly #connection: Connection
   readonly #runner: StatementRunner
 
@@ -46,7 +46,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     owner: RequestOwner,
     transaction: number,
     time: TransactionTime | undefined,
-    pool: ConnectionPool,
+    pool: ConnectionSource,
   ) {
     this.transaction = transaction
     this.time = time
@@ -67,8 +67,8 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     }
   }
 
-  get store(): ReadableStore {
-    return this.#pool.store
+  get stores(): readonly ReadableStore[] {
+    return this.#pool.stores
   }
 
   step(requestId: number, statement: Statement): void {

@@ -13,8 +13,9 @@ import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
-import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
-import { ConnectionPool } from './connection-pool.ts'
+import type { ReaderBegin, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
+import { AttachingPool } from './attaching-pool.ts'
+import { ConnectionPool, type ConnectionSource } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { readerTimeLimit } from './read-time.ts'
 import { beginReadTransaction } from './read-transaction.ts'
@@ -100,12 +101,14 @@ export class ReaderService {
   }
 
   #withPool(
-    { requestId, store }: { readonly requestId: number; readonly store: StoreAddress },
-    work: (pool: ConnectionPool) => void,
+    { requestId, store, attached }: Pick<ReaderBegin, 'requestId' | 'store' | 'attached'>,
+    work: (pool: ConnectionSource) => void,
   ): void {
-    let pool: ConnectionPool
+    let pool: ConnectionSource
     try {
       pool = this.#poolOf(store)
+      const others = attached.map((each) => ({ ...each, store: this.#poolOf(each.store).store }))
+      if (others.length > 0) pool = new AttachingPool(pool, others)
     } catch (cause) {
       if (!(cause instanceof ClosedError) && !(cause instanceof PageStoreError)) throw cause
       const error = new QuorumliteError('UNAVAILABLE', cause.message, { cause })
@@ -119,7 +122,8 @@ export class ReaderService {
     if (known) return known.pool
     const store = this.#engine.open(address)
     // Only the SQL worker can measure the pages that snapshots keep. It evicts them by their pins.
-    const readable = { connect: store.connect.bind(store), info: () => ({ heldPages: 0 }) }
+    const { handle } = store
+    const readable = { handle, connect: store.connect.bind(store), info: () => ({ heldPages: 0 }) }
     const pool = new ConnectionPool(readable, this.#services.limits)
     this.#stores.set(address.id, { store, pool })
     return pool

@@ -9,6 +9,8 @@ import type { RunningRequest } from '../execution/running-request.ts'
 import { NO_REQUEST, threadOfReader } from '../execution/thread-signals.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import type {
+  Attached,
+  ReaderBegin,
   SendReport,
   SqlCommand,
   ReaderCommand,
@@ -52,6 +54,12 @@ export interface StartedThread<Command, Report> {
   terminate(): void
 }
 
+/** What a read needs. */
+export interface ReadStores {
+  readonly store: PageStore
+  readonly attached: readonly Attached<PageStore>[]
+}
+
 export interface ReaderThreadsOptions {
   /** For one client stream in one database. */
   readonly threadsMax: number
@@ -91,7 +99,7 @@ export class ReaderThreads {
   query(
     requestId: number,
     owner: ReadOwner,
-    store: PageStore,
+    stores: ReadStores,
     statement: Statement,
     credit: number,
     time: TransactionTime | undefined,
@@ -104,29 +112,33 @@ export class ReaderThreads {
       const tookMs = this.#services.scheduler.clock.nowMs() - startedMs
       if (tookMs < this.#services.limits.shortReadMs) this.#longQueries.delete(sql)
     }
-    thread.run(requestId, { owner, store, onEnd })
+    thread.run(requestId, { owner, stores, onEnd })
     thread.post({
       kind: 'query',
       requestId,
       owner: copyOf(owner),
-      store: store.address,
+      ...addressesOf(stores),
       statement,
       credit,
       time,
     })
   }
 
-  begin({ requestId, transaction, time }: BeginCommand, owner: ReadOwner, store: PageStore): void {
+  begin(
+    { requestId, transaction, time }: BeginCommand,
+    owner: ReadOwner,
+    stores: ReadStores,
+  ): void {
     const thread = this.#place(owner)
-    thread.run(requestId, { owner, store, begins: transaction })
-    thread.hold(transaction, { owner, store })
+    thread.run(requestId, { owner, stores, begins: transaction })
+    thread.hold(transaction, { owner, stores })
     thread.post({
       kind: 'begin',
       requestId,
       owner: copyOf(owner),
       transaction,
       time,
-      store: store.address,
+      ...addressesOf(stores),
     })
   }
 
@@ -242,7 +254,7 @@ class ReaderThread implements ThreadLoad {
   }
 
   isReading(store: PageStore): boolean {
-    return this.#hasRead((read) => read.store === store)
+    return this.#hasRead((read) => usesStore(read, store))
   }
 
   run(requestId: number, read: Read): void {
@@ -277,9 +289,9 @@ class ReaderThread implements ThreadLoad {
 
   closeStore(store: PageStore, why: Failure): void {
     for (const [requestId, read] of this.#reads)
-      if (read.store === store) this.#interrupt(requestId, why)
+      if (usesStore(read, store)) this.#interrupt(requestId, why)
     for (const [transaction, held] of this.#transactions) {
-      if (held.store === store) this.#endTransaction(transaction, why)
+      if (usesStore(held, store)) this.#endTransaction(transaction, why)
     }
     this.post({ kind: 'closeStore', storeId: store.address.id })
   }
@@ -355,10 +367,19 @@ class ReaderThread implements ThreadLoad {
 
 interface Read {
   readonly owner: ReadOwner
-  readonly store: PageStore
+  readonly stores: ReadStores
   /** The transaction that the request begins. */
   readonly begins?: number
   readonly onEnd?: () => void
+}
+
+function usesStore({ stores }: Read, store: PageStore): boolean {
+  return stores.store === store || stores.attached.some((each) => each.store === store)
+}
+
+function addressesOf({ store, attached }: ReadStores): Pick<ReaderBegin, 'store' | 'attached'> {
+  const others = attached.map((each) => ({ alias: each.alias, store: each.store.address }))
+  return { store: store.address, attached: others }
 }
 
 /** An owner is usually a whole command, whose statement must not be cloned. */

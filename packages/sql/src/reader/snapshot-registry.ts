@@ -1,4 +1,10 @@
-import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumlite/sqlite'
+import type {
+  AttachableStore,
+  Connection,
+  ConnectOptions,
+  PageStore,
+  StoreInfo,
+} from '@quorumlite/sqlite'
 import type { Timer } from '@quorumlite/runtime'
 import { PAGE_BYTES, QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
@@ -21,7 +27,7 @@ export interface ReadServices {
 }
 
 /** The part of a page store that reads use. The store may belong to another thread. */
-export interface ReadableStore {
+export interface ReadableStore extends AttachableStore {
   connect(options: ConnectOptions): Connection
   info(): Pick<StoreInfo, 'heldPages'>
 }
@@ -32,7 +38,7 @@ export interface OpenSnapshot {
   readonly ageLimit: 'snapshotAgeMaxMs' | 'exportAgeMaxMs'
   /** Replaces `ageLimit` if it is longer. */
   readonly time?: TransactionTime | undefined
-  readonly store: ReadableStore
+  readonly stores: readonly ReadableStore[]
   /** Closes the snapshot, and reports `why` to its owner. */
   evict(why: QuorumliteError): void
 }
@@ -93,7 +99,7 @@ export class SnapshotRegistry {
 
   evictAllOf(store: ReadableStore, why: QuorumliteError): void {
     for (const snapshot of this.#open) {
-      if (snapshot.store !== store) continue
+      if (!snapshot.stores.includes(store)) continue
       this.#open.delete(snapshot)
       snapshot.evict(why)
     }
@@ -168,7 +174,7 @@ export class SnapshotRegistry {
 
   /** Counts databases with open snapshots only: pages that a checkpoint keeps are no reason to close a snapshot. */
   #heldBytes(): number {
-    const stores = new Set<ReadableStore>([...this.#open].map(({ store }) => store))
+    const stores = new Set<ReadableStore>([...this.#open].flatMap((each) => each.stores))
     for (const store of this.#remotePins.keys()) stores.add(store)
     let pages = 0
     for (const store of stores) pages += store.info().heldPages

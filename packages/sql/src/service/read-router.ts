@@ -1,21 +1,28 @@
-import type { Engine } from '@quorumlite/sqlite'
+import type { Engine, PageStore } from '@quorumlite/sqlite'
 import { decodeStatement, type Statement } from '@quorumlite/wire'
 import type { Database } from '../databases/database.ts'
+import type { Databases } from '../databases/databases.ts'
 import { Deficits } from '../execution/deficits.ts'
-import { toStatementFailure } from '../execution/errors.ts'
+import { failure, toStatementFailure } from '../execution/errors.ts'
+import type { Attached } from '../protocol/messages.ts'
 import type { BeginCommand, QueryCommand } from '../protocol/request-messages.ts'
+import { AttachingPool } from '../reader/attaching-pool.ts'
+import type { ConnectionSource } from '../reader/connection-pool.ts'
 import type { QueryRunner } from '../reader/query-runner.ts'
 import { beginReadTransaction } from '../reader/read-transaction.ts'
-import type { ReaderThreads } from '../reader/reader-threads.ts'
+import type { ReaderThreads, ReadStores } from '../reader/reader-threads.ts'
 import type { ReadServices } from '../reader/snapshot-registry.ts'
 
 /** Sending a faster query to another thread would save this one little. */
 const HANDOFF_MS = 0.2
 
+type Read = QueryCommand | BeginCommand
+
 /** Decides which thread runs a read. */
 export class ReadRouter {
   readonly #engine: Engine
   readonly #services: ReadServices
+  readonly #databases: Databases
   readonly #queries: QueryRunner
   readonly #threads: ReaderThreads | undefined
   /** Queries with a deficit go to reader threads. They have their own, which holds back no write. */
@@ -25,11 +32,13 @@ export class ReadRouter {
   constructor(
     engine: Engine,
     services: ReadServices,
+    databases: Databases,
     queries: QueryRunner,
     threads: ReaderThreads | undefined,
   ) {
     this.#engine = engine
     this.#services = services
+    this.#databases = databases
     this.#queries = queries
     this.#threads = threads
     this.#deficits = new Deficits(services.scheduler.clock)
@@ -38,7 +47,7 @@ export class ReadRouter {
   /**
    * Runs a short query at once: sending it to another thread would take longer. A query that turns
    * out to be long starts again in a reader thread. Both see all commits published before the
-   * command.
+   * command. One that attaches databases has to read their schemas, and is not tried here.
    */
   query(command: QueryCommand, { readers, store }: Database): void {
     const { requestId, statement: encoded, credit = Infinity, time } = command
@@ -50,17 +59,46 @@ export class ReadRouter {
       const why = toStatementFailure(error, {})
       return this.#services.report({ kind: 'refused', requestId, failure: why })
     }
-    if (!threads) return this.#queries.start(requestId, command, readers, statement, credit, time)
-    if (threads.mayBeShort(statement.sql) && this.#tryShort(command, readers, statement)) return
-    if (time) this.#services.snapshots.allowRemote(store, time.durationMs)
-    threads.query(requestId, command, store, statement, credit, time)
+    const mayBeShort = !command.attach && threads?.mayBeShort(statement.sql)
+    if (mayBeShort && this.#tryShort(command, readers, statement)) return
+    const attached = this.#findAttached(command)
+    if (!attached) return
+    if (!threads) {
+      const source = sourceOf(readers, attached)
+      return this.#queries.start(requestId, command, source, statement, credit, time)
+    }
+    this.#allowRemote(command, { store, attached })
+    threads.query(requestId, command, { store, attached }, statement, credit, time)
   }
 
   /** Begins a read-only transaction. */
   begin(command: BeginCommand, { readers, store }: Database): void {
-    if (!this.#threads) return beginReadTransaction(this.#services, command, command, readers)
-    if (command.time) this.#services.snapshots.allowRemote(store, command.time.durationMs)
-    this.#threads.begin(command, command, store)
+    const attached = this.#findAttached(command)
+    if (!attached) return
+    if (!this.#threads)
+      return beginReadTransaction(this.#services, command, command, sourceOf(readers, attached))
+    this.#allowRemote(command, { store, attached })
+    this.#threads.begin(command, command, { store, attached })
+  }
+
+  /** Refuses the read, and returns undefined, if one is missing: a snapshot may be replacing them. */
+  #findAttached({ requestId, attach = [] }: Read): Attached<PageStore>[] | undefined {
+    const attached = []
+    for (const { alias, database } of attach) {
+      const found = this.#databases.use(database)
+      if (!found) {
+        const why = failure('UNAVAILABLE', `this node does not have '${alias}' at the moment`)
+        return void this.#services.report({ kind: 'refused', requestId, failure: why })
+      }
+      attached.push({ alias, store: found.store })
+    }
+    return attached
+  }
+
+  #allowRemote({ time }: Read, stores: ReadStores): void {
+    if (!time) return
+    for (const { store } of [stores, ...stores.attached])
+      this.#services.snapshots.allowRemote(store, time.durationMs)
   }
 
   #tryShort(
@@ -86,4 +124,8 @@ export class ReadRouter {
     if (principal && tookMs > HANDOFF_MS) deficits.charge(`principal ${principal}`, tookMs)
     return isAnswered
   }
+}
+
+function sourceOf(main: ConnectionSource, attached: Attached<PageStore>[]): ConnectionSource {
+  return attached.length > 0 ? new AttachingPool(main, attached) : main
 }

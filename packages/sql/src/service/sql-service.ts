@@ -161,7 +161,7 @@ export class SqlService {
 
     this.#queries = new QueryRunner(readServices)
     this.#exports = new DatabaseExports(readServices, memory, report)
-    this.#reads = new ReadRouter(engine, readServices, this.#queries, threads)
+    this.#reads = new ReadRouter(engine, readServices, databases, this.#queries, threads)
 
     reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#receive(command)))

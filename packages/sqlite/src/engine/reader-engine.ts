@@ -20,6 +20,7 @@ import {
 import type { ScratchFile } from './scratch-files.ts'
 import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
 import type { WebAssemblyModule } from '../module/web-assembly.ts'
+import type { AttachableStore } from '../page-store/page-store.ts'
 import type { WasmPageStore } from '../page-store/wasm-page-store.ts'
 import { Runtime } from '../module/runtime.ts'
 
@@ -35,7 +36,7 @@ export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'loc
 }
 
 /** A store of another engine. Each read transaction sees the version that is committed when it begins. */
-export interface ReaderStore extends Disposable {
+export interface ReaderStore extends AttachableStore, Disposable {
   readonly name: string
   readonly closed: boolean
   /** The version of the last read. */
@@ -118,6 +119,10 @@ class RemoteStore implements ReaderStore {
 
   constructor(store: WasmPageStore) {
     this.#store = store
+  }
+
+  get handle(): WasmPageStore {
+    return this.#store
   }
 
   get name(): string {

@@ -163,6 +163,8 @@ export interface Exports {
   ql_close(connection: Pointer): number
   ql_unwound(): Pointer
   ql_abandon(connection: Pointer): void
+  ql_conn_attach(connection: Pointer, store: Pointer, alias: Pointer): number
+  ql_conn_freeze(connection: Pointer): number
   ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void

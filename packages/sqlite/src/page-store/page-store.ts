@@ -13,8 +13,13 @@ export interface ApplyOptions {
   readonly speculative?: boolean
 }
 
+/** A store that `attachStores` accepts. */
+export interface AttachableStore {
+  readonly handle: { readonly runtime: Runtime; usePointer(): Pointer }
+}
+
 /** Every method throws ClosedError once the store is disposed. */
-export interface PageStore extends Disposable {
+export interface PageStore extends AttachableStore, Disposable {
   readonly name: string
   readonly closed: boolean
   /** The version that readers see. 0 in an empty store. */

@@ -58,6 +58,10 @@ export class WasmPageStore implements StoreHandle {
     this.#owner = owner
   }
 
+  get handle(): StoreHandle {
+    return this
+  }
+
   get closed(): boolean {
     return this.#closed !== undefined || this.runtime.closedReason !== undefined
   }

@@ -206,6 +206,7 @@ export const FIXED_LIMITS = {
 /** The names that errors have for constants. */
 export const CONSTANT_LIMITS = [
   'accessRecordsMax',
+  'attachedDatabasesMax',
   'batchBytesMax',
   'batchStatementsMax',
   'columnNamesBytesMax',

@@ -37,6 +37,7 @@ test('after half a second, a flood of short queries of a principal goes to reade
       scheduler: { clock: { nowMs: () => nowMs } },
       running: { addTime: () => undefined },
     } as never,
+    {} as never,
     { tryShort: () => ++nowMs > 0 } as never,
     {
       mayBeShort: () => true,

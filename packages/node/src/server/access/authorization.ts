@@ -6,6 +6,7 @@ import {
   isValidDatabaseName,
   QuorumliteError,
   type AccessRole,
+  type Attachment,
   type ClientRequestBody,
   type WriteOperation,
 } from '@quorumlite/wire'
@@ -25,17 +26,22 @@ export function authorize(
   if (principal === SECRET_HOLDER) return undefined
   switch (kind) {
     case 'query':
-      return needsRole(principal, 'read', value.database)
+      return needsRole(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
     // The free space of a file contains deleted rows.
     case 'export':
     case 'pages':
       return needsRole(principal, 'admin', value.database)
     case 'commits':
+      if (value.databases?.length)
+        return needsEach(principal, value.pages ? 'admin' : 'read', value.databases)
       if (value.pages) return needsRole(principal, 'admin', value.database)
       // Without a name, `CommitStream` leaves out the other databases.
       return value.database === '' ? undefined : needsRole(principal, 'read', value.database)
     case 'begin':
-      return needsRole(principal, value.readOnly ? 'read' : 'write', value.database)
+      return (
+        needsRole(principal, value.readOnly ? 'read' : 'write', value.database) ??
+        needsAttached(principal, value.attach)
+      )
     case 'write':
       return (
         authorizeWrite(principal, value.operation) ??
@@ -132,6 +138,22 @@ function needsRole(principal: Principal, role: AccessRole, database: string): Re
     principal,
     role,
     isValidDatabaseName(database) ? `database '${database}'` : 'all databases',
+  )
+}
+
+function needsEach(principal: Principal, role: AccessRole, databases: readonly string[]): Refusal {
+  const lacking = databases.find((database) => !hasRole(principal, role, database))
+  return lacking === undefined ? undefined : needsRole(principal, role, lacking)
+}
+
+function needsAttached(principal: Principal, attach: readonly Attachment[] | undefined): Refusal {
+  return (
+    attach &&
+    needsEach(
+      principal,
+      'read',
+      attach.map(({ database }) => database),
+    )
   )
 }
 

@@ -107,9 +107,14 @@ async function runPragma(text: string, options: RunOptions): Promise<Summary> {
 
 async function read(text: string, options: RunOptions): Promise<Summary> {
   const { session, output, signal } = options
-  const { consistency } = session
+  const { consistency, attach } = session
   const db = await session.db(signal)
-  await using stream = db.stream<SqlValue[]>(text, [], { values: true, consistency, signal })
+  await using stream = db.stream<SqlValue[]>(text, [], {
+    values: true,
+    consistency,
+    attach,
+    signal,
+  })
   const { columns, nodeId, position } = await stream.head()
   const writer = createRowWriter(session.mode, columns, output.width)
   let count = 0

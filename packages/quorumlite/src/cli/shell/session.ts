@@ -1,8 +1,14 @@
-import type { Client, ConsistencyLevel, Database, OpenTransaction } from '@quorumlite/client'
+import type {
+  AttachOptions,
+  Client,
+  ConsistencyLevel,
+  Database,
+  OpenTransaction,
+} from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { OutputMode } from './rendering/output-modes.ts'
 
-export interface SessionOptions {
+export interface SessionOptions extends AttachOptions {
   readonly connect: (signal: AbortSignal) => Promise<Client>
   readonly database: string
   readonly consistency: ConsistencyLevel
@@ -29,6 +35,8 @@ export type TransactionState =
 
 /** The settings, the client and the open transaction of a shell. */
 export class Session {
+  /** For reads outside transactions that can write. */
+  readonly attach: AttachOptions['attach']
   consistency: ConsistencyLevel
   mode: OutputMode
   timer: boolean
@@ -43,7 +51,8 @@ export class Session {
   #client: Client | undefined
   #transaction: TransactionState = { kind: 'none' }
 
-  constructor({ connect, database, consistency, mode, timer, timeoutMs }: SessionOptions) {
+  constructor({ connect, database, attach, consistency, mode, timer, timeoutMs }: SessionOptions) {
+    this.attach = attach
     this.#timeoutMs = timeoutMs
     this.#connect = connect
     this.#database = database
@@ -134,7 +143,7 @@ export class Session {
     const onAbort = (): void => abort.abort(signal.reason)
     signal.addEventListener('abort', onAbort, { once: true })
     try {
-      const { consistency } = this
+      const { consistency, attach } = this
       // A person types the statements.
       const time = { durationMs: Infinity, signal: abort.signal }
       const timeoutMs = this.#timeoutMs
@@ -142,7 +151,7 @@ export class Session {
         readOnly,
         ...time,
         ...(timeoutMs && { timeoutMs }),
-        ...(readOnly && { consistency }),
+        ...(readOnly && { consistency, attach }),
       }
       const transaction = await (await this.db(signal)).begin(options)
       if (this.hadForeignKeysOff) {

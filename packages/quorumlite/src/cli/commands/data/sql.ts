@@ -1,12 +1,13 @@
 import { Option } from '@commander-js/extra-typings'
 import {
+  type AttachOptions,
   connect,
   type ConnectOptions,
   splitStatements,
   type ConsistencyLevel,
 } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
-import { QuorumliteError } from '@quorumlite/wire'
+import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
 import { withPointFlags } from '../../archive-flags.ts'
 import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import {
@@ -15,7 +16,7 @@ import {
   withConnection,
   type ConnectFlags,
 } from '../../connection.ts'
-import { databaseName, oneOf } from '../../parsers.ts'
+import { attachment, databaseName, oneOf } from '../../parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { historyFile } from '../../shell/history.ts'
@@ -25,6 +26,7 @@ import { runShell } from '../../shell/shell.ts'
 
 interface SqlFlags extends ConnectFlags {
   readonly db: string
+  readonly attach?: readonly Attachment[]
   readonly consistency: ConsistencyLevel
   readonly mode: OutputMode
   readonly history: boolean
@@ -43,6 +45,11 @@ error. With --archive it needs no cluster: it reads the database as it was at --
 copy.`)
     .argument('[SQL]')
     .option('--db <NAME>', 'the database', databaseName, 'main')
+    .option(
+      '--attach <ALIAS=NAME>',
+      'reads also see this database, as ALIAS.TABLE; up to 10 times',
+      attachment,
+    )
     .addOption(
       new Option('--consistency <LEVEL>').choices(CONSISTENCY_LEVELS).default('linearizable'),
     )
@@ -59,6 +66,7 @@ copy.`)
         throw usage('--at, --timeline and --database-id need --archive URL')
       }
       if (options.connect) throw usage('give either --archive or --connect')
+      if (options.attach) throw usage('--archive reads one database, and has no --attach')
       const { withPastNode } = await import('../../past-node.ts')
       const settings = { integers: 'mixed', ...(timeoutMs && { timeoutMs }) } as const
       await withPastNode(url, options, io, (target) => run({ ...target, ...settings }))
@@ -73,7 +81,8 @@ async function executeStatement(
 ): Promise<void> {
   await using client = await connect({ ...target, database: options.db })
   const { signal } = io
-  const read = { values: true, consistency: options.consistency, signal } as const
+  const attach = attachOf(options)
+  const read = { values: true, consistency: options.consistency, attach, signal } as const
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
   if (found) {
     const { columns, nodeId, position } = found
@@ -82,12 +91,17 @@ async function executeStatement(
     } else if (columns.length > 0) io.out(table(columns, found, { absent: 'NULL' }))
     return
   }
+  if (attach) throw writeWithAttachments()
   const result = await client.execute(sql, undefined, { values: true, signal })
   const { changes, lastInsertRowid, columns, rows, position } = result
   if (options.json) {
     io.out(toJson({ changes, lastInsertRowid, columns, rows, index: position.index }))
   } else if (columns.length > 0) io.out(table(columns, rows, { absent: 'NULL' }))
   else io.out(`${changes} row${changes === 1 ? '' : 's'} changed`)
+}
+
+function attachOf({ attach }: SqlFlags): AttachOptions['attach'] {
+  return attach && Object.fromEntries(attach.map(({ alias, database }) => [alias, database]))
 }
 
 /** A single reading statement is a query. Everything else is executed by the leader, as one transaction. */
@@ -107,6 +121,7 @@ function openShell(target: ConnectOptions, options: SqlFlags, io: CommandIo): Pr
   return runShell({
     connect: (signal) => connect({ ...target, signal: AbortSignal.any([signal, io.signal]) }),
     database: options.db,
+    attach: attachOf(options),
     consistency: options.consistency,
     mode: options.json ? 'json' : options.mode,
     timeoutMs: options.timeoutMs,

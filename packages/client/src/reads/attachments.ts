@@ -1,0 +1,25 @@
+// The option `attach`, as requests have it.
+
+import { type Attachment, checkAttachments, QuorumliteError } from '@quorumlite/wire'
+import type { AttachOptions } from '../api/options.ts'
+
+/** Undefined if there are none. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+export function toAttachments({ attach }: AttachOptions): readonly Attachment[] | undefined {
+  if (attach === undefined) return undefined
+  const attachments = Object.entries(attach).map(([alias, database]) => ({ alias, database }))
+  checkAttachments(attachments)
+  return attachments.length > 0 ? attachments : undefined
+}
+
+/** Adapters give the same options to a transaction and to its statements. @throws QuorumliteError INVALID_ARGUMENT */
+export function checkAttachedAtBegin(
+  options: object,
+  attached: readonly Attachment[] | undefined,
+): void {
+  const isAttached = ({ alias, database }: Attachment): boolean =>
+    attached?.some((each) => each.alias === alias && each.database === database) ?? false
+  if (toAttachments(options)?.every(isAttached) ?? true) return
+  throw new QuorumliteError('INVALID_ARGUMENT', 'a statement of a transaction cannot attach', {
+    hint: 'Give attach to transaction() or begin(), together with readOnly.',
+  })
+}

@@ -1,0 +1,31 @@
+// Lets one connection read several stores: see wasm/src/sql/attach.c.
+import assert from 'node:assert'
+import { type Connection, WasmConnection } from '../connection/connection.ts'
+import { SQLITE_OK } from '../module/abi.ts'
+import type { AttachableStore } from './page-store.ts'
+
+/**
+ * Makes other stores of its engine readable under their aliases, and pins the committed versions that
+ * all stores of the connection have at one moment, also if another thread publishes meanwhile. The
+ * connection must be new and not writable. It reads these versions until it is closed, which it has
+ * to be after an error. Throws SqliteError, ClosedError.
+ */
+export function attachStores(
+  connection: Connection,
+  attached: readonly { readonly alias: string; readonly store: AttachableStore }[],
+): void {
+  assert(connection instanceof WasmConnection, 'a store has opened the connection')
+  const { exports, heap, interrupts } = connection.runtime
+  const check = (code: number): void => {
+    if (code !== SQLITE_OK) throw connection.error(code)
+  }
+  for (const { alias, store } of attached) {
+    const { handle } = store
+    assert(handle.runtime === connection.runtime, 'one engine has both')
+    const pointers = [connection.usePointer(), handle.usePointer()] as const
+    interrupts.begin()
+    check(exports.ql_conn_attach(...pointers, heap.writeText(alias).address))
+  }
+  interrupts.begin()
+  check(exports.ql_conn_freeze(connection.usePointer()))
+}
