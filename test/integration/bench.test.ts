@@ -38,7 +38,7 @@ test('help lists every suite', () => {
   expect(status).toBe(0)
   const listed = [...out.matchAll(/^ {2}([a-z][\w-]*) {2,}/gm)].map(([, name]) => `${name}.ts`)
   const files = readdirSync(new URL('../../bench/src/suites', import.meta.url))
-  expect(listed.toSorted()).toEqual(files.toSorted())
+  expect(listed.toSorted()).toEqual(files.filter((file) => file.endsWith('.ts')).toSorted())
 })
 
 test('an unknown suite or option ends with exit code 2 and an explanation', () => {

@@ -1,12 +1,13 @@
 import type { Result, Suite } from '../suite.ts'
 import { capture } from './feed/capture.ts'
 import { liveQueries } from './feed/live-queries.ts'
+import { readReplicas } from './feed/read-replicas.ts'
 
 /** Each part is a file in feed/. It starts no cluster unless `--only` selects one of its rows. */
 const PARTS: readonly Suite['run'][] = [
   capture,
   liveQueries,
-  // Read replicas.
+  readReplicas,
 ]
 
 export const feed: Suite = {

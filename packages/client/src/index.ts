@@ -115,6 +115,8 @@ export {
   splitStatements,
   StatementSplitter,
 } from './scripts/statement-splitter.ts'
+export { Deadline } from './timing/deadline.ts'
+export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from './transactions/running-function.ts'
 export { TransactionGuard } from './transactions/transaction-guard.ts'
 export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'

@@ -74,13 +74,13 @@ const CLIENTS = new WeakMap<ClientContext, RemoteClient>()
 /** The client, which is also its default database. */
 export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
-  readonly #closeBegun: Deadline
+  readonly closeBegun: Deadline
   #closing: Promise<void> | undefined
 
   constructor(database: string, options: RemoteClientOptions) {
     super(database, options)
     this.#options = options
-    this.#closeBegun = new Deadline({ clock: options.clock })
+    this.closeBegun = new Deadline({ clock: options.clock })
     CLIENTS.set(options, this)
   }
 
@@ -260,20 +260,20 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const reads = this.context.reads.inBackground()
     const transactions = this.context.transactions.withReads(reads)
     const context = { ...this.context, reads, transactions }
+    const feed = { ...this.#feedContext(), reads }
     return {
       database: (name) => new RemoteDatabase(name, context),
       notices: (options) =>
-        openCommitStream(
-          { ...this.#feedContext(), reads },
-          { ...options, pages: false },
-        ) as CommitStream<CommitNotice>,
+        openCommitStream(feed, { ...options, pages: false }) as CommitStream<CommitNotice>,
+      commits: (options) => openCommitStream(feed, options) as CommitStream,
+      pages: (options) => openPageStream(feed, options),
     }
   }
 
   #feedContext(): FeedContext {
     const { reads, router, topology } = this.#options
     const timeoutsOf: FeedContext['timeoutsOf'] = (options) => this.streamTimeouts(options)
-    return { reads, router, topology, timeoutsOf, closing: this.#closeBegun }
+    return { reads, router, topology, timeoutsOf, closing: this.closeBegun }
   }
 
   /** One attempt at one member. */
@@ -298,7 +298,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async #close(drainMs: number): Promise<void> {
     const { calls, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
-    this.#closeBegun.end(reason)
+    this.closeBegun.end(reason)
     await calls.close(reason, drainMs)
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())
@@ -359,12 +359,16 @@ export function accessRequestsOf(
 export interface BackgroundReads {
   database(name: string): Database
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
+  commits(options: Omit<CommitStreamOptions, 'pages'>): CommitStream
+  pages(options: PageStreamOptions): PageStream
 }
 
 /** The client of a database, with its settings. */
 export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
   readonly client: Client
   readonly background: BackgroundReads
+  /** Ends when the client begins to close. */
+  readonly closing: Deadline
 }
 
 /**
@@ -380,7 +384,14 @@ export function originOf(database: Database): DatabaseOrigin {
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
   const { clock, integers, timeoutMs } = context
-  return { client, background: client.background(), clock, integers, timeoutMs }
+  return {
+    client,
+    background: client.background(),
+    closing: client.closeBegun,
+    clock,
+    integers,
+    timeoutMs,
+  }
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

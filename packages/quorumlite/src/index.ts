@@ -208,4 +208,10 @@ export {
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
 export type { HttpOptions } from './node-gateway.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
+export { openReadReplica } from './read-replica/open-read-replica.ts'
+export type {
+  ReadReplica,
+  ReadReplicaOptions,
+  ReadReplicaProgress,
+} from './read-replica/read-replica.ts'
 export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'

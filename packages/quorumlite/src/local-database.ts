@@ -79,11 +79,16 @@ export interface LocalDatabaseOptions {
   readonly assertReadable?: () => void
 }
 
-export function createLocalDatabase(options: LocalDatabaseOptions): LocalDatabase {
+export interface ConnectedLocalDatabase extends LocalDatabase {
+  /** Closes its idle connections and forgets them, since even a closed one refers to the memory of its engine. */
+  disconnect(): void
+}
+
+export function createLocalDatabase(options: LocalDatabaseOptions): ConnectedLocalDatabase {
   return new NodeLocalDatabase(options)
 }
 
-class NodeLocalDatabase implements LocalDatabase {
+class NodeLocalDatabase implements ConnectedLocalDatabase {
   readonly waitFor: LocalDatabase['waitFor']
   readonly integers: { readonly integers: IntegerMode }
   readonly #name: string
@@ -149,6 +154,12 @@ class NodeLocalDatabase implements LocalDatabase {
     return openWaSqlite(this.#databases, this.#name, this.#assertReadable)
   }
 
+  disconnect(): void {
+    this.#connection?.[Symbol.dispose]()
+    this.#connection = undefined
+    this.#cursors.closeIdle()
+  }
+
   /** Reads from the open snapshot; without one, from a snapshot of its own. */
   openCursor(sql: string, params: SqlParameters): LocalCursor {
     const { integers } = this.integers
@@ -172,9 +183,7 @@ class NodeLocalDatabase implements LocalDatabase {
       if (!isGone(error)) throw readError(error, sql)
       if (this.#isInSnapshot) throw snapshotGone(error)
     }
-    this.#connection?.[Symbol.dispose]()
-    this.#connection = undefined
-    this.#cursors.closeIdle()
+    this.disconnect()
     try {
       return attempt()
     } catch (error) {
@@ -188,8 +197,8 @@ class NodeLocalDatabase implements LocalDatabase {
 class NodeLocalStatement<T> implements LocalStatement<T> {
   readonly sql: string
   readonly #database: NodeLocalDatabase
-  #connection: Connection | undefined
-  #statement: Statement | undefined
+  /** Weak, so that a statement which is not used again keeps no engine in memory. */
+  readonly #compiled = new WeakMap<Connection, Statement>()
 
   constructor(database: NodeLocalDatabase, sql: string) {
     this.#database = database
@@ -229,14 +238,13 @@ class NodeLocalStatement<T> implements LocalStatement<T> {
   }
 
   #on(connection: Connection): Statement {
-    if (this.#connection === connection && this.#statement) {
-      if (this.#statement.kind !== 'describes-schema') return this.#statement
-      this.#statement[Symbol.dispose]()
-    }
-    this.#statement = connection.prepare(this.sql).statement
-    this.#connection = connection
-    if (this.#statement) return this.#statement
-    throw new QuorumliteError('INVALID_ARGUMENT', 'the text has no statement')
+    const known = this.#compiled.get(connection)
+    if (known && known.kind !== 'describes-schema') return known
+    known?.[Symbol.dispose]()
+    const { statement } = connection.prepare(this.sql)
+    if (!statement) throw new QuorumliteError('INVALID_ARGUMENT', 'the text has no statement')
+    this.#compiled.set(connection, statement)
+    return statement
   }
 }
 

@@ -9,8 +9,13 @@ export interface CommitStreamOptions {
    * before its first event was requested.
    */
   readonly after?: LogPosition | undefined
-  /** Only the databases that have or had this name, and their drafts. It need not exist. Default: all. */
-  readonly database?: string | undefined
+  /** Only the databases that have or had this name, or one of these, and their drafts. They need not exist. Default: all. */
+  readonly database?: string | readonly string[] | undefined
+  /**
+   * Sends a `progress` within a few milliseconds after any entry of the log, also one that has no event in this
+   * stream. Default: false, about once a second.
+   */
+  readonly promptProgress?: boolean
   /**
    * True (default): {@link CommitEvent}s. They need the role `admin` for `database`, or without it
    * for all databases, because pages contain deleted rows. False: {@link CommitNotice}s, of the

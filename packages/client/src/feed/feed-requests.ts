@@ -3,8 +3,10 @@
 import {
   checkDatabaseName,
   checkOption,
+  type CommitsRequest,
   type ErrorCode,
   type LogPosition,
+  OptionError,
   QuorumliteError,
   rule,
 } from '@quorumlite/wire'
@@ -48,13 +50,14 @@ const SINCE_RULE = rule.where(
 
 export function openCommitStream(
   context: FeedContext,
-  { after, database, pages = true, onResume, ...call }: CommitStreamOptions,
+  { after, database, pages = true, promptProgress = false, onResume, ...call }: CommitStreamOptions,
 ): RemoteCommitStream {
   const timeouts = context.timeoutsOf(call)
   checkOption('after', after, POSITION_RULE)
   checkOption('pages', pages, rule.boolean)
   checkOption('onResume', onResume, rule.callback)
-  if (database !== undefined) checkDatabaseName(database)
+  checkOption('promptProgress', promptProgress, rule.boolean)
+  const selection = { ...selectDatabases(database), promptProgress }
   const { reads, router } = context
   const { readFrom, window = STREAM_WINDOW } = call
   const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, attempt) => {
@@ -73,7 +76,7 @@ export function openCommitStream(
       openScope,
       body: {
         kind: 'commits',
-        value: { after: position, database: database ?? '', pages, window },
+        value: { after: position, ...selection, pages, window },
       },
       window,
       tryNodes,
@@ -116,6 +119,16 @@ export function openPageStream(
     createDecoder: () => (body) => expectAnswer(body, 'pagesChunk'),
   })
   return new RemotePageStream(chunks, (position) => reads.observe(position))
+}
+
+function selectDatabases(
+  names: CommitStreamOptions['database'],
+): Pick<CommitsRequest, 'database' | 'databases'> {
+  if (names === undefined) return { database: '' }
+  const databases = [names].flat()
+  for (const name of databases) checkDatabaseName(name)
+  if (databases.length === 0) throw new OptionError('database', 'must name a database')
+  return databases.length === 1 ? { database: databases[0]! } : { database: '', databases }
 }
 
 /** Tries one preferred node, and then all. */

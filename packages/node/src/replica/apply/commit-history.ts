@@ -36,6 +36,9 @@ export interface Detail {
 
 type Log = Pick<GroupStorage, 'firstIndex' | 'lastIndex' | 'entries'>
 
+/** For `onNext`. No database has this name. */
+export const ANY_ENTRY = '(any entry)'
+
 /** Numbers for each effect: index, term, time, database id, sequence. */
 const FIELDS = 5
 /** Effects that are added between two checks of what the log has dropped. */
@@ -107,6 +110,7 @@ export class CommitHistory {
   /** Called after each applied entry. An entry has at most one effect. */
   record(entry: Entry, payload: EntryPayload | undefined, result: ApplyResult): void {
     this.#lastIndex = entry.index
+    if (this.#listeners.has(ANY_ENTRY)) this.#notify(ANY_ENTRY)
     const ended = this.#drafts.size > 0 ? this.#takeEndedDrafts() : undefined
     const confirmed = this.#provisional.size > 0 ? this.#takeConfirmed() : undefined
     const confirms = confirmed !== undefined
@@ -165,7 +169,7 @@ export class CommitHistory {
 
   /**
    * Calls `listener` once, while the next effect is added: of the database with this name, if it is
-   * not empty. Returns a function that removes it.
+   * not empty. With `ANY_ENTRY`, while the next entry is applied. Returns a function that removes it.
    */
   onNext(listener: () => void, name: string = ''): () => void {
     const listeners = this.#listeners.get(name) ?? new Set()

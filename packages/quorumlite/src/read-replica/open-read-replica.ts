@@ -1,0 +1,85 @@
+import { type Client, type OperationOptions, originOf } from '@quorumlite/client'
+import { importFunctions, inspectFunctions, NODE_RULES } from '@quorumlite/node'
+import { checkDatabaseName, checkOptions, type LogPosition, rule } from '@quorumlite/wire'
+import { createLocalDatabase } from '../local-database.ts'
+import { DatabaseCopy } from './database-copy.ts'
+import type { ReadReplica, ReadReplicaOptions } from './read-replica.ts'
+import { Replicator } from './replicator.ts'
+
+const GIB = 2 ** 30
+const STALENESS_MS = 10_000
+const TIME_LIMIT_MS = 1_000
+const OPEN_TIMEOUT_MS = 60_000
+
+const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
+  maxStalenessMs: rule.number(100),
+  bytesMax: rule.integer(1, 3 * GIB),
+  timeLimitMs: rule.number(1),
+  integers: rule.oneOf('number', 'bigint', 'mixed'),
+  functions: NODE_RULES.functions,
+  onProgress: rule.callback,
+  timeoutMs: rule.number(1),
+  signal: rule.signal,
+})
+
+/**
+ * Copies a database into the memory of this process, and keeps it current: see docs/read-replicas.md.
+ * Resolves when it has all writes that were acknowledged before the call. The process needs no node
+ * and no disk. Writes go through the client.
+ *
+ * It needs the role `admin` for the database, because its pages contain deleted rows. All replicas of
+ * a client share one stream of commits.
+ *
+ * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`, TIMEOUT,
+ * ABORTED, INVALID_ARGUMENT, INVALID_NAME; UPGRADE_REQUIRED from a node of release 0.2
+ * @example
+ * await using replica = await openReadReplica(client, 'shop')
+ * const { position } = await client.database('shop').execute('update item set price = 5 where id = 1')
+ * await replica.waitFor(position)
+ * const item = replica.get('select * from item where id = ?', [1])
+ */
+export async function openReadReplica(
+  client: Client,
+  name: string,
+  options: ReadReplicaOptions = {},
+): Promise<ReadReplica> {
+  const origin = originOf(client)
+  checkDatabaseName(name)
+  checkOptions(options, OPTIONS_RULE)
+  const { bytesMax = GIB, timeLimitMs = TIME_LIMIT_MS, integers = origin.integers } = options
+  const { maxStalenessMs = STALENESS_MS, timeoutMs = OPEN_TIMEOUT_MS, signal, onProgress } = options
+  const module = options.functions === undefined ? undefined : inspectFunctions(options.functions)
+  const functions = await importFunctions(await module)
+  const onDiscarded = (): void => local.disconnect()
+  const copy = new DatabaseCopy({ name, bytesMax, timeLimitMs, functions, onDiscarded })
+  const replicator = new Replicator(origin, copy, maxStalenessMs)
+  const local = createLocalDatabase({
+    name,
+    databases: copy,
+    integers,
+    assertReadable: () => replicator.assertReadable(),
+    waitFor: (position, call) => replicator.waitFor(position, call),
+  })
+  await replicator.open({ timeoutMs, signal, onProgress })
+
+  const close = async (): Promise<void> => replicator.close()
+  return {
+    name,
+    failed: replicator.failed,
+    get position(): LogPosition {
+      return replicator.position
+    },
+    get lagMs(): number {
+      return replicator.lagMs
+    },
+    query: local.query.bind(local),
+    get: local.get.bind(local),
+    prepare: local.prepare.bind(local),
+    snapshot: local.snapshot.bind(local),
+    waSqlite: local.waSqlite.bind(local),
+    waitFor: local.waitFor.bind(local),
+    sync: (call?: OperationOptions) => replicator.sync(call),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}

@@ -1,0 +1,338 @@
+import {
+  checkCallOptions,
+  type Client,
+  type CommitEvent,
+  type DatabaseOrigin,
+  Deadline,
+  type OperationOptions,
+  type PageBatch,
+  type PageStream,
+  Semaphore,
+  StreamError,
+} from '@quorumlite/client'
+import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
+import { type ErrorCode, type LogPosition, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { type DatabaseCopy, notFound } from './database-copy.ts'
+import { LeaderProbe, type Probe } from './leader-probe.ts'
+import type { ReadReplicaOptions } from './read-replica.ts'
+import { type Follower, isSameTimeline, SharedCommits } from './shared-commits.ts'
+
+type LoadOptions = Pick<ReadReplicaOptions, 'onProgress'> & { readonly timeoutMs: number }
+
+/** What the replicas of one client share. */
+interface Shared {
+  readonly commits: SharedCommits
+  readonly probe: LeaderProbe
+  readonly loads: Semaphore
+}
+
+const SHARED = new WeakMap<Client, Shared>()
+/** Half of the streams of pages that a node allows a client. */
+const LOADS_MAX = 4
+const RELOAD: LoadOptions = { timeoutMs: 60_000 }
+const PROBE_INTERVAL_MS = 1_000
+/** Probes that a replica has not reached yet. */
+const AHEAD_MAX = 64
+const RETRY_FIRST_MS = 50
+const RETRY_MAX_MS = 10_000
+/** Streams of pages that may break while a replica opens. */
+const OPEN_ATTEMPTS = 5
+/** Trying again would not help, or is not wanted. */
+const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
+  'CANCELLED',
+  'MEMORY_LOW',
+  'PERMISSION_DENIED',
+  'AUTHENTICATION_FAILED',
+  'WRONG_CLUSTER',
+])
+
+/**
+ * Keeps a copy current, and knows how current it is. It loads pages, and then follows commits. Whatever
+ * ends that, it continues with a load: of the changed pages, or of all if the copy cannot be trusted.
+ */
+export class Replicator implements Follower {
+  readonly name: string
+  readonly failed: Promise<QuorumliteError>
+  position: LogPosition = { group: 0, timelineId: new Uint8Array(0), index: 0 }
+  readonly #origin: DatabaseOrigin
+  readonly #copy: DatabaseCopy
+  readonly #maxStalenessMs: number
+  readonly #shared: Shared
+  /** Ends with the reason for which nothing can be read any more. */
+  readonly #lifetime: Deadline
+  readonly #waiters = new Set<() => void>()
+  /** The newest probe whose position the copy has. */
+  #reached: Pick<Probe, 'number' | 'atMs'> = { number: 0, atMs: -Infinity }
+  #ahead: Probe[] = []
+  /** Why it does not follow at the moment. */
+  #error: unknown
+  #isClosed = false
+
+  constructor(origin: DatabaseOrigin, copy: DatabaseCopy, maxStalenessMs: number) {
+    this.name = copy.name
+    this.#origin = origin
+    this.#copy = copy
+    this.#maxStalenessMs = maxStalenessMs
+    this.#shared = sharedOf(origin)
+    this.#lifetime = new Deadline({ clock: origin.clock, parent: origin.closing })
+    this.#lifetime.onEnd(() => copy.close())
+    this.failed = new Promise((resolve) => {
+      this.#lifetime.onEnd(() => this.#isClosed || resolve(this.#lifetime.reason!))
+    })
+  }
+
+  get ids(): number[] {
+    const { databaseId, draftIds } = this.#copy
+    return databaseId === undefined ? [] : [databaseId, ...draftIds]
+  }
+
+  get lagMs(): number {
+    return this.#origin.clock.nowMs() - this.#reached.atMs
+  }
+
+  /** Leaves nothing behind if it fails. */
+  async open({
+    signal,
+    ...options
+  }: LoadOptions & Pick<ReadReplicaOptions, 'signal'>): Promise<void> {
+    try {
+      using scope = new Deadline({ clock: this.#origin.clock, signal, parent: this.#lifetime })
+      await this.#loadFirst(scope, options)
+      scope.throwIfEnded()
+      if (!this.#copy.exists) throw notFound(this.name)
+      const intervalMs = Math.min(PROBE_INTERVAL_MS, this.#maxStalenessMs / 4)
+      const onProbe = (probe: Probe): void => this.#onProbe(probe)
+      this.#lifetime.onEnd(this.#shared.probe.subscribe({ intervalMs, onProbe }))
+      void this.#run()
+      await this.sync({ timeoutMs: options.timeoutMs, ...(signal && { signal }) })
+    } catch (error) {
+      this.close()
+      throw error instanceof PageStoreError ? toLoadError(error, this.name) : error
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#lifetime.end(new QuorumliteError('CLOSED', `the replica of '${this.name}' was closed`))
+  }
+
+  assertReadable(): void {
+    if (!this.#copy.isLoaded) throw this.#lifetime.reason?.copy() ?? this.#reloading()
+    if (this.lagMs > this.#maxStalenessMs) throw this.#stale()
+    if (!this.#copy.exists) throw notFound(this.name)
+  }
+
+  async waitFor(given: LogPosition | undefined, options: OperationOptions = {}): Promise<void> {
+    const { client } = this.#origin
+    const position = given ?? client.position ?? this.position
+    checkCallOptions({ position })
+    checkCallOptions(options)
+    // The result of a call that has needed no node.
+    if (position.index === 0) return this.#until(() => true, options)
+    // Either of the two may be from before a recovery. The nodes know which.
+    if (!isSameTimeline(position, this.position)) await client.waitFor(position, options)
+    let wasOnTimeline = false
+    await this.#until(() => {
+      const isOnTimeline = isSameTimeline(position, this.position)
+      wasOnTimeline ||= isOnTimeline
+      return isOnTimeline ? position.index <= this.position.index : wasOnTimeline
+    }, options)
+    if (isSameTimeline(position, this.position)) return
+    throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
+  }
+
+  async sync(options: OperationOptions = {}): Promise<void> {
+    checkCallOptions(options)
+    const number = this.#shared.probe.request()
+    await this.#until(() => this.#reached.number >= number, options)
+  }
+
+  apply(event: CommitEvent): void {
+    if (this.#copy.apply(event)) return this.advance(event.position)
+    throw new QuorumliteError('UNAVAILABLE', 'the database was created as a copy of another')
+  }
+
+  advance(position: LogPosition): void {
+    this.position = position
+    this.#error = undefined
+    while (this.#ahead[0] && this.#has(this.#ahead[0].position))
+      this.#reached = this.#ahead.shift()!
+    for (const check of this.#waiters) check()
+  }
+
+  async #run(): Promise<void> {
+    const lifetime = this.#lifetime
+    const { clock } = this.#origin
+    for (let pauseMs = 0; !lifetime.reason;) {
+      const startedMs = clock.nowMs()
+      // The stream serves several databases, and its error may be about another one. The load tells.
+      await this.#shared.commits.follow(this, lifetime).catch((error: unknown) => {
+        if (codeOf(error) === 'PERMISSION_DENIED') this.#error = error
+        else this.#onError(error)
+      })
+      if (clock.nowMs() - startedMs > RETRY_MAX_MS) pauseMs = 0
+      for (let isLoaded = false; !isLoaded && !lifetime.reason;) {
+        try {
+          await lifetime.sleep(pauseMs)
+          pauseMs = Math.min(2 * pauseMs || RETRY_FIRST_MS, RETRY_MAX_MS)
+          await this.#load(lifetime, RELOAD)
+          isLoaded = true
+        } catch (error) {
+          const isTooLarge = !this.#copy.isLoaded && isOutOfMemory(error)
+          this.#onError(isTooLarge ? toLoadError(error, this.name) : error)
+        }
+      }
+    }
+  }
+
+  #onError(error: unknown): void {
+    this.#error = error
+    const code = codeOf(error)
+    if (code === undefined || code === 'TIMELINE_CHANGED') this.#copy.close()
+    const isOfCopy = error instanceof PageStoreError || error instanceof ClosedError
+    if (this.#lifetime.reason || isOfCopy || (code && !FINAL_CODES.has(code))) return
+    const reason = code
+      ? (error as QuorumliteError)
+      : new QuorumliteError('INTERNAL', `the replica has failed: ${String(error)}`, {
+          cause: error,
+        })
+    this.#lifetime.end(reason)
+  }
+
+  /** The driver tries other nodes until one has sent the catalog. After that, its stream cannot move. */
+  async #loadFirst(scope: Deadline, options: LoadOptions): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#load(scope, options)
+      } catch (error) {
+        const cause = error instanceof StreamError ? error.cause : undefined
+        const isLost =
+          cause instanceof QuorumliteError && cause.retryable && cause.code !== 'TIMEOUT'
+        if (!isLost || attempt === OPEN_ATTEMPTS) throw error
+      }
+    }
+  }
+
+  #load(scope: Deadline, { timeoutMs, onProgress }: LoadOptions): Promise<void> {
+    const copy = this.#copy
+    return this.#shared.loads.run(async () => {
+      if (!copy.isLoaded) copy.close()
+      const { databaseId } = copy
+      const { position } = this
+      const since = databaseId !== undefined && new Map([[databaseId, position.index]])
+      const changed =
+        since && ({ since, unlisted: 'all', consistency: 'session', position } as const)
+      const options = { database: this.name, timeoutMs, ...changed }
+      await using stream = this.#origin.background.pages(options)
+      const unsubscribe = scope.onEnd(() => void stream.close())
+      try {
+        scope.throwIfEnded()
+        const catalog = await stream.catalog()
+        await copy.load(catalog, reporting(stream, onProgress), () =>
+          this.advance(catalog.position),
+        )
+      } catch (error) {
+        throw scope.reason ?? explainRefusal(error, this.name)
+      } finally {
+        unsubscribe()
+        // It may have been closed while its engine started.
+        if (this.#lifetime.reason) copy.close()
+      }
+    }, scope)
+  }
+
+  #onProbe(probe: Probe): void {
+    if (this.#ahead.length === AHEAD_MAX) this.#ahead.pop()
+    // Those of an earlier timeline will never be reached.
+    this.#ahead = this.#ahead.filter(({ position }) => isSameTimeline(position, probe.position))
+    this.#ahead.push(probe)
+    if (this.#has(this.#ahead[0]!.position)) this.advance(this.position)
+  }
+
+  #has(position: LogPosition): boolean {
+    return position.index <= this.position.index && isSameTimeline(position, this.position)
+  }
+
+  /** Also waits until reads do not throw STALE or UNAVAILABLE. */
+  async #until(isReached: () => boolean, options: OperationOptions): Promise<void> {
+    const isDone = (): boolean =>
+      isReached() && this.#copy.isLoaded && this.lagMs <= this.#maxStalenessMs
+    if (isDone()) return
+    const { clock, timeoutMs: byDefault } = this.#origin
+    const { timeoutMs = byDefault, signal } = options
+    using deadline = new Deadline({ clock, timeoutMs, signal, parent: this.#lifetime })
+    let check!: () => void
+    const done = new Promise<void>((resolve) => (check = () => void (isDone() && resolve())))
+    this.#waiters.add(check)
+    try {
+      await deadline.race(done)
+    } catch {
+      deadline.throwIfEnded(deadline.reason?.code === 'TIMEOUT' ? this.#cause : undefined)
+    } finally {
+      this.#waiters.delete(check)
+    }
+  }
+
+  get #cause(): unknown {
+    return this.#error ?? this.#shared.probe.error
+  }
+
+  #stale(): QuorumliteError {
+    const message = `the replica of '${this.name}' may lack the writes of the last ${Math.round(this.lagMs)} ms, more than the ${this.#maxStalenessMs} ms allowed`
+    const hint =
+      'It catches up by itself when it reaches a majority, and the event loop is not blocked. Wait with sync(), or raise maxStalenessMs.'
+    return new QuorumliteError('STALE', message, { hint, cause: this.#cause })
+  }
+
+  #reloading(): QuorumliteError {
+    const message = `the replica of '${this.name}' has discarded its pages, and loads them again`
+    const hint = 'Wait with sync(), or read with query() meanwhile.'
+    return new QuorumliteError('UNAVAILABLE', message, { hint, cause: this.#cause })
+  }
+}
+
+function sharedOf(origin: DatabaseOrigin): Shared {
+  const shared = SHARED.get(origin.client) ?? {
+    commits: new SharedCommits(origin),
+    probe: new LeaderProbe(origin),
+    loads: new Semaphore(LOADS_MAX),
+  }
+  SHARED.set(origin.client, shared)
+  return shared
+}
+
+async function* reporting(
+  stream: PageStream,
+  onProgress: LoadOptions['onProgress'],
+): AsyncGenerator<PageBatch> {
+  const { databases } = await stream.catalog()
+  const bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
+  let bytes = 0
+  for await (const batch of stream) {
+    yield batch
+    bytes += batch.holes.reduce((sum, { count }) => sum + count, batch.pages.length) * PAGE_BYTES
+    onProgress?.({ bytes, bytesTotal })
+  }
+}
+
+function codeOf(error: unknown): ErrorCode | undefined {
+  return error instanceof QuorumliteError ? error.code : undefined
+}
+
+function isOutOfMemory(error: unknown): error is PageStoreError {
+  return error instanceof PageStoreError && error.code === 'NO_MEMORY'
+}
+
+function explainRefusal(cause: unknown, name: string): unknown {
+  if (codeOf(cause) !== 'PERMISSION_DENIED') return cause
+  const message = `a replica of '${name}' needs the role 'admin' for it, because its pages contain deleted rows: ${(cause as Error).message}`
+  return new QuorumliteError('PERMISSION_DENIED', message, { cause })
+}
+
+function toLoadError(cause: PageStoreError, name: string): QuorumliteError {
+  const message = `the replica of '${name}' could not be loaded: ${cause.message}`
+  if (cause.code !== 'NO_MEMORY')
+    return new QuorumliteError('DIVERGED', message, { cause, hint: 'Open it again.' })
+  const hint = 'Give the process more memory, or read this database with query().'
+  return new QuorumliteError('MEMORY_LOW', message, { cause, hint })
+}

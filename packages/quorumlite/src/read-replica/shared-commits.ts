@@ -1,0 +1,159 @@
+import type { CommitEvent, CommitStream, DatabaseOrigin, Deadline } from '@quorumlite/client'
+import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
+
+/** A copy of one database that gets its commits. */
+export interface Follower {
+  readonly name: string
+  readonly position: LogPosition
+  /** Of its database and the drafts of that. */
+  readonly ids: readonly number[]
+  /** Called with the events of its name after `position`. If it throws, `follow` ends. */
+  apply(event: CommitEvent): void
+  /** It has had all its events up to this position, which is after `position`. */
+  advance(position: LogPosition): void
+}
+
+interface Member {
+  readonly follower: Follower
+  readonly reject: (error: unknown) => void
+}
+
+/**
+ * One stream of commits for all replicas of a client: a node allows few streams, and each of them scans
+ * its whole log. When a replica comes or goes, the stream is opened again after the oldest position.
+ * The other replicas skip what they have.
+ */
+export class SharedCommits {
+  readonly #reads: DatabaseOrigin['background']
+  /** In the order in which they have joined. */
+  readonly #members = new Set<Member>()
+  #stream: CommitStream | undefined
+  #hasCaughtUp = false
+  #isOutdated = false
+  #isRunning = false
+
+  constructor({ background }: DatabaseOrigin) {
+    this.#reads = background
+  }
+
+  /** @throws the reason of `scope`, the error of `apply`, or that of the stream */
+  async follow(follower: Follower, scope: Deadline): Promise<never> {
+    scope.throwIfEnded()
+    let member!: Member
+    const ended = new Promise<never>((_resolve, reject) => (member = { follower, reject }))
+    const unsubscribe = scope.onEnd(() => this.#remove(member, scope.reason))
+    this.#members.add(member)
+    this.#onMembersChanged()
+    if (!this.#isRunning) void this.#run()
+    return ended.finally(unsubscribe)
+  }
+
+  #remove(member: Member, error: unknown): void {
+    if (!this.#members.delete(member)) return
+    member.reject(error)
+    this.#onMembersChanged()
+  }
+
+  /** A stream catches up before it is replaced. Otherwise replicas that keep opening would starve the others. */
+  #onMembersChanged(): void {
+    this.#isOutdated = true
+    if (this.#hasCaughtUp || this.#members.size === 0) void this.#stream?.close()
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    while (this.#members.size > 0) {
+      const { position: newest } = [...this.#members].at(-1)!.follower
+      for (const member of this.#members) {
+        if (isSameTimeline(member.follower.position, newest)) continue
+        this.#remove(member, new QuorumliteError('TIMELINE_CHANGED', 'the cluster was recovered'))
+      }
+      await this.#serve([...this.#members])
+    }
+    this.#stream = undefined
+    this.#isRunning = false
+  }
+
+  async #serve(members: readonly Member[]): Promise<void> {
+    const routes = new Routes(members)
+    const after = members
+      .map(({ follower }) => follower.position)
+      .reduce((a, b) => (a.index <= b.index ? a : b))
+    let last = after
+    this.#hasCaughtUp = this.#isOutdated = false
+    try {
+      const options = { after, database: routes.names, promptProgress: true, timeoutMs: Infinity }
+      this.#stream = this.#reads.commits(options)
+      for await (const event of this.#stream) {
+        last = event.position
+        for (const member of routes.of(event)) this.#deliver(member, event)
+        if (event.kind !== 'progress') continue
+        this.#advance(members, last)
+        this.#hasCaughtUp = true
+        if (this.#isOutdated) break
+      }
+      this.#advance(members, last)
+    } catch (error) {
+      this.#advance(members, last)
+      // The nodes may still have what those further on need.
+      const isTooOld = error instanceof QuorumliteError && error.code === 'POSITION_TOO_OLD'
+      for (const member of members)
+        if (!isTooOld || member.follower.position.index <= last.index) this.#remove(member, error)
+    }
+  }
+
+  #deliver(member: Member, event: CommitEvent): void {
+    if (!this.#needs(member, event.position)) return
+    try {
+      member.follower.apply(event)
+    } catch (error) {
+      this.#remove(member, error)
+    }
+  }
+
+  #advance(members: readonly Member[], position: LogPosition): void {
+    for (const member of members)
+      if (this.#needs(member, position)) member.follower.advance(position)
+  }
+
+  #needs(member: Member, { index }: LogPosition): boolean {
+    return member.follower.position.index < index && this.#members.has(member)
+  }
+}
+
+/** Finds the members that an event is about. Commits name only an id. */
+class Routes {
+  readonly #members = new Map<string, Member[]>()
+  readonly #names = new Map<number, string>()
+
+  constructor(members: readonly Member[]) {
+    for (const member of members) {
+      const { name, ids } = member.follower
+      this.#members.set(name, [...(this.#members.get(name) ?? []), member])
+      for (const id of ids) this.#names.set(id, name)
+    }
+  }
+
+  get names(): string[] {
+    return [...this.#members.keys()]
+  }
+
+  /** Called for all events, in their order. */
+  of(event: CommitEvent): readonly Member[] {
+    if (event.kind === 'commit') return this.#ofId(event.databaseId)
+    if (event.kind === 'discarded')
+      return [...new Set(event.draftIds.flatMap((id) => this.#ofId(id)))]
+    if (event.kind === 'progress' || !event.database) return []
+    const { id, name, draftOf } = event.database
+    this.#names.set(id, draftOf === undefined ? name : (this.#names.get(draftOf) ?? ''))
+    return this.#ofId(id)
+  }
+
+  #ofId(id: number): readonly Member[] {
+    return this.#members.get(this.#names.get(id) ?? '') ?? []
+  }
+}
+
+export function isSameTimeline(a: LogPosition, b: LogPosition): boolean {
+  return a.timelineId === b.timelineId || Buffer.compare(a.timelineId, b.timelineId) === 0
+}
