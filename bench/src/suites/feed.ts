@@ -1,5 +1,6 @@
 import type { Result, Suite } from '../suite.ts'
 import { capture } from './feed/capture.ts'
+import { duckDB } from './feed/duckdb.ts'
 import { liveQueries } from './feed/live-queries.ts'
 import { readReplicas } from './feed/read-replicas.ts'
 
@@ -8,6 +9,7 @@ const PARTS: readonly Suite['run'][] = [
   capture,
   liveQueries,
   readReplicas,
+  duckDB,
 ]
 
 export const feed: Suite = {

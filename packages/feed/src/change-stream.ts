@@ -30,6 +30,11 @@ export interface ChangesOptions {
    * Default: `bigint` if the client has that setting, otherwise `mixed`.
    */
   readonly integers?: 'mixed' | 'bigint' | undefined
+  /**
+   * True: each value is exactly what SQLite has. All integers are bigints, and text that is not valid
+   * UTF-8 is an `InvalidText` instead of a string with U+FFFD. `toChangeset` needs it. Default: false.
+   */
+  readonly lossless?: boolean | undefined
   /** The node that is read from. Default: as for queries. */
   readonly readFrom?: ReadFrom | undefined
   /**
@@ -59,6 +64,7 @@ const RULES: OptionRules<ChangesOptions> = {
   reloadRows: rule.boolean,
   snapshotRows: rule.integer(1, 1_000_000),
   integers: rule.oneOf('mixed', 'bigint'),
+  lossless: rule.boolean,
   readFrom: rule.where(
     "a node id, 'leader' or 'any'",
     (it) => it === 'leader' || it === 'any' || rule.integer(1).accepts(it),
@@ -109,7 +115,8 @@ class FeedStream implements ChangeStream {
       after,
       exactlyOnce,
       reloadRows,
-      integers,
+      integers: options.lossless ? 'bigint' : integers,
+      lossless: options.lossless,
       snapshotRows: options.snapshotRows,
     })
     signal.addEventListener('abort', () => this.#reader[Symbol.dispose]())

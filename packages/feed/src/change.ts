@@ -29,6 +29,8 @@ export interface ChangeBatch {
   readonly consistent: boolean
   /** A read with this `position` and `session` consistency sees these changes, and maybe later ones. */
   readonly position: LogPosition
+  /** Set if it was read with the option `lossless`. */
+  readonly lossless?: true
 }
 
 export type Change = RowChange | SchemaChange | ReloadChange | ResetChange
@@ -104,7 +106,7 @@ export interface ResetChange {
   readonly op: 'reset'
   /** The captured tables. */
   readonly tables: readonly TableInfo[]
-  /** These tables with their indexes and triggers, and the views if all tables are captured, in an order in which they can be created. */
+  /** These tables with their indexes and triggers, and the views and virtual tables if all tables are captured, in an order in which they can be created. */
   readonly schema: readonly SchemaObject[]
 }
 

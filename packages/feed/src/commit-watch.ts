@@ -32,6 +32,9 @@ export interface CommitSubscription extends Disposable {
 /** A new stream continues after these. */
 const GAP_CODES: ReadonlySet<ErrorCode> = new Set(['POSITION_TOO_OLD', 'TIMELINE_CHANGED'])
 
+/** No database has this name. */
+const ALL = '*'
+
 const watches = new WeakMap<Client, CommitWatch>()
 
 /**
@@ -39,11 +42,20 @@ const watches = new WeakMap<Client, CommitWatch>()
  * first read: each commit that the read lacks is then followed by a `notice` or a `gap`.
  */
 export function watchCommits(db: Database, listener: CommitListener): CommitSubscription {
+  return watchOf(db).add(db.name, listener)
+}
+
+/** As `watchCommits`, for all databases that the client may read. */
+export function watchAllCommits(client: Client, listener: CommitListener): CommitSubscription {
+  return watchOf(client).add(ALL, listener)
+}
+
+function watchOf(db: Database): CommitWatch {
   const origin = originOf(db)
   const { client } = origin
   let watch = watches.get(client)
   if (!watch) watches.set(client, (watch = new CommitWatch(origin)))
-  return watch.add(db.name, listener)
+  return watch
 }
 
 class CommitWatch {
@@ -81,7 +93,7 @@ class CommitWatch {
   #open(): void {
     void this.#stream?.close()
     const [first, second] = this.#listeners.keys()
-    this.#database = second === undefined ? first : undefined
+    this.#database = second === undefined && first !== ALL ? first : undefined
     void this.#read()
   }
 
@@ -105,7 +117,8 @@ class CommitWatch {
         hasBegun = true
         isGap = false
         if (notice.kind === 'progress') continue
-        for (const listener of this.#listeners.get(notice.name) ?? []) listener.notice(notice)
+        for (const name of [notice.name, ALL])
+          for (const listener of this.#listeners.get(name) ?? []) listener.notice(notice)
       }
     } catch (error) {
       if (stream !== this.#stream) return

@@ -2,7 +2,7 @@
 
 export type * from './change.ts'
 export { changes, type ChangesOptions, type ChangeStream } from './change-stream.ts'
-export { batchToJson } from './json.ts'
+export { batchToJson, changesetToJson } from './json.ts'
 export { readFeedExtent } from './reading/read-feed.ts'
 export { deliverWebhook, type WebhookDelivery } from './webhook/deliver-webhook.ts'
 export type { WebhookOptions } from './webhook/options.ts'
@@ -21,3 +21,19 @@ export {
   enableChanges,
   type EnableChangesOptions,
 } from './capture/capture-settings.ts'
+export { applyChangeset, type ChangesetTarget } from './changeset/apply-changeset.ts'
+export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
+export type {
+  DuckDBAppenderLike,
+  DuckDBConnectionLike,
+  DuckDBInstanceLike,
+} from './duckdb/duckdb-schema.ts'
+export type {
+  DuckDBSync,
+  DuckDBSyncOptions,
+  DuckDBSyncStatus,
+  DuckDBSyncWarning,
+  DuckDBWaitOptions,
+} from './duckdb/sync-options.ts'
+export { syncToDuckDB } from './duckdb/sync-to-duckdb.ts'
+export { InvalidText } from './invalid-text.ts'

@@ -2,12 +2,23 @@
 
 import type { Row } from '@quorumlite/client'
 import type { Change, ChangeBatch, RowChange, TableChange } from './change.ts'
+import { toChangeset } from './changeset/to-changeset.ts'
+import { toHex } from './row-identity.ts'
 import { valueToJson } from './value-json.ts'
 
 /** One line. Its integers have to be bigints, so that they differ from reals. */
 export function batchToJson({ cursor, timeMs, last, consistent, changes }: ChangeBatch): string {
   const head = JSON.stringify({ cursor, timeMs, last, consistent }).slice(0, -1)
   return `${head},"changes":[${changes.map(changeToJson).join()}]}`
+}
+
+/** One line with the steps of a lossless batch. Changesets are in hex. */
+export function changesetToJson(batch: ChangeBatch): string {
+  const { cursor, timeMs, last, consistent } = batch
+  const steps = toChangeset(batch).map((step) =>
+    step.kind === 'changeset' ? { ...step, changeset: toHex(step.changeset) } : step,
+  )
+  return JSON.stringify({ cursor, timeMs, last, consistent, steps })
 }
 
 export function changeToJson(change: Change): string {

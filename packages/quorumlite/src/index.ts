@@ -143,6 +143,22 @@ export {
   enableChanges,
   type EnableChangesOptions,
 } from '@quorumlite/feed'
+export {
+  applyChangeset,
+  type ChangesetStep,
+  type ChangesetTarget,
+  type DuckDBAppenderLike,
+  type DuckDBConnectionLike,
+  type DuckDBInstanceLike,
+  type DuckDBSync,
+  type DuckDBSyncOptions,
+  type DuckDBSyncStatus,
+  type DuckDBSyncWarning,
+  type DuckDBWaitOptions,
+  InvalidText,
+  syncToDuckDB,
+  toChangeset,
+} from '@quorumlite/feed'
 export { type LiveQuery, liveQuery, type LiveQueryOptions } from '@quorumlite/feed'
 export type {
   AuditEvent,

@@ -271,6 +271,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: "The cursor is of another database, or of this one before it was loaded, restored, created again or had its feed disabled. Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`).",
   },
+  DUCKDB_FAILED: {
+    retryable: false,
+    hint: 'Remove the cause that the message names, and sync again. DuckDB has kept its earlier state, so nothing is lost or applied twice.',
+  },
   WEBHOOK_FAILED: {
     retryable: true,
     hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',

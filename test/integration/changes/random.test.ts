@@ -8,6 +8,7 @@ import { LEADER_FAULTS } from '../../support/leader-faults.ts'
 import { SEED } from '../../support/seed.ts'
 import { iteratorConsumer, webhookConsumer } from './consumers.ts'
 import { runRandomChanges, type Stage } from './random-run.ts'
+import { changesetConsumer, duckDBConsumer } from './sink-consumers.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_CHANGES_ROUNDS'] ?? 2)
 
@@ -34,6 +35,7 @@ test('with virtual time and all faults of a leader, each consumer equals the dat
     ...iterator('many snapshots', true, 0.5),
     ...iterator('at least once', false, 0.2),
     webhook: webhookConsumer(clock, random.fork('webhook')),
+    changesets: changesetConsumer(random.fork('changesets')),
   }
   await runRandomChanges(stage, random, consumers, { rounds: ROUNDS, requests: 30, lifeMsMax: 300 })
   expect([...seen]).toEqual(
@@ -68,6 +70,8 @@ test('with processes, write threads and killed leaders, each consumer equals the
   const options = { exactlyOnce: true, snapshots: 0.1, seen: new Set<string>() }
   const consumers = {
     iterator: iteratorConsumer(systemClock, random.fork('iterator'), options),
+    changesets: changesetConsumer(random.fork('changesets')),
+    DuckDB: duckDBConsumer(cluster, operator, random.fork('DuckDB')),
   }
   const rounds = Math.ceil(ROUNDS / 2)
   await runRandomChanges(stage, random, consumers, { rounds, requests: 40, lifeMsMax: 1000 })

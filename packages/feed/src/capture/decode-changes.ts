@@ -12,11 +12,14 @@ import {
   type StoredTable,
 } from '@quorumlite/wire'
 import type { Change, RowChange, SchemaChange, TableInfo } from '../change.ts'
+import { toLosslessText } from '../invalid-text.ts'
 import { keyOf } from './row-key.ts'
 
 export interface DecodeOptions {
   /** `mixed`: a number where that is exact, otherwise a bigint. */
   readonly integers: 'mixed' | 'bigint'
+  /** True: text that is not valid UTF-8 is an InvalidText. */
+  readonly lossless?: boolean | undefined
 }
 
 interface Table {
@@ -111,7 +114,7 @@ function toSchemaChange({ sql, tables }: StoredSchemaChange, options: DecodeOpti
 function parseValue(type: string, text: string, options: DecodeOptions): SqlValue {
   if (type === 'integer') return toInteger(BigInt(text), options)
   if (type === 'real') return Number(text)
-  if (type === 'text') return toText(Buffer.from(text, 'hex'))
+  if (type === 'text') return toText(Buffer.from(text, 'hex'), options)
   return type === 'blob' ? new Uint8Array(Buffer.from(text, 'hex')) : null
 }
 
@@ -119,8 +122,8 @@ function toInteger(value: bigint, { integers }: DecodeOptions): number | bigint 
   return integers === 'mixed' && Number.isSafeInteger(Number(value)) ? Number(value) : value
 }
 
-function toText(bytes: Buffer): SqlValue {
-  return bytes.toString()
+function toText(bytes: Buffer, { lossless }: DecodeOptions): SqlValue {
+  return lossless ? toLosslessText(bytes.toString(), bytes) : bytes.toString()
 }
 
 /** Throws RangeError at the end of its bytes. */
@@ -160,7 +163,7 @@ class ValueReader {
       case ChangeValueType.double:
         return bytes.readDoubleLE(this.#skip(8))
       case ChangeValueType.text:
-        return toText(this.#take(bytes.readUInt32LE(this.#skip(4))))
+        return toText(this.#take(bytes.readUInt32LE(this.#skip(4))), this.#options)
       case ChangeValueType.blob:
         return new Uint8Array(this.#take(bytes.readUInt32LE(this.#skip(4))))
       default:

@@ -32,6 +32,7 @@ export interface ReaderOptions {
   readonly exactlyOnce: boolean
   readonly reloadRows: boolean
   readonly integers: 'mixed' | 'bigint'
+  readonly lossless?: boolean | undefined
   readonly snapshotRows?: number | undefined
 }
 
@@ -154,7 +155,7 @@ export class ChangeReader implements Disposable {
 
   #takeRow({ fits, until }: BatchLimits): ReadBatch | undefined {
     const row = this.#rows[0]!
-    const all = (this.#decoded ??= decodeChanges(row.data, { integers: this.#options.integers }))
+    const all = (this.#decoded ??= decodeChanges(row.data, this.#options))
     const start = this.#place.offset ?? 0
     const end = (until?.number === row.number ? until.offset : undefined) ?? all.length
     const changes: Change[] = []
@@ -191,8 +192,8 @@ export class ChangeReader implements Disposable {
   }
 
   async #readRanges(): Promise<void> {
-    const { integers, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
-    const options = { integers, rowsMax, restarts: this.#restartsTable }
+    const { integers, lossless, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
+    const options = { integers, lossless, rowsMax, restarts: this.#restartsTable }
     this.#ranges = await this.#inTransaction(false, async (tx) => ({
       head: await readFeedHeadIn(this.#source.db, tx),
       steps: await readRanges(tx, this.#progress, options),
@@ -244,6 +245,7 @@ export class ChangeReader implements Disposable {
     last: boolean,
   ): ChangeBatch {
     const consistent = last && isComplete(this.#progress)
-    return { cursor: this.cursor, timeMs, changes, last, consistent, position }
+    const batch = { cursor: this.cursor, timeMs, changes, last, consistent, position }
+    return this.#options.lossless ? { ...batch, lossless: true } : batch
   }
 }

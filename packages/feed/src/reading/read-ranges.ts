@@ -5,6 +5,7 @@ import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { keyOf } from '../capture/row-key.ts'
 import type { InsertChange, ReloadChange, TableInfo } from '../change.ts'
+import { mayBeInvalid, toLosslessText } from '../invalid-text.ts'
 import { compareNames, type CopyProgress, isUnread, withoutTable } from './copy-progress.ts'
 import { quote, readRowOrder } from './read-schema.ts'
 import { type KeyValue, type OrderKey, type RowOrder, toKeyValue } from './row-order.ts'
@@ -17,6 +18,7 @@ export interface CopyStep {
 
 export interface RangeOptions {
   readonly integers: 'mixed' | 'bigint'
+  readonly lossless: boolean | undefined
   readonly rowsMax: number
   /** Whether the partial table is copied again from its start. */
   readonly restarts: boolean
@@ -31,8 +33,9 @@ const VALUE_BYTES = 8
 export async function readRanges(
   tx: Transaction,
   start: CopyProgress,
-  { integers, rowsMax, restarts }: RangeOptions,
+  options: RangeOptions,
 ): Promise<CopyStep[]> {
+  const { rowsMax, restarts } = options
   const existing = new Map((await readCapturedTables(tx)).map((it) => [it.name, it]))
   const { partial, waiting } = start
   const unread = [...existing.keys()].filter((name) => isUnread(start, name)).toSorted(compareNames)
@@ -52,7 +55,7 @@ export async function readRanges(
       steps.push({ change: { op: 'reload', table, tableInfo }, progress: emptied })
     }
     const order = await readRowOrder(tx, tableInfo)
-    const { rows, isComplete } = await new TableRange(tx, tableInfo, order, integers).read(
+    const { rows, isComplete } = await new TableRange(tx, tableInfo, order, options).read(
       after,
       budget,
     )
@@ -83,21 +86,16 @@ class TableRange {
   readonly #tx: Transaction
   readonly #info: TableInfo
   readonly #order: RowOrder
-  readonly #integers: RangeOptions['integers']
+  readonly #options: RangeOptions
   readonly #columns: readonly string[]
   /** The expressions that the rows are ordered by. */
   readonly #terms: readonly string[]
 
-  constructor(
-    tx: Transaction,
-    info: TableInfo,
-    order: RowOrder,
-    integers: RangeOptions['integers'],
-  ) {
+  constructor(tx: Transaction, info: TableInfo, order: RowOrder, options: RangeOptions) {
     this.#tx = tx
     this.#info = info
     this.#order = order
-    this.#integers = integers
+    this.#options = options
     this.#columns = info.columns.filter((it) => it.generated !== 'virtual').map((it) => it.name)
     this.#terms = info.withoutRowid
       ? order.map((it) => `${quote(info.primaryKey[it.column]!)} collate ${it.collation}`)
@@ -122,10 +120,23 @@ class TableRange {
         budget.bytes -= Number(sizes[count++]![0]) + this.#columns.length * VALUE_BYTES
       budget.rows -= count
       const selected = count > 0 ? await this.#select(rowSql, condition, count) : []
+      if (this.#options.lossless) await this.#restoreInvalidText(selected, condition)
       for (const values of selected) rows.push(this.#toCopiedRow(values))
       if (budget.rows === 0 || budget.bytes <= 0) return { rows, isComplete: false }
     }
     return { rows, isComplete: true }
+  }
+
+  /** The driver replaces invalid bytes. Columns in which it may have done so are read again, as blobs. */
+  async #restoreInvalidText(rows: SqlValue[][], condition: Condition): Promise<void> {
+    for (const [i, column] of this.#columns.entries()) {
+      if (!rows.some((row) => mayBeInvalid(row[i]))) continue
+      const blobs = await this.#select(`cast(${quote(column)} as blob)`, condition, rows.length)
+      for (const [at, row] of rows.entries()) {
+        const text = row[i]
+        if (mayBeInvalid(text)) row[i] = toLosslessText(text, blobs[at]![0] as Uint8Array)
+      }
+    }
   }
 
   /** One range of the index for each term, in order. A row value cannot mix directions. */
@@ -146,7 +157,7 @@ class TableRange {
   #select(what: string, { sql, params }: Condition, limit: number): Promise<SqlValue[][]> {
     const order = this.#terms.map((it, i) => (this.#order[i]?.descending ? `${it} desc` : it))
     const query = `select ${what} from main.${quote(this.#info.name)} where ${sql} order by ${order.join(', ')} limit ${limit}`
-    return this.#tx.query(query, params, { values: true, integers: this.#integers })
+    return this.#tx.query(query, params, { values: true, integers: this.#options.integers })
   }
 
   #toCopiedRow(values: readonly SqlValue[]): CopiedRow {

@@ -13,11 +13,13 @@ const ORDER_SQL = `select name, upper(coll) as collation, "desc" from pragma_ind
 export async function readReset(tx: Transaction): Promise<ResetChange> {
   const tables = await readCapturedTables(tx)
   const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
-  // A feed of some tables has no changes of views.
-  const hasViews = (await readSettings(tx))?.tables.length === 0
-  const views = objects.filter(({ type }) => hasViews && type === 'view')
+  // A feed of some tables has no changes of views and virtual tables.
+  const hasAll = (await readSettings(tx))?.tables.length === 0
+  const others = objects.filter(
+    ({ type, sql }) => hasAll && (type === 'view' || sql.startsWith('CREATE VIRTUAL TABLE')),
+  )
   // A trigger has the name of its table as its statement spells it.
-  const owners = new Set([...tables, ...views].map(({ name }) => name.toLowerCase()))
+  const owners = new Set([...tables, ...others].map(({ name }) => name.toLowerCase()))
   const schema = objects.filter(({ table }) => owners.has(table.toLowerCase()))
   return { op: 'reset', tables, schema }
 }

@@ -4,6 +4,7 @@
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
+import { InvalidText } from '../invalid-text.ts'
 
 export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM'] as const
 
@@ -38,7 +39,7 @@ export function orderKeyOf(
 export function toKeyValue(value: SqlValue): KeyValue {
   if (typeof value === 'number' || typeof value === 'bigint') return value
   if (typeof value === 'string') return { isText: true, bytes: Buffer.from(value) }
-  return { isText: false, bytes: Buffer.from(value!) }
+  return { isText: value instanceof InvalidText, bytes: Buffer.from(value!) }
 }
 
 export function compareKeys(order: RowOrder, a: OrderKey, b: OrderKey): number {

@@ -5,6 +5,7 @@ import {
   batchToJson,
   changeSettings,
   changes,
+  changesetToJson,
   deliverWebhook,
   disableChanges,
   enableChanges,
@@ -31,6 +32,10 @@ docs/changes.md.`)
     .option('--db <NAME>', 'the database', databaseName, 'main')
     .option('-a, --after <CURSOR>', `where to begin: ${AFTER_HELP} (default: now)`)
     .option('-f, --follow', 'waits for further commits, through outages, until it is interrupted')
+    .option(
+      '--changesets',
+      "prints steps for a copy in SQLite: the session extension's changesets, and SQL",
+    )
     .option('--no-reload-rows', 'does not follow a reload with the rows of its table')
   const connect = (): Promise<Client> => connectBy(parent.opts(), { database: parent.opts().db })
   const done = (text: string, fields: object): void =>
@@ -129,7 +134,12 @@ docs/changes.md.`)
 
 async function print(
   db: Client,
-  { after, follow, reloadRows }: { after?: string; follow?: true; reloadRows: boolean },
+  {
+    after,
+    follow,
+    reloadRows,
+    changesets,
+  }: { after?: string; follow?: true; reloadRows: boolean; changesets?: true },
   io: CommandIo,
 ): Promise<void> {
   const stream = changes(db, {
@@ -137,6 +147,7 @@ async function print(
     follow: !!follow,
     reloadRows,
     integers: 'bigint',
+    lossless: changesets,
     signal: io.signal,
   })
   const output = io.streams?.output
@@ -144,7 +155,7 @@ async function print(
   output?.on('error', () => void stream.close())
   try {
     for await (const batch of stream) {
-      const line = batchToJson(batch)
+      const line = changesets ? changesetToJson(batch) : batchToJson(batch)
       if (!output) io.out(line)
       else await writeLine(output, printableLines(line))
     }

@@ -1,0 +1,92 @@
+import { QuorumliteError } from '@quorumlite/wire'
+import { quoteName } from '../sql-text.ts'
+import type { ChangesetStep } from './to-changeset.ts'
+
+/** A `DatabaseSync` of `node:sqlite`, which has changesets from Node 22.12, or the like. */
+export interface ChangesetTarget {
+  exec(sql: string): unknown
+  prepare(sql: string): { all(): unknown[] }
+  /** Returns false after a conflict. */
+  applyChangeset(changeset: Uint8Array): boolean
+}
+
+interface SchemaRow {
+  readonly type: string
+  readonly name: string
+  readonly sql: string
+}
+
+/**
+ * Applies the steps of `toChangeset` to a copy, all or none. The triggers of the copy stay, and do not
+ * run. It may be called in a transaction, which can then store the cursor.
+ *
+ * A snapshot drops all tables of the copy, so give that a file of its own.
+ *
+ * @throws QuorumliteError CURSOR_DIVERGED after a conflict: the copy is not the state before the
+ * batch. INVALID_ARGUMENT if its foreign keys are on. The errors of `copy`.
+ * @example
+ * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false })
+ * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
+ */
+export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetStep[]): void {
+  if (copy.prepare('select 1 from pragma_foreign_keys where foreign_keys').all().length > 0) {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'the copy has its foreign keys on', {
+      hint: 'Run `pragma foreign_keys = off` on it, outside of a transaction. The feed has the effects of cascades already.',
+    })
+  }
+  copy.exec('savepoint quorumlite')
+  try {
+    for (const step of steps) {
+      if (step.kind === 'reset') dropAll(copy)
+      else if (step.kind === 'schema') changeSchema(copy, step.sql)
+      else withoutTriggers(copy, () => changeRows(copy, step))
+    }
+  } catch (error) {
+    try {
+      copy.exec('rollback to quorumlite; release quorumlite')
+    } catch {
+      // Some errors, such as a full disk, have rolled back the transaction already.
+    }
+    throw error
+  }
+  copy.exec('release quorumlite')
+}
+
+/** Triggers may name tables that are not captured: https://sqlite.org/lang_altertable.html#errorcheck */
+function changeSchema(copy: ChangesetTarget, sql: string): void {
+  copy.exec('pragma writable_schema = on')
+  try {
+    copy.exec(sql)
+  } finally {
+    copy.exec('pragma writable_schema = off')
+  }
+}
+
+function changeRows(copy: ChangesetTarget, step: Exclude<ChangesetStep, { kind: 'reset' }>): void {
+  if (step.kind !== 'changeset') return void copy.exec(step.sql)
+  if (copy.applyChangeset(step.changeset)) return
+  throw new QuorumliteError('CURSOR_DIVERGED', 'a changeset conflicts with the rows of the copy', {
+    hint: "The copy was written to, or has missed or repeated a batch. Start again with `after: 'snapshot'`.",
+  })
+}
+
+/** SQL cannot disable triggers. They have to exist when the schema changes, which may rewrite them. */
+function withoutTriggers(copy: ChangesetTarget, work: () => void): void {
+  const triggers = schemaOf(copy, "type = 'trigger'")
+  for (const { name } of triggers) copy.exec(`drop trigger main.${quoteName(name)}`)
+  work()
+  for (const { sql } of triggers) copy.exec(sql)
+}
+
+function dropAll(copy: ChangesetTarget): void {
+  const objects = schemaOf(copy, "type in ('table', 'view') and name not glob 'sqlite_*'")
+  // A virtual table needs its shadow tables to be dropped, and drops them.
+  const rank = ({ sql }: SchemaRow): number => (/^create virtual/i.test(sql) ? 0 : 1)
+  for (const { type, name } of objects.toSorted((a, b) => rank(a) - rank(b)))
+    copy.exec(`drop ${type} if exists main.${quoteName(name)}`)
+}
+
+function schemaOf(copy: ChangesetTarget, condition: string): SchemaRow[] {
+  const sql = `select type, name, sql from main.sqlite_schema where ${condition} order by rowid`
+  return copy.prepare(sql).all() as SchemaRow[]
+}

@@ -1,0 +1,63 @@
+// SQL for the rows that a changeset cannot have: those without a primary key, or with NULL in it.
+
+import type { Row } from '@quorumlite/client'
+import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import type { TableInfo } from '../change.ts'
+import { InvalidText } from '../invalid-text.ts'
+import { toHex } from '../row-identity.ts'
+import { foldName, quoteName, quoteText } from '../sql-text.ts'
+import { writableColumns } from './changeset-writer.ts'
+
+type Rowid = number | bigint | undefined
+
+/** A table without a primary key keeps its rowids. Others do not: a changeset has none. */
+export function insertStatement(table: TableInfo, row: Row, rowid: Rowid): string {
+  const columns = writableColumns(table)
+  const [names, values] = [columns.map(quoteName), columns.map((it) => toLiteral(row[it]!))]
+  if (table.primaryKey.length === 0) {
+    names.unshift(rowidName(table))
+    values.unshift(String(rowid))
+  }
+  return `insert into ${quoteName(table.name)} (${names.join(', ')}) values (${values.join(', ')});`
+}
+
+export function deleteStatement(table: TableInfo, row: Row, rowid: Rowid): string {
+  const [name, id] = [quoteName(table.name), rowidName(table)]
+  if (table.primaryKey.length === 0) return `delete from ${name} where ${id} = ${rowid};`
+  // IS alone takes 2 for 2.0, and 'a' for 'A' under NOCASE. Equal rows cannot be told apart.
+  const conditions = writableColumns(table).map((it) => {
+    const [column, value] = [quoteName(it), toLiteral(row[it]!)]
+    if (row[it] === null) return `${column} is null`
+    return `(${column} = ${value} collate binary and typeof(${column}) = typeof(${value}))`
+  })
+  return `delete from ${name} where ${id} = (select ${id} from ${name} where ${conditions.join(' and ')});`
+}
+
+function rowidName({ name, columns }: TableInfo): string {
+  const taken = columns.map((column) => foldName(column.name))
+  const free = ['rowid', '_rowid_', 'oid'].find((it) => !taken.includes(it))
+  if (free) return free
+  const message = `the columns of ${quoteName(name)} hide its rowid, and a row has no key`
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Give the table a primary key.' })
+}
+
+function toLiteral(value: SqlValue): string {
+  if (typeof value === 'number') return toRealLiteral(value)
+  if (typeof value === 'string' && !value.includes('\0')) return quoteText(value)
+  if (typeof value === 'string') return `cast(x'${toHex(Buffer.from(value))}' as text)`
+  if (value instanceof InvalidText) return `cast(x'${toHex(value)}' as text)`
+  return value instanceof Uint8Array ? `x'${toHex(value)}'` : String(value)
+}
+
+/** An integer times powers of two, because SQLite does not round each decimal correctly. */
+function toRealLiteral(value: number): string {
+  if (!Number.isFinite(value)) return value > 0 ? '9e999' : '-9e999'
+  if (Object.is(value, -0)) return '-0.0'
+  let [integer, exponent] = [value, 0]
+  for (; !Number.isInteger(integer); exponent--) integer *= 2
+  for (; !Number.isSafeInteger(integer); exponent++) integer /= 2
+  let sql = `${integer} * 1.0`
+  for (let left = Math.abs(exponent); left > 0; left -= 62)
+    sql += ` ${exponent > 0 ? '*' : '/'} ${1n << BigInt(Math.min(left, 62))}`
+  return `(${sql})`
+}

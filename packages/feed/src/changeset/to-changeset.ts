@@ -1,0 +1,148 @@
+import type { Row } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ChangeBatch, RowChange, TableInfo } from '../change.ts'
+import { hasKey, identityOf } from '../row-identity.ts'
+import { quoteName } from '../sql-text.ts'
+import { ChangesetWriter, isSameValue, writableColumns } from './changeset-writer.ts'
+import { deleteStatement, insertStatement } from './row-statements.ts'
+
+/**
+ * What to do with a copy in SQLite, whose foreign keys are off. Its triggers must not run for
+ * `changeset` and `sql`: the feed has their effects already.
+ * - `changeset`: pass it to `sqlite3changeset_apply`;
+ * - `sql`: run these statements. They empty a table that is reloaded, or change rows without a key;
+ * - `schema`: run this statement, which changes the schema;
+ * - `reset`: drop all tables and views. A snapshot follows.
+ */
+export type ChangesetStep =
+  | { readonly kind: 'changeset'; readonly changeset: Uint8Array }
+  | { readonly kind: 'sql' | 'schema'; readonly sql: string }
+  | { readonly kind: 'reset' }
+
+/**
+ * Converts batches of the change feed to changesets of SQLite's session extension, in which the
+ * changes of each key are merged. What a changeset cannot express becomes SQL between them. A copy
+ * that takes the steps in order has no conflicts. `applyChangeset` does that for `node:sqlite`.
+ *
+ * @param batches one, or consecutive ones, of `changes(db, { lossless: true })`
+ * @throws QuorumliteError INVALID_ARGUMENT for other batches
+ * @example
+ * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
+ */
+export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): ChangesetStep[] {
+  const steps: ChangesetStep[] = []
+  const tables = new Map<string, MergedTable>()
+  const endRows = (): void => {
+    steps.push(...toRowSteps([...tables.values()]))
+    tables.clear()
+  }
+  for (const change of [batches].flat().flatMap(changesOf)) {
+    if (change.op === 'reload') {
+      tables.delete(change.table)
+      steps.push({ kind: 'sql', sql: `delete from ${quoteName(change.table)};` })
+    } else if (change.op === 'reset') {
+      tables.clear()
+      steps.push({ kind: 'reset' })
+      for (const { sql } of change.schema) steps.push({ kind: 'schema', sql })
+    } else if (change.op === 'schema') {
+      endRows()
+      steps.push({ kind: 'schema', sql: change.sql })
+    } else {
+      const table = tables.get(change.table) ?? new MergedTable(change.tableInfo)
+      tables.set(change.table, table)
+      table.add(change)
+    }
+  }
+  endRows()
+  return steps
+}
+
+function changesOf(batch: ChangeBatch | undefined): ChangeBatch['changes'] {
+  if (batch?.lossless) return batch.changes
+  throw new QuorumliteError('INVALID_ARGUMENT', 'toChangeset needs lossless batches', {
+    hint: 'Read them with `changes(db, { lossless: true })`. Others do not tell the REAL 2.0 from the INTEGER 2.',
+  })
+}
+
+/** A key before its first change and after its last one, and the numbers of these changes. */
+interface MergedRow {
+  readonly before: Row | undefined
+  readonly rowid: number | bigint | undefined
+  readonly first: number
+  after: Row | undefined
+  last: number
+}
+
+class MergedTable {
+  readonly info: TableInfo
+  readonly #rows = new Map<string, MergedRow>()
+  #count = 0
+
+  constructor(info: TableInfo) {
+    this.info = info
+  }
+
+  add({ before, after, rowidBefore, rowidAfter }: RowChange): void {
+    const number = this.#count++
+    const set = (row: Row, rowid: MergedRow['rowid'], isAfter: boolean): void => {
+      const key = identityOf(this.info, row, rowid)
+      let merged = this.#rows.get(key)
+      merged ??= { before: isAfter ? undefined : row, rowid, first: number, after, last: number }
+      merged.after = isAfter ? row : undefined
+      merged.last = number
+      this.#rows.set(key, merged)
+    }
+    if (before) set(before, rowidBefore, false)
+    if (after) set(after, rowidAfter, true)
+  }
+
+  /** The rows that differ in the end, in the order of their last changes. */
+  changedRows(): MergedRow[] {
+    const columns = writableColumns(this.info)
+    const isChanged = ({ before, after }: MergedRow): boolean =>
+      before && after
+        ? columns.some((it) => !isSameValue(before[it]!, after[it]!))
+        : before !== after
+    return [...this.#rows.values()].filter(isChanged).toSorted((a, b) => a.last - b.last)
+  }
+}
+
+/**
+ * Deletes, then updates in the order in which the database made them, then inserts. So no UNIQUE
+ * constraint is violated in between, which ON CONFLICT REPLACE would answer by deleting a row.
+ *
+ * A row that was changed both before and after another update may have made way for that one, as in a
+ * swap of unique values. It is deleted first, and inserted again. A changeset has each key once, so
+ * such deletes get their own.
+ */
+function toRowSteps(tables: readonly MergedTable[]): ChangesetStep[] {
+  const [displaced, main] = [new ChangesetWriter(), new ChangesetWriter()]
+  const [deletes, inserts]: [string[], string[]] = [[], []]
+  for (const table of tables) {
+    const { info } = table
+    const updated: MergedRow[] = []
+    const inserted: Row[] = []
+    for (const row of table.changedRows()) {
+      const { before, after, rowid } = row
+      if (!hasKey(info, (before ?? after)!)) {
+        if (before) deletes.push(deleteStatement(info, before, rowid))
+        if (after) inserts.push(insertStatement(info, after, rowid))
+      } else if (!after) main.delete(info, before!)
+      else if (!before) inserted.push(after)
+      else if (info.unique && row.first < (updated.at(-1)?.last ?? -1)) {
+        displaced.delete(info, before)
+        inserted.push(after)
+      } else updated.push(row)
+    }
+    for (const { before, after } of updated) main.update(info, before!, after!)
+    for (const row of inserted) main.insert(info, row)
+  }
+  const sqlStep = (statements: string[]): ChangesetStep[] =>
+    statements.length > 0 ? [{ kind: 'sql', sql: statements.join('\n') }] : []
+  const changesets = [displaced.finish(), main.finish()].filter(({ length }) => length > 0)
+  return [
+    ...sqlStep(deletes),
+    ...changesets.map((changeset) => ({ kind: 'changeset', changeset }) as const),
+    ...sqlStep(inserts),
+  ]
+}

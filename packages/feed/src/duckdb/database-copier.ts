@@ -1,0 +1,287 @@
+// Reads the change feeds of databases up to their end, and writes them to DuckDB.
+//
+// Databases with few changes are read into memory, and share one transaction. One with many gets its
+// own, which it fills while it reads. A transaction ends only at a consistent batch, so readers of
+// DuckDB see only states that each database had.
+
+import { setMaxListeners } from 'node:events'
+import { type Client, type Deadline, Semaphore } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ChangeBatch } from '../change.ts'
+import { changes } from '../change-stream.ts'
+import { enableChanges } from '../capture/capture-settings.ts'
+import type { DuckDBSchema } from './duckdb-schema.ts'
+import { sizeOf } from './pending-rows.ts'
+import type { DuckDBSyncOptions, DuckDBSyncWarning } from './sync-options.ts'
+import { type SyncSource, SyncState } from './sync-state.ts'
+import { TableWriter } from './table-writer.ts'
+
+export interface CopyListener {
+  /** DuckDB has the database as it was at the start of the call, or with an error an earlier state. */
+  ended(database: string, error?: unknown): void
+  /** @param rows that were read since the last call */
+  progress(rows: number): void
+  warn(warning: DuckDBSyncWarning): void
+}
+
+export interface DatabaseCopierParts {
+  readonly client: Client
+  readonly schema: DuckDBSchema
+  readonly source: SyncSource
+  readonly options: DuckDBSyncOptions
+  readonly listener: CopyListener
+  /** Ends with the sync. */
+  readonly deadline: Deadline
+}
+
+/** A database and its version in the cluster; undefined if it does not exist. */
+export type Versioned = readonly [database: string, version: string | undefined]
+
+interface Read {
+  readonly database: string
+  /** Undefined: its rows are deleted. */
+  readonly version: string | undefined
+  readonly batches: ChangeBatch[]
+  /** Set if there is more than was read. */
+  readonly rest?: AsyncIterator<ChangeBatch, undefined>
+}
+
+const CONCURRENT_READS = 16
+const READ_BYTES_MAX = 2 * 2 ** 20
+const GROUP_BYTES_MAX = 16 * 2 ** 20
+const GROUP_DATABASES_MAX = 500
+/** A long backlog is committed in parts of about this many rows, which a restart then keeps. */
+const TRANSACTION_ROWS = 200_000
+
+/**
+ * By catalog: the syncs of this thread take turns. They may share a connection, and two reports that
+ * catch up at once would otherwise conflict.
+ */
+const turns = new Map<string, Semaphore>()
+
+export class DatabaseCopier {
+  readonly #parts: DatabaseCopierParts
+  readonly #state: SyncState
+  readonly #abort = new AbortController()
+  /** Set when a table was found missing, so that databases without a new commit need a snapshot. */
+  hasLostTables = false
+
+  constructor(parts: DatabaseCopierParts) {
+    this.#parts = parts
+    this.#state = new SyncState(parts.schema, parts.source)
+    setMaxListeners(0, this.#abort.signal)
+    parts.deadline.onEnd(() => this.#abort.abort())
+  }
+
+  /** The databases that DuckDB has, with their versions. */
+  stored(): Promise<Map<string, string | undefined>> {
+    return this.#inTurn(async () => {
+      this.hasLostTables = false
+      const state = this.#state
+      return new Map(state.databases().map((name) => [name, state.cursorOf(name)?.version]))
+    })
+  }
+
+  /** @throws only what is not the failure of one database */
+  async copy(databases: readonly Versioned[]): Promise<void> {
+    const queue = databases.toReversed()
+    while (queue.length > 0) {
+      await this.#inTurn(async () => {
+        const reads = await this.#readGroup(queue)
+        try {
+          await this.#writeTogether(reads.filter(({ rest }) => !rest))
+          for (const read of reads) if (read.rest) await this.#writeAlone(read)
+        } finally {
+          for (const { rest } of reads) await rest?.return?.()
+        }
+      })
+    }
+  }
+
+  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const { schema, deadline } = this.#parts
+    const turn = turns.get(schema.catalog) ?? new Semaphore(1)
+    turns.set(schema.catalog, turn)
+    try {
+      return await turn.run(async () => {
+        deadline.throwIfEnded()
+        await this.#refresh()
+        return work()
+      }, deadline)
+    } finally {
+      if (turn.isIdle && turns.get(schema.catalog) === turn) turns.delete(schema.catalog)
+    }
+  }
+
+  async #refresh(): Promise<void> {
+    if (!(await this.#state.refresh())) return
+    this.hasLostTables = true
+    const message = 'a table of the sync was dropped in DuckDB: its databases are copied again'
+    this.#parts.listener.warn({ kind: 'rebuild', message })
+  }
+
+  async #readGroup(queue: Versioned[]): Promise<Read[]> {
+    const reads: Read[] = []
+    const group = { bytes: 0 }
+    const work = async (): Promise<void> => {
+      while (group.bytes < GROUP_BYTES_MAX && reads.length < GROUP_DATABASES_MAX) {
+        const next = queue.pop()
+        if (!next || this.#parts.deadline.reason) return
+        await this.#read(next, group).then(
+          (read) => reads.push(read),
+          (error: unknown) => this.#failed(next[0], error),
+        )
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENT_READS }, work))
+    return reads
+  }
+
+  async #read([database, version]: Versioned, group: { bytes: number }): Promise<Read> {
+    const batches: ChangeBatch[] = []
+    // Also one that was not listed is read: another sync may have copied it since it was created again.
+    const rest = this.#batches(database)
+    try {
+      for (let bytes = 0; bytes < READ_BYTES_MAX;) {
+        const { value: batch } = await rest.next()
+        if (!batch) return { database, version: version ?? '', batches }
+        batches.push(batch)
+        let size = 200
+        for (const change of batch.changes) size += 'key' in change ? sizeOf(change) : 1000
+        bytes += size
+        group.bytes += size
+      }
+      return { database, version: version ?? '', batches, rest }
+    } catch (error) {
+      // Grants end with their database. The copy of a single database outlasts it.
+      const isDropped =
+        hasCode(error, 'DATABASE_NOT_FOUND') ||
+        (hasCode(error, 'PERMISSION_DENIED') && version === undefined)
+      if (!isDropped || this.#parts.source.database !== undefined) throw error
+      return { database, version: undefined, batches: [] }
+    }
+  }
+
+  /** Continues with a snapshot where the cursor is of no use. */
+  async *#batches(database: string): AsyncGenerator<ChangeBatch, undefined> {
+    const { client, options, listener } = this.#parts
+    const { timeoutMs } = options
+    const db = client.database(database)
+    const call = { signal: this.#abort.signal, ...(timeoutMs && { timeoutMs }) }
+    const settings = { follow: false, exactlyOnce: true, lossless: true, ...call } as const
+    let after = this.#state.cursorOf(database)?.cursor ?? 'snapshot'
+    for (let mayEnable = options.enableChanges; ;) {
+      try {
+        yield* changes(db, { after, ...settings })
+        return undefined
+      } catch (error) {
+        if (hasCode(error, 'CHANGES_NOT_ENABLED')) {
+          if (!mayEnable) throw notEnabled(error)
+          mayEnable = false
+          await enableChanges(db, call)
+          continue
+        }
+        const isLost = hasCode(error, 'CURSOR_TOO_OLD', 'CURSOR_DIVERGED')
+        if (!isLost || after === 'snapshot' || options.rebuild === false) throw error
+        const message = `the database '${database}' is copied again: ${error.message}`
+        listener.warn({ kind: 'rebuild', database, message, error })
+        after = 'snapshot'
+      }
+    }
+  }
+
+  /** After a failure, each half is tried on its own, until the database that causes it is alone. */
+  async #writeTogether(reads: readonly Read[]): Promise<void> {
+    if (reads.length === 0) return
+    let rows = 0
+    try {
+      await this.#transaction(async (writer) => {
+        for (const { database, version, batches } of reads) {
+          if (version === undefined) await writer.remove(database)
+          for (const batch of batches) rows += await this.#apply(writer, database, batch)
+          this.#setVersion(database, version)
+        }
+      })
+    } catch (error) {
+      if (reads.length === 1) return this.#recover(reads[0]!.database, error)
+      await this.#reload()
+      await this.#writeTogether(reads.slice(0, reads.length >> 1))
+      return this.#writeTogether(reads.slice(reads.length >> 1))
+    }
+    for (const { database } of reads) this.#parts.listener.ended(database)
+    this.#parts.listener.progress(rows)
+  }
+
+  async #writeAlone({ database, version, batches, rest }: Read): Promise<void> {
+    const { listener } = this.#parts
+    const next = async (): Promise<ChangeBatch | undefined> =>
+      batches.shift() ?? (await rest!.next()).value
+    let hasEnded = false
+    try {
+      while (!hasEnded) {
+        await this.#transaction(async (writer) => {
+          let total = 0
+          for (let batch = await next(); batch; batch = await next()) {
+            const rows = await this.#apply(writer, database, batch)
+            listener.progress(rows)
+            total += rows
+            if (batch.consistent && total >= TRANSACTION_ROWS) return
+          }
+          this.#setVersion(database, version)
+          hasEnded = true
+        })
+      }
+    } catch (error) {
+      return this.#recover(database, error)
+    }
+    listener.ended(database)
+    listener.progress(0)
+  }
+
+  async #transaction(work: (writer: TableWriter) => Promise<void>): Promise<void> {
+    const { schema, source, listener } = this.#parts
+    const writer = new TableWriter(schema, this.#state, source.tenantColumn)
+    await this.#state.transaction(async () => {
+      await work(writer)
+      await writer.flush()
+    })
+    for (const message of writer.warnings) listener.warn({ kind: 'column', message })
+  }
+
+  /** Resolves with the number of rows. */
+  async #apply(writer: TableWriter, database: string, batch: ChangeBatch): Promise<number> {
+    this.#parts.deadline.throwIfEnded()
+    await writer.apply(database, batch.changes)
+    this.#state.setCursor(database, { cursor: batch.cursor, timeMs: batch.timeMs, version: '' })
+    return batch.changes.reduce((rows, change) => rows + ('key' in change ? 1 : 0), 0)
+  }
+
+  #setVersion(database: string, version: string | undefined): void {
+    const stored = this.#state.cursorOf(database)
+    if (stored && version !== undefined) this.#state.setCursor(database, { ...stored, version })
+  }
+
+  async #recover(database: string, error: unknown): Promise<void> {
+    await this.#reload()
+    this.#failed(database, error)
+  }
+
+  /** After a rollback. @throws if what was read no longer follows the stored cursors */
+  async #reload(): Promise<void> {
+    this.#parts.deadline.throwIfEnded()
+    await this.#state.rollBack()
+  }
+
+  #failed(database: string, error: unknown): void {
+    if (!this.#parts.deadline.reason) this.#parts.listener.ended(database, error)
+  }
+}
+
+function hasCode(error: unknown, ...codes: QuorumliteError['code'][]): error is QuorumliteError {
+  return error instanceof QuorumliteError && codes.includes(error.code)
+}
+
+function notEnabled(error: QuorumliteError): QuorumliteError {
+  const hint = `${error.hint} Or let the sync do that, with its option \`enableChanges: true\`.`
+  return new QuorumliteError(error.code, error.message, { hint })
+}

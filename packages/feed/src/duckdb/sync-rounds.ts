@@ -1,0 +1,276 @@
+// Decides which databases are copied when: those that the cluster lists with another version than
+// DuckDB has, and while following those with a notice. A round copies all that are due.
+
+import type { Client, Deadline } from '@quorumlite/client'
+import type { Timer } from '@quorumlite/runtime'
+import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import { type CommitListener, watchAllCommits, watchCommits } from '../commit-watch.ts'
+import { toHex } from '../row-identity.ts'
+import { DatabaseCopier } from './database-copier.ts'
+import type { DuckDBSchema } from './duckdb-schema.ts'
+import type { DuckDBSyncOptions, DuckDBSyncStatus, DuckDBSyncWarning } from './sync-options.ts'
+import type { SyncSource } from './sync-state.ts'
+
+export interface SyncRoundsParts {
+  readonly client: Client
+  readonly schema: DuckDBSchema
+  readonly source: SyncSource
+  readonly options: DuckDBSyncOptions
+  /** Ends with the sync. */
+  readonly deadline: Deadline
+}
+
+interface Failure {
+  readonly error: QuorumliteError
+  readonly attempts: number
+  readonly retryAtMs: number
+}
+
+interface Waiter {
+  resolve(): void
+  reject(error: unknown): void
+}
+
+const INTERVAL_MS = 250
+const RETRY_FIRST_MS = 500
+const RETRY_MAX_MS = 60_000
+
+export class SyncRounds {
+  readonly #parts: SyncRoundsParts
+  readonly #copier: DatabaseCopier
+  /** The databases that must exist; empty with a predicate. */
+  readonly #named: ReadonlySet<string>
+  /** The selected databases that exist, with their versions. */
+  #versions = new Map<string, string>()
+  readonly #due = new Set<string>()
+  readonly #copying = new Set<string>()
+  readonly #failures = new Map<string, Failure>()
+  readonly #waiters = new Set<Waiter>()
+  #needsList = true
+  #rows = 0
+  /** DuckDB has all commits up to it, but those of failed databases. */
+  #position: LogPosition | undefined
+  /** Ends the present pause, if that has lasted for long enough. */
+  #wake: (() => void) | undefined
+
+  constructor(parts: SyncRoundsParts) {
+    const { client, schema, source, options, deadline } = parts
+    this.#parts = parts
+    const { databases = [source.database!] } = options
+    this.#named = new Set(typeof databases === 'function' ? [] : databases)
+    const listener = {
+      ended: (database: string, error?: unknown) => this.#ended(database, error),
+      warn: (warning: DuckDBSyncWarning) => this.warn(warning),
+      progress: (rows: number) => {
+        this.#rows += rows
+        options.onProgress?.(this.status)
+      },
+    }
+    this.#copier = new DatabaseCopier({ client, schema, source, options, listener, deadline })
+  }
+
+  get status(): DuckDBSyncStatus {
+    const pending = [...new Set([...this.#due, ...this.#copying])]
+    return {
+      databases: this.#versions.size,
+      pending: pending.filter((name) => !this.#failures.has(name)).length,
+      rows: this.#rows,
+      failed: [...this.#failures.keys()]
+        .toSorted()
+        .map((database) => ({ database, error: this.#failures.get(database)!.error })),
+    }
+  }
+
+  /** Copies all that was committed before the call, also of databases that have failed before. */
+  async catchUp(): Promise<void> {
+    const { position } = this.#parts.client
+    await this.#list()
+    for (const database of this.#failures.keys()) this.#due.add(database)
+    await this.#copyDue()
+    if (this.#copier.hasLostTables) return this.catchUp()
+    this.#position = position
+  }
+
+  /** Runs rounds until the deadline ends. @throws its reason, or an error that a retry cannot mend */
+  async follow(): Promise<never> {
+    const { deadline, options } = this.#parts
+    using _notices = this.#watch()
+    try {
+      for (let attempts = 0; ;) {
+        const error = await this.#round()
+        attempts = error ? attempts + 1 : 0
+        if (attempts === 1) this.warn({ kind: 'failed', message: error!.message, error })
+        if (error) await deadline.sleep(retryMs(attempts))
+        else await this.#pause(options.intervalMs ?? INTERVAL_MS)
+      }
+    } catch (error) {
+      for (const waiter of this.#waiters) waiter.reject(deadline.reason ?? error)
+      throw deadline.reason ?? error
+    }
+  }
+
+  /** While following: resolves after a round that has all commits up to the position, or up to now. */
+  async waitFor(position: LogPosition | undefined, deadline: Deadline): Promise<void> {
+    deadline.throwIfEnded()
+    const known = this.#position
+    const isCopied =
+      position &&
+      known &&
+      position.index <= known.index &&
+      toHex(position.timelineId) === toHex(known.timelineId)
+    if (isCopied && this.#failures.size === 0) return
+    let waiter: Waiter
+    const round = new Promise<void>((resolve, reject) => (waiter = { resolve, reject }))
+    this.#waiters.add(waiter!)
+    this.#wake?.()
+    try {
+      await deadline.race(round)
+    } finally {
+      this.#waiters.delete(waiter!)
+    }
+  }
+
+  warn(warning: DuckDBSyncWarning): void {
+    const { onWarning } = this.#parts.options
+    if (onWarning) onWarning(warning)
+    else process.emitWarning(`quorumlite: syncToDuckDB: ${warning.message}`)
+  }
+
+  /** Resolves with an error that another round may not have. */
+  async #round(): Promise<QuorumliteError | undefined> {
+    const waiters = [...this.#waiters]
+    try {
+      if (waiters.length > 0) await this.catchUp()
+      else {
+        if (this.#needsList || this.#copier.hasLostTables) await this.#list()
+        await this.#copyDue()
+      }
+    } catch (error) {
+      this.#parts.deadline.throwIfEnded()
+      if (!(error instanceof QuorumliteError && error.retryable)) throw error
+      this.#needsList = true
+      return error
+    }
+    for (const waiter of waiters) {
+      this.#waiters.delete(waiter)
+      waiter.resolve()
+    }
+    return undefined
+  }
+
+  /** Lasts until there is work, and unless a caller waits, for at least `leastMs`. */
+  async #pause(leastMs: number): Promise<void> {
+    const { deadline } = this.#parts
+    const { clock } = deadline
+    const earliestMs = clock.nowMs() + leastMs
+    while (this.#waiters.size === 0) {
+      const hasWork = this.#needsList || this.#copier.hasLostTables || this.#due.size > 0
+      let atMs = hasWork ? 0 : Infinity
+      for (const { retryAtMs } of this.#failures.values()) atMs = Math.min(atMs, retryAtMs)
+      const leftMs = Math.max(atMs, earliestMs) - clock.nowMs()
+      if (leftMs <= 0) return
+      let timer: Timer | undefined
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve
+        if (leftMs < Infinity) timer = clock.setTimer(leftMs, resolve)
+      })
+      await deadline.race(woken).finally(() => timer?.cancel())
+    }
+  }
+
+  #watch(): Disposable {
+    const { client, source, deadline } = this.#parts
+    const listener: CommitListener = {
+      notice: ({ kind, name, databaseId, sequence, position }) => {
+        try {
+          if (!this.#isSelected(name)) return
+        } catch (error) {
+          return deadline.end(toQuorumliteError(error))
+        }
+        if (kind === 'dropped') this.#versions.delete(name)
+        else this.#versions.set(name, versionOf(position, databaseId, sequence))
+        // Another commit does not mend a failure, unless it enables the feed.
+        const code = this.#failures.get(name)?.error.code
+        if (!code || code === 'CHANGES_NOT_ENABLED' || kind !== 'changed') this.#due.add(name)
+        this.#wake?.()
+      },
+      gap: () => {
+        this.#needsList = true
+        this.#wake?.()
+      },
+      failed: (error) => deadline.end(toQuorumliteError(error)),
+    }
+    if (source.database === undefined) return watchAllCommits(client, listener)
+    return watchCommits(client.database(source.database), listener)
+  }
+
+  async #list(): Promise<void> {
+    const { client, options, deadline } = this.#parts
+    this.#needsList = false
+    const stored = await this.#copier.stored()
+    const { timeoutMs } = options
+    const listed = await deadline.race(client.databases(timeoutMs ? { timeoutMs } : {}))
+    this.#versions = new Map(
+      listed
+        .filter(({ name }) => this.#isSelected(name))
+        .map(({ name, id, sequence }) => [name, versionOf(client.position!, id, sequence)]),
+    )
+    for (const name of [...this.#versions.keys(), ...stored.keys(), ...this.#named]) {
+      const version = this.#versions.get(name)
+      const isCurrent = version !== undefined && version === stored.get(name)
+      if (!isCurrent && this.#isSelected(name)) this.#due.add(name)
+    }
+  }
+
+  async #copyDue(): Promise<void> {
+    const nowMs = this.#parts.deadline.clock.nowMs()
+    for (const [name, { retryAtMs }] of this.#failures) if (retryAtMs <= nowMs) this.#due.add(name)
+    const names = [...this.#due]
+    this.#due.clear()
+    for (const name of names) this.#copying.add(name)
+    try {
+      await this.#copier.copy(names.map((name) => [name, this.#versions.get(name)]))
+      this.#parts.deadline.throwIfEnded()
+    } finally {
+      for (const name of this.#copying) this.#due.add(name)
+      this.#copying.clear()
+    }
+  }
+
+  #ended(database: string, cause?: unknown): void {
+    const { options, deadline } = this.#parts
+    this.#copying.delete(database)
+    const isMissing = !options.follow && this.#named.has(database) && !this.#versions.has(database)
+    if (cause === undefined && !isMissing) return void this.#failures.delete(database)
+    const error = toQuorumliteError(
+      cause ?? new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${database}'`),
+    )
+    const last = this.#failures.get(database)
+    const attempts = (last?.attempts ?? 0) + 1
+    const retryAtMs = deadline.clock.nowMs() + retryMs(attempts)
+    this.#failures.set(database, { error, attempts, retryAtMs })
+    if (last?.error.code === error.code || !(options.follow || options.skipFailed)) return
+    const message = `the database '${database}' was not copied: ${error.message}. ${error.hint}`
+    this.warn({ kind: 'failed', database, message, error })
+  }
+
+  #isSelected(name: string): boolean {
+    const { databases } = this.#parts.options
+    return typeof databases === 'function' ? databases(name) : this.#named.has(name)
+  }
+}
+
+/** Ids and sequences recur after a restore, which begins another timeline. */
+function versionOf({ timelineId }: LogPosition, databaseId: number, sequence: number): string {
+  return `${toHex(timelineId)}-${databaseId}-${sequence}`
+}
+
+function retryMs(attempts: number): number {
+  return Math.min(RETRY_MAX_MS, RETRY_FIRST_MS * 2 ** (attempts - 1))
+}
+
+/** Other errors are those of a callback, or bugs. */
+export function toQuorumliteError(error: unknown): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  return new QuorumliteError('INTERNAL', `the sync has failed: ${String(error)}`, { cause: error })
+}

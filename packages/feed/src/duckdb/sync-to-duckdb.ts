@@ -1,0 +1,173 @@
+import { checkCallOptions, type Database, Deadline, originOf } from '@quorumlite/client'
+import { checkOptions, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import { foldName } from '../sql-text.ts'
+import {
+  type DuckDBConnectionLike,
+  duckDBFailed,
+  type DuckDBInstanceLike,
+  DuckDBSchema,
+} from './duckdb-schema.ts'
+import {
+  type DuckDBSync,
+  type DuckDBSyncOptions,
+  type DuckDBSyncStatus,
+  type DuckDBWaitOptions,
+  SYNC_OPTIONS_RULE,
+} from './sync-options.ts'
+import { SyncRounds, toQuorumliteError } from './sync-rounds.ts'
+import type { SyncSource } from './sync-state.ts'
+import { KEY_COLUMN } from './table-layout.ts'
+
+/**
+ * Keeps a copy of one database in DuckDB, or of many in tables with a tenant column. It resolves when
+ * DuckDB has caught up, and then follows the commits until it is closed. See docs/duckdb.md.
+ *
+ * @param duckdb the sync opens its own connection, so that queries do not run in its transactions
+ * @throws QuorumliteError as without `follow`
+ * @example
+ * const duckdb = await DuckDBInstance.create('reports.duckdb')
+ * await using sync = await syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-'), follow: true })
+ */
+export function syncToDuckDB(
+  db: Database,
+  duckdb: DuckDBInstanceLike,
+  options: DuckDBSyncOptions & { readonly follow: true },
+): Promise<DuckDBSync>
+/**
+ * Brings a copy in DuckDB up to date with all writes that were acknowledged before the call: of one
+ * database, or of many in tables with a tenant column. The first call takes a snapshot, and later ones
+ * read only the changes. Each is applied exactly once, also after a crash. See docs/duckdb.md.
+ *
+ * @param db with the option `databases`, any database of the client
+ * @param duckdb of `@duckdb/node-api` 1.4 or later. A connection must run nothing else until the call ends.
+ * @throws QuorumliteError CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND, DUCKDB_FAILED, ABORTED, and the
+ * errors of a query
+ * @example
+ * const duckdb = await DuckDBInstance.create('reports.duckdb')
+ * await syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-') })
+ * const report = await (await duckdb.connect()).runAndReadAll('select tenant, sum(total) from invoice group by all')
+ */
+export function syncToDuckDB(
+  db: Database,
+  duckdb: DuckDBInstanceLike | DuckDBConnectionLike,
+  options?: DuckDBSyncOptions & { readonly follow?: false | undefined },
+): Promise<DuckDBSyncStatus>
+export async function syncToDuckDB(
+  db: Database,
+  duckdb: DuckDBInstanceLike | DuckDBConnectionLike,
+  options: DuckDBSyncOptions = {},
+): Promise<DuckDBSync | DuckDBSyncStatus> {
+  const { client, clock } = originOf(db)
+  checkOptions(options, SYNC_OPTIONS_RULE)
+  const source = sourceOf(db, options)
+  const connection = await connectionOf(duckdb, options)
+  const deadline = new Deadline({ clock, signal: options.signal })
+  const release = (): void => {
+    deadline.end(new QuorumliteError('CLOSED', 'the sync was closed'))
+    if (connection !== duckdb) connection.closeSync()
+  }
+  let sync: FollowingSync | undefined
+  try {
+    const schema = await DuckDBSchema.open(connection, options)
+    const rounds = new SyncRounds({ client, schema, source, options, deadline })
+    await rounds.catchUp()
+    if (!options.skipFailed && !(options.follow && options.databases)) throwFailure(rounds.status)
+    if (options.follow) sync = new FollowingSync(rounds, deadline, options, release)
+    return sync ?? rounds.status
+  } finally {
+    if (!sync) release()
+  }
+}
+
+class FollowingSync implements DuckDBSync {
+  readonly failed: Promise<QuorumliteError>
+  readonly #rounds: SyncRounds
+  readonly #deadline: Deadline
+  readonly #options: DuckDBSyncOptions
+  readonly #ended: Promise<void>
+  #isClosed = false
+
+  constructor(
+    rounds: SyncRounds,
+    deadline: Deadline,
+    options: DuckDBSyncOptions,
+    release: () => void,
+  ) {
+    this.#rounds = rounds
+    this.#deadline = deadline
+    this.#options = options
+    let fail: (error: QuorumliteError) => void
+    this.failed = new Promise((resolve) => (fail = resolve))
+    this.#ended = rounds.follow().catch((cause: unknown) => {
+      const error = toQuorumliteError(cause)
+      deadline.end(error)
+      release()
+      if (this.#isClosed || options.signal?.aborted) return
+      fail(error)
+      rounds.warn({ kind: 'failed', message: `the sync has ended: ${error.message}`, error })
+    })
+  }
+
+  get status(): DuckDBSyncStatus {
+    return this.#rounds.status
+  }
+
+  async waitFor(position?: LogPosition, options: DuckDBWaitOptions = {}): Promise<void> {
+    const { database, timeoutMs, signal } = options
+    checkCallOptions({ position, timeoutMs, signal })
+    const parent = this.#deadline
+    using deadline = new Deadline({ clock: parent.clock, timeoutMs, signal, parent })
+    await this.#rounds.waitFor(position, deadline)
+    if (database !== undefined || !this.#options.skipFailed) throwFailure(this.status, database)
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    this.#deadline.end(new QuorumliteError('CLOSED', 'the sync was closed'))
+    return this.#ended
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
+
+function sourceOf(db: Database, { databases, tenantColumn }: DuckDBSyncOptions): SyncSource {
+  if (tenantColumn !== undefined && (!databases || foldName(tenantColumn) === KEY_COLUMN)) {
+    const message = `tenantColumn needs the option databases, and cannot be ${KEY_COLUMN}`
+    throw new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+  return databases ? { tenantColumn: tenantColumn ?? 'tenant' } : { database: db.name }
+}
+
+async function connectionOf(
+  duckdb: DuckDBInstanceLike | DuckDBConnectionLike,
+  { follow }: DuckDBSyncOptions,
+): Promise<DuckDBConnectionLike> {
+  const given = Object(duckdb) as Partial<DuckDBInstanceLike & DuckDBConnectionLike>
+  if (given.createAppender && given.closeSync) {
+    if (!follow) return duckdb as DuckDBConnectionLike
+    throw new QuorumliteError('INVALID_ARGUMENT', 'a sync that follows needs a DuckDBInstance', {
+      hint: 'Pass the instance instead of a connection: queries on a shared connection would run inside the transactions of the sync.',
+    })
+  }
+  const connection = await Promise.resolve(given.connect?.()).catch((error: unknown) => {
+    throw duckDBFailed(error)
+  })
+  if (typeof connection?.createAppender === 'function' && 'closeSync' in connection)
+    return connection
+  throw new QuorumliteError('INVALID_ARGUMENT', 'expected a DuckDBInstance or a DuckDBConnection', {
+    hint: "Install @duckdb/node-api 1.4 or later, and pass the result of `await DuckDBInstance.create('reports.duckdb')`.",
+  })
+}
+
+/** @param only the database whose failure counts. Default: all. */
+function throwFailure(status: DuckDBSyncStatus, only?: string): void {
+  const [first, ...others] = status.failed.filter((it) => (only ?? it.database) === it.database)
+  if (!first) return
+  const { database, error } = first
+  const more = others.length > 0 ? ` (and ${others.length} more)` : ''
+  const message = `the database '${database}'${more} was not copied to DuckDB: ${error.message}`
+  const { hint, retryable } = error
+  throw new QuorumliteError(error.code, message, { cause: error, hint, retryable })
+}

@@ -1,0 +1,173 @@
+// How the tables of SQLite, whose values have types, map to those of DuckDB, whose columns have.
+//
+// A column has one *field* with its name and its usual type. A value of another type is NULL there,
+// and is in a field beside it, like `price__text`. So one odd value neither stops the sync nor changes
+// the type that reports rely on.
+
+import type { SqlValue } from '@quorumlite/wire'
+import type { TableInfo } from '../change.ts'
+import { InvalidText } from '../invalid-text.ts'
+import { toHex } from '../row-identity.ts'
+import { foldName, quoteName } from '../sql-text.ts'
+
+/** `bytes` has the bytes of a text that is not valid UTF-8. */
+export type FieldType = 'integer' | 'real' | 'text' | 'blob' | 'bytes'
+
+/** A table of one database. A type is null if the declaration does not tell what is stored. */
+export interface TableShape {
+  readonly name: string
+  readonly columns: readonly (readonly [name: string, type: FieldType | null])[]
+}
+
+/** A table of DuckDB, which has the columns of all shapes of its name. */
+export interface TableLayout {
+  readonly name: string
+  readonly columns: readonly ColumnLayout[]
+}
+
+export interface ColumnLayout {
+  readonly name: string
+  /** Null until a column without a declared type has a value. */
+  readonly type: FieldType | null
+  readonly isDeclared: boolean
+  readonly otherTypes: readonly FieldType[]
+}
+
+/** A column of DuckDB. */
+export interface Field {
+  readonly name: string
+  readonly type: FieldType
+  readonly column: ColumnLayout
+}
+
+/** For each type, SQL for the values of a column that have it. */
+export type FieldSources = Partial<Record<FieldType, string>>
+
+export const KEY_COLUMN = '_quorumlite_key'
+export const CURSORS_TABLE = '_quorumlite_cursors'
+export const LAYOUT_TABLE = '_quorumlite_layout'
+
+export const SQL_TYPES: Readonly<Record<FieldType, string>> = {
+  integer: 'BIGINT',
+  real: 'DOUBLE',
+  text: 'VARCHAR',
+  blob: 'BLOB',
+  bytes: 'BLOB',
+}
+
+const EXACT_MAX = Number.MAX_SAFE_INTEGER
+
+export function shapeOf({ name, columns }: TableInfo): TableShape {
+  const stored = columns.filter(({ generated }) => generated !== 'virtual')
+  return { name, columns: stored.map((column) => [column.name, declaredType(column.type)]) }
+}
+
+/** https://sqlite.org/datatype3.html#determination_of_column_affinity */
+function declaredType(declared: string): FieldType | null {
+  if (/INT/i.test(declared)) return 'integer'
+  if (/CHAR|CLOB|TEXT/i.test(declared)) return 'text'
+  if (/BLOB/i.test(declared)) return 'blob'
+  if (/REAL|FLOA|DOUB|NUM|DEC/i.test(declared)) return 'real'
+  // The rest, such as DATETIME, holds text with one tool and numbers with another.
+  return /BOOL/i.test(declared) ? 'integer' : null
+}
+
+/** The layout for these shapes. A column keeps its type for as long as any shape declares that. */
+export function layoutFor(
+  shapes: readonly TableShape[],
+  present: TableLayout | undefined,
+): TableLayout {
+  const declared = new Map<string, { name: string; types: FieldType[] }>()
+  for (const [name, type] of shapes.flatMap((shape) => shape.columns)) {
+    const column = declared.get(foldName(name)) ?? { name, types: [] }
+    if (type) column.types.push(type)
+    declared.set(foldName(name), column)
+  }
+  const columns = [...declared.values()].map(({ name, types }): ColumnLayout => {
+    const old = present && findColumn(present, name)
+    const kept = old?.type && (types.length === 0 || types.includes(old.type)) ? old.type : types[0]
+    const type = kept === 'integer' && types.includes('real') ? 'real' : (kept ?? null)
+    const otherTypes = old?.otherTypes.filter((other) => other !== type) ?? []
+    return { name, type, isDeclared: types.length > 0, otherTypes }
+  })
+  // DuckDB has no empty names. Those that the replacement could collide with get it, too.
+  const { name } = shapes[0]!
+  return { name: /^(_quorumlite_(cursors|layout))?_*$/i.test(name) ? `${name}_` : name, columns }
+}
+
+export function findColumn(layout: TableLayout, name: string): ColumnLayout | undefined {
+  const folded = foldName(name)
+  return layout.columns.find((column) => foldName(column.name) === folded)
+}
+
+/** The fields between the tenant column and the key, in order. A name that is taken gets `_` appended. */
+export function fieldsOf({ columns }: TableLayout, tenantColumn: string | undefined): Field[] {
+  const reserved = new Set(['', KEY_COLUMN, foldName(tenantColumn ?? '')])
+  const taken = new Set([...reserved, ...columns.map(({ name }) => foldName(name))])
+  const take = (name: string): string => {
+    while (taken.has(foldName(name))) name += '_'
+    taken.add(foldName(name))
+    return name
+  }
+  return columns.flatMap((column) => {
+    const name = reserved.has(foldName(column.name)) ? take(column.name) : column.name
+    return [
+      { name, type: column.type ?? 'text', column },
+      ...column.otherTypes.map((type) => ({ name: take(`${name}__${type}`), type, column })),
+    ]
+  })
+}
+
+/** The type of the field for a value, in a column of that type. Numbers are converted only exactly. */
+export function fieldTypeOf(value: NonNullable<SqlValue>, type: FieldType | null): FieldType {
+  if (typeof value === 'string') return 'text'
+  if (typeof value === 'number')
+    return type === 'integer' && Number.isSafeInteger(value) ? 'integer' : 'real'
+  if (typeof value === 'bigint')
+    return type === 'real' && value >= -EXACT_MAX && value <= EXACT_MAX ? 'real' : 'integer'
+  return value instanceof InvalidText ? 'bytes' : 'blob'
+}
+
+/** The column with fields for values of these types. */
+export function withTypes(column: ColumnLayout, types: readonly FieldType[]): ColumnLayout {
+  const all = new Set([...types, ...column.otherTypes])
+  // Invalid text is also stored with replacement characters.
+  if (all.has('bytes')) all.add('text')
+  let type = column.type ?? [...all].find((it) => it !== 'bytes') ?? null
+  if (!column.isDeclared && type === 'integer' && all.has('real')) type = 'real'
+  return { ...column, type, otherTypes: [...all].filter((it) => it !== type).toSorted() }
+}
+
+/** SQL for a value in the fields of a column of this type. */
+export function literalsOf(value: NonNullable<SqlValue>, column: FieldType | null): FieldSources {
+  const type = fieldTypeOf(value, column)
+  if (typeof value === 'number' || typeof value === 'bigint')
+    return { [type]: `'${value}'::${SQL_TYPES[type]}` }
+  const blob = (bytes: Uint8Array): string => `unhex('${toHex(bytes)}')`
+  if (type === 'blob') return { blob: blob(value as Uint8Array) }
+  const text = `decode(${blob(Buffer.from(Buffer.from(value).toString()))})`
+  return typeof value === 'string' ? { text } : { text, bytes: blob(value) }
+}
+
+/** SQL that reads a column from its fields for a column of type `target`, as `fieldTypeOf` decides. */
+export function sourcesOf(
+  fields: readonly Field[],
+  column: ColumnLayout | undefined,
+  target: FieldType | null,
+): FieldSources {
+  const sources: FieldSources = {}
+  if (!column?.type) return sources
+  for (const field of fields)
+    if (field.column === column) sources[field.type] = quoteName(field.name)
+  const move = (from: 'integer' | 'real', to: 'integer' | 'real', isExact: string): void => {
+    const converted = `case when ${isExact} then ${sources[from]}::${SQL_TYPES[to]} end`
+    sources[to] = sources[to] ? `coalesce(${sources[to]}, ${converted})` : converted
+    sources[from] = `case when not (${isExact}) then ${sources[from]} end`
+  }
+  const { integer, real } = sources
+  const inRange = `between -${EXACT_MAX} and ${EXACT_MAX}`
+  if (target === 'real' && integer) move('integer', 'real', `${integer} ${inRange}`)
+  if (target === 'integer' && real)
+    move('real', 'integer', `${real} ${inRange} and ${real} = trunc(${real})`)
+  return sources
+}

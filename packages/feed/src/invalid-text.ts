@@ -1,0 +1,17 @@
+import { isUtf8 } from 'node:buffer'
+
+/**
+ * The bytes of a TEXT value that is not valid UTF-8, which SQLite stores as it is. Only
+ * `changes(db, { lossless: true })` yields it.
+ */
+export class InvalidText extends Uint8Array {}
+
+/** Whether decoding may have replaced invalid bytes in this value. */
+export function mayBeInvalid(value: unknown): value is string {
+  return typeof value === 'string' && value.includes('\uFFFD')
+}
+
+/** @param text the decoded bytes */
+export function toLosslessText(text: string, bytes: Uint8Array): string | InvalidText {
+  return mayBeInvalid(text) && !isUtf8(bytes) ? new InvalidText(bytes) : text
+}

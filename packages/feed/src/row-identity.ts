@@ -1,0 +1,30 @@
+// Which row a change is about, for sinks that merge changes by key.
+
+import type { Row } from '@quorumlite/client'
+import type { SqlValue } from '@quorumlite/wire'
+import type { TableInfo } from './change.ts'
+import { InvalidText } from './invalid-text.ts'
+
+/** Whether the primary key identifies the row. Rows with a NULL in it are not unique. */
+export function hasKey({ primaryKey }: TableInfo, row: Row): boolean {
+  return primaryKey.length > 0 && primaryKey.every((column) => row[column] !== null)
+}
+
+/**
+ * Equal only for keys with the same storage classes and bytes. Collations do not matter: the row
+ * before a change has exactly the values that the change before it has stored.
+ */
+export function identityOf(table: TableInfo, row: Row, rowid: number | bigint | undefined): string {
+  if (!hasKey(table, row)) return `rowid ${rowid}`
+  return table.primaryKey.map((column) => valueIdentity(row[column]!)).join(',')
+}
+
+export function valueIdentity(value: SqlValue): string {
+  if (typeof value === 'string') return `t${value.length}:${value}`
+  if (!(value instanceof Uint8Array)) return typeof value === 'number' ? `r${value}` : `${value}`
+  return `${value instanceof InvalidText ? 'i' : 'b'}${toHex(value)}`
+}
+
+export function toHex(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex')
+}

@@ -1,0 +1,345 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import { createSeededRandom } from '@quorumlite/runtime'
+import {
+  type Client,
+  connect,
+  type Database,
+  disableChanges,
+  type DuckDBSyncWarning,
+  enableChanges,
+  open,
+  type Quorumlite,
+  syncToDuckDB,
+} from 'quorumlite'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { RandomSql } from '../../support/random-sql.ts'
+import { SEED } from '../../support/seed.ts'
+import { duckDBContents, expectedInDuckDB } from '../../support/sink-contents.ts'
+
+const ROUNDS = Number(process.env['QUORUMLITE_SINK_ROUNDS'] ?? 15)
+const TENANTS = Number(process.env['QUORUMLITE_SINK_TENANTS'] ?? 60)
+
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-duckdb-'))
+const secret = { file: join(directory, 'cluster.secret') }
+let ql: Quorumlite
+let client: Client
+let duckdb: DuckDBInstance
+let reader: DuckDBConnection
+let warnings: DuckDBSyncWarning[]
+let serial = 0
+
+const onWarning = (warning: DuckDBSyncWarning): void => void warnings.push(warning)
+const databases = (name: string): boolean => name.startsWith(`t${serial}-`)
+const query = async (sql: string): Promise<unknown[][]> =>
+  (await reader.runAndReadAll(sql)).getRows()
+const columnsOf = async (table: string): Promise<string> =>
+  (await query(`describe ${table}`)).map(([name, type]) => [name, type].join(' ')).join(', ')
+
+async function create(name: string, sql: string, isEnabled = true): Promise<Database> {
+  const db = client.database(`t${serial}-${name}`)
+  await client.createDatabase(db.name)
+  await db.execute(sql)
+  if (isEnabled) await enableChanges(db)
+  return db
+}
+
+async function expectCopied(...tenants: Database[]): Promise<void> {
+  for (const db of tenants)
+    expect(await duckDBContents(reader, { tenant: db.name })).toEqual(await expectedInDuckDB(db))
+}
+
+beforeAll(async () => {
+  ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, threads: 'inline', secret })
+  client = ql.client
+})
+
+beforeEach(async () => {
+  serial++
+  warnings = []
+  duckdb = await DuckDBInstance.create()
+  reader = await duckdb.connect()
+})
+
+afterEach(() => {
+  reader.closeSync()
+  duckdb.closeSync()
+})
+
+afterAll(async () => {
+  await ql.close()
+  rmSync(directory, { recursive: true, force: true })
+})
+
+describe('under random SQL', () => {
+  test('the copies of each tenant, and that of one database, equal them', async () => {
+    const random = createSeededRandom(SEED)
+    const tenants = [await create('a', 'select 1'), await create('b', 'select 1')]
+    await enableChanges(tenants[1]!, { bytesMax: 8192 })
+    const sqls = tenants.map(() => new RandomSql(random, { bulkRowsMax: 120, schemaChanges: 0.2 }))
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const [i, db] of tenants.entries()) for (let n = 0; n < 7; n++) await sqls[i]!.run(db)
+      await syncToDuckDB(client, duckdb, { databases, onWarning })
+      await expectCopied(...tenants)
+      await syncToDuckDB(tenants[0]!, duckdb, { schema: 'one', onWarning })
+      expect(await duckDBContents(reader, { schema: 'one' })).toEqual(
+        await expectedInDuckDB(tenants[0]!),
+      )
+    }
+    expect(warnings.filter(({ kind }) => kind !== 'column')).toEqual([])
+  })
+})
+
+describe('values and names', () => {
+  test('a column has its declared type, and other values are kept beside it', async () => {
+    const db = await create(
+      'a',
+      `create table t (id integer primary key, n int, price decimal(9, 2), name text, at datetime, data blob, twice as (n * 2));
+      insert into t values (1, 1, 2, 'a', '2026-01-01', x'00'), (2, 9223372036854775807, 2.5, char(0), null, null)`,
+    )
+    expect(await syncToDuckDB(db, reader)).toEqual({
+      databases: 1,
+      pending: 0,
+      rows: 2,
+      failed: [],
+    })
+    expect(await columnsOf('t')).toBe(
+      'id BIGINT, n BIGINT, price DOUBLE, name VARCHAR, at VARCHAR, data BLOB, _quorumlite_key HUGEINT',
+    )
+    await db.execute(
+      `insert into t values (3, 'n/a', 9007199254740993, cast(x'61ff' as text), 5, 'text'), (4, 1.5, 9e999, x'01', 0.5, 1)`,
+    )
+    await syncToDuckDB(db, reader, { onWarning })
+    expect(await duckDBContents(reader)).toEqual(await expectedInDuckDB(db))
+    expect(await query('select n, n__text, name from t where id = 3')).toEqual([
+      [null, 'n/a', 'a\uFFFD'],
+    ])
+    expect(warnings.map(({ message }) => message)).toContainEqual(
+      expect.stringContaining('"n__text"'),
+    )
+  })
+
+  test('rows are told apart by the bytes of their keys, or without a key by their rowids', async () => {
+    const keys =
+      "(1), ('1'), (x'31'), ('a'), ('A'), (null), (null), (cast(x'fe' as text)), (cast(x'ff' as text))"
+    const db = await create(
+      'a',
+      `create table keyed (k primary key, v); create table plain (k, v); create table folded (k collate nocase primary key, v);
+      ${['keyed', 'plain', 'folded'].map((it) => `insert or ignore into ${it} (k) values ${keys}`).join(';')}`,
+    )
+    for (const sql of [
+      'select 1',
+      "update TABLE set v = 1 where rowid = 6 or hex(k) = 'FE' or k = '1'",
+      "delete from TABLE where rowid = 1; update or replace TABLE set k = 'A' where k = 'a'",
+    ]) {
+      for (const table of ['keyed', 'plain', 'folded'])
+        await db.execute(sql.replaceAll('TABLE', table))
+      await syncToDuckDB(client, duckdb, { databases, onWarning })
+      await expectCopied(db)
+    }
+  })
+
+  test('names that differ in case are one, and those that are taken get an underscore', async () => {
+    await create(
+      'a',
+      `create table Item (Tenant text, tenant_ text, "" int); insert into item values ('x', 'y', 1)`,
+    )
+    await create(
+      'b',
+      `create table ITEM (TENANT text); insert into item values ('z'); create table _quorumlite_cursors (n int)`,
+    )
+    await syncToDuckDB(client, duckdb, { databases })
+    expect(await query('select tenant[-1], tenant__, tenant_, "_" from item order by 1')).toEqual([
+      ['a', 'x', 'y', 1n],
+      ['b', 'z', null, null],
+    ])
+    expect(await query('select n from _quorumlite_cursors_')).toEqual([])
+  })
+})
+
+describe('tenants', () => {
+  test('a shared table has the columns of all migrations that tenants are at', async () => {
+    const schema =
+      "create table t (id integer primary key, name text, price int, old text); insert into t values (1, 'a', 3, 'x')"
+    const tenants = [await create('a', schema), await create('b', schema)]
+    const migration = `alter table t rename name to title; alter table t drop old; alter table t add state text default 'new';
+      create table new (id integer primary key, title text, price real, state text); insert into new select id, title, price / 2.0, state from t;
+      drop table t; alter table new rename to t`
+    const columns: string[] = []
+    await syncToDuckDB(client, duckdb, { databases })
+    for (const db of tenants) {
+      await db.execute(migration)
+      await syncToDuckDB(client, duckdb, { databases, onWarning })
+      await expectCopied(...tenants)
+      columns.push(await columnsOf('t'))
+    }
+    expect(columns).toEqual([
+      'tenant VARCHAR, id BIGINT, name VARCHAR, price DOUBLE, old VARCHAR, title VARCHAR, state VARCHAR, _quorumlite_key HUGEINT',
+      'tenant VARCHAR, id BIGINT, title VARCHAR, price DOUBLE, state VARCHAR, _quorumlite_key HUGEINT',
+    ])
+    expect(await query("from (show tables) where name = 'new'")).toEqual([])
+    expect(warnings).toEqual([])
+  })
+
+  test('many share transactions, and those without a commit are not read', async () => {
+    const first = await create('0', 'create table t (n int); insert into t values (1)')
+    for (let i = 1; i < TENANTS; i++) await client.copyDatabase(first.name, `t${serial}-${i}`)
+    const pending: number[] = []
+    const options = { databases, onProgress: (it: { pending: number }) => pending.push(it.pending) }
+    await syncToDuckDB(client, duckdb, options)
+    expect(await query('select sum(n)::int from t')).toEqual([[TENANTS]])
+    expect(pending.length).toBeLessThanOrEqual(Math.ceil(TENANTS / 500))
+    pending.length = 0
+    await syncToDuckDB(client, duckdb, options)
+    expect(pending).toEqual([])
+  })
+
+  test('following includes those that are created, and removes those that are dropped', async () => {
+    const a = await create('a', 'create table t (n int); insert into t values (1)', false)
+    const options = { databases, enableChanges: true, intervalMs: 0, onWarning }
+    await using sync = await syncToDuckDB(client, duckdb, { ...options, follow: true })
+    const b = await create(
+      'b',
+      'create table t (n int); create table u (n); insert into t values (2)',
+      false,
+    )
+    await expect.poll(() => query('select sum(n)::int from t')).toEqual([[3]])
+    await sync.waitFor((await a.execute('insert into t values (4)')).position)
+    await expectCopied(a, b)
+    await client.dropDatabase(b.name)
+    await expect.poll(() => query('select sum(n)::int from t')).toEqual([[5]])
+    expect(await query("from (show tables) where name = 'u'")).toEqual([])
+    expect(sync.status).toMatchObject({ databases: 1, failed: [] })
+    await sync.close()
+    await expect(sync.waitFor()).rejects.toMatchObject({ code: 'CLOSED' })
+
+    await client.dropDatabase(a.name)
+    await syncToDuckDB(client, duckdb, { databases })
+    expect(await query('from _quorumlite_cursors')).toEqual([])
+    await expect(syncToDuckDB(client, duckdb, { databases: [a.name] })).rejects.toMatchObject({
+      code: 'DATABASE_NOT_FOUND',
+    })
+  })
+
+  test('one that fails stops no other, and tables of the user are not touched', async () => {
+    await query('create table mine as select 7 as n')
+    const schema = 'create table t (n int); insert into t values (1)'
+    const [off, clash, good] = [
+      await create('a', schema, false),
+      await create('b', `${schema}; create table MINE (n int)`),
+      await create('c', schema),
+    ]
+    await expect(syncToDuckDB(client, duckdb, { databases })).rejects.toMatchObject({
+      code: 'CHANGES_NOT_ENABLED',
+      message: expect.stringContaining(`'${off.name}' (and 1 more)`),
+      hint: expect.stringContaining('enableChanges: true'),
+    })
+    expect(await query('select tenant from t')).toEqual([[good.name]])
+
+    await using sync = await syncToDuckDB(client, duckdb, { databases, follow: true, onWarning })
+    await sync.waitFor((await good.execute('delete from t')).position, { database: good.name })
+    await enableChanges(off)
+    await expect(sync.waitFor()).rejects.toMatchObject({ code: 'DUCKDB_FAILED' })
+    expect(await query('select tenant from t')).toEqual([[off.name]])
+    expect(await query('from mine')).toEqual([[7]])
+    expect(warnings.map(({ database }) => database)).toEqual([off.name, clash.name])
+
+    await query('drop table mine')
+    await expect.poll(() => sync.status.failed).toEqual([])
+    await expectCopied(off, clash, good)
+  })
+})
+
+describe('the life of a copy', () => {
+  test('a lost cursor or a dropped table causes a new snapshot, and a warning', async () => {
+    const db = await create('a', 'create table t (n int); insert into t values (1)')
+    await syncToDuckDB(db, duckdb)
+    await disableChanges(db)
+    await db.execute('update t set n = 2')
+    await enableChanges(db)
+    await expect(syncToDuckDB(db, duckdb, { rebuild: false })).rejects.toMatchObject({
+      code: 'CURSOR_DIVERGED',
+    })
+    expect(await query('select n from t')).toEqual([[1n]])
+    for (const sql of ['select 1', 'drop table t', 'drop table _quorumlite_cursors']) {
+      await query(sql)
+      await syncToDuckDB(db, duckdb, { onWarning })
+      expect(await query('select n from t')).toEqual([[2n]])
+    }
+    expect(warnings.map(({ kind }) => kind)).toEqual(['rebuild', 'rebuild'])
+
+    await query(
+      'drop table t; create table t as select 7::bigint as n, 1::hugeint as _quorumlite_key',
+    )
+    await db.execute('delete from t')
+    await expect(syncToDuckDB(db, duckdb, { onWarning })).rejects.toThrow(/has not created/)
+    expect(await query('select n from t')).toEqual([[7n]])
+  })
+
+  test('readers see no part of a snapshot or a large commit, and an aborted call leaves none', async () => {
+    const fill = `with recursive n(i) as (select 1 union all select i + 1 from n where i < 3000)
+      insert into t select printf('%.1000c', 'x') from n`
+    const db = await create('a', 'create table t (v text)')
+    const other = await duckdb.connect()
+    const seen: Promise<unknown>[] = []
+    const count = async () =>
+      (await other.runAndReadAll('select count(*)::int from t')).getRows()[0]![0]
+    await syncToDuckDB(db, duckdb)
+    for (const isSnapshot of [false, true]) {
+      await db.execute(`${fill}; ${fill}`)
+      if (isSnapshot) await query('delete from _quorumlite_cursors')
+      const [before, stop] = [await count(), new AbortController()]
+      const onProgress = ({ rows }: { rows: number }): void => void (rows > 5000 && stop.abort())
+      await expect(
+        syncToDuckDB(db, duckdb, { signal: stop.signal, onProgress }),
+      ).rejects.toMatchObject({
+        code: 'ABORTED',
+      })
+      expect(await count()).toBe(before)
+      await syncToDuckDB(db, duckdb, { onProgress: () => void seen.push(count()) })
+    }
+    expect(new Set(await Promise.all(seen))).toEqual(new Set([0, 6000, 12_000]))
+    other.closeSync()
+  })
+
+  test('calls at the same time apply each change once, also on one connection', async () => {
+    const db = await create('a', 'create table t (n int)')
+    await using sync = await syncToDuckDB(db, duckdb, { follow: true, intervalMs: 0 })
+    await Promise.all(
+      [duckdb, reader, reader, duckdb].map(async (target) => {
+        for (let i = 0; i < 3; i++) {
+          await db.execute('insert into t values (1)')
+          await syncToDuckDB(db, target)
+        }
+      }),
+    )
+    await sync.waitFor()
+    expect(await query('select count(*)::int from t')).toEqual([[12]])
+  })
+
+  test('a sync ends with its client', async () => {
+    const db = await create('a', 'select 1')
+    const own = await connect({ addresses: ql.node.addresses, secret, database: db.name })
+    await using sync = await syncToDuckDB(own, duckdb, { follow: true, onWarning })
+    await own.close()
+    expect(await sync.failed).toMatchObject({ code: 'CLOSED' })
+    await expect(sync.waitFor()).rejects.toMatchObject({ code: 'CLOSED' })
+  })
+
+  test('an attached database can be the target, and wrong arguments are refused', async () => {
+    const [a, b] = [await create('a', 'create table t (n int)'), await create('b', 'select 1')]
+    await query("attach ':memory:' as other")
+    await syncToDuckDB(a, duckdb, { catalog: 'other' })
+    expect(await query('from other.t')).toEqual([])
+    for (const call of [
+      () => syncToDuckDB(b, duckdb, { catalog: 'other' }),
+      () => syncToDuckDB(a, duckdb, { catalog: 'other', databases }),
+      () => syncToDuckDB(a, duckdb, { tenantColumn: 'shop' }),
+      () => syncToDuckDB(a, reader as never, { follow: true }),
+      () => syncToDuckDB(a, 'reports.duckdb' as never),
+    ])
+      await expect(call()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  })
+})

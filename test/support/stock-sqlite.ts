@@ -1,0 +1,43 @@
+// The official build of SQLite for WebAssembly, which has the session extension, also on Node 20.
+
+import initSqlite from '@sqlite.org/sqlite-wasm'
+import type { ChangesetTarget } from 'quorumlite'
+
+const { capi, oo1, wasm } = await initSqlite()
+
+/** It has the methods of `node:sqlite`. Each conflict aborts the changeset. */
+export class StockSqlite implements ChangesetTarget, Disposable {
+  readonly #db = new oo1.DB(':memory:')
+
+  /** @param file by default the database is empty */
+  constructor(file?: Uint8Array) {
+    if (!file) return
+    const flags = capi.SQLITE_DESERIALIZE_FREEONCLOSE | capi.SQLITE_DESERIALIZE_RESIZEABLE
+    const pointer = wasm.allocFromTypedArray(file)
+    this.#db.checkRc(
+      capi.sqlite3_deserialize(this.#db, 'main', pointer, file.length, file.length, flags),
+    )
+  }
+
+  exec(sql: string): void {
+    this.#db.exec(sql)
+  }
+
+  prepare(sql: string): { all(): unknown[] } {
+    return { all: () => this.#db.selectObjects(sql) }
+  }
+
+  applyChangeset(changeset: Uint8Array): boolean {
+    const pointer = wasm.allocFromTypedArray(changeset)
+    const apply = capi.sqlite3changeset_apply as (...parameters: unknown[]) => number
+    const abort = (): number => capi.SQLITE_CHANGESET_ABORT
+    const code = apply(this.#db.pointer, changeset.length, pointer, 0, abort, 0)
+    wasm.dealloc(pointer)
+    if (code !== capi.SQLITE_ABORT) this.#db.checkRc(code)
+    return code === capi.SQLITE_OK
+  }
+
+  [Symbol.dispose](): void {
+    this.#db.close()
+  }
+}
