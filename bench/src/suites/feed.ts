@@ -5,12 +5,7 @@ import { liveQueries } from './feed/live-queries.ts'
 import { readReplicas } from './feed/read-replicas.ts'
 
 /** Each part is a file in feed/. It starts no cluster unless `--only` selects one of its rows. */
-const PARTS: readonly Suite['run'][] = [
-  capture,
-  liveQueries,
-  readReplicas,
-  duckDB,
-]
+const PARTS: readonly Suite['run'][] = [capture, liveQueries, readReplicas, duckDB]
 
 export const feed: Suite = {
   name: 'feed',
