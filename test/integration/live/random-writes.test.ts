@@ -101,6 +101,17 @@ const WRITES: readonly (readonly [string, string])[] = [
   ['delete from boxes where id in (:id, :v)', 'boxes'],
 ]
 
+const CREATE_TRIGGER = `create trigger if not exists log after insert on source
+  begin insert into audit values (new.id, new.v); end`
+
+/** Chance seldom has this order: a cached statement gains a table, and runs again without being compiled. */
+const OPENING: readonly (readonly [string, string])[] = [
+  ['replace into source values (1, 1)', 'source'],
+  [CREATE_TRIGGER, ANY],
+  ['replace into source values (1, 1)', 'source audit'],
+  ['replace into source values (1, 1)', 'source audit'],
+]
+
 /** Scripts, whose statements are compiled each time. */
 const SCRIPTS: readonly (readonly [string, string])[] = [
   ['delete from copy; insert into copy select * from a', 'copy'],
@@ -116,11 +127,7 @@ const SCRIPTS: readonly (readonly [string, string])[] = [
      replace into source values (0, 0)`,
     ANY,
   ],
-  [
-    `create trigger if not exists log after insert on source
-     begin insert into audit values (new.id, new.v); end`,
-    ANY,
-  ],
+  [CREATE_TRIGGER, ANY],
   ['drop trigger if exists log', ANY],
   ['drop view shown; create view shown as select * from b', ANY],
   ['drop view shown; create view shown as select * from a', ANY],
@@ -198,7 +205,10 @@ test.for(seeds(Number(process.env['QUORUMLITE_LIVE_SEEDS'] ?? 1)))(
         takeRuns()
       }
       const active = writers.slice(0, random.next() < 0.7 ? 1 : 3)
-      const requests = active.map((client) => write(client, random, file))
+      const opening = OPENING[step]
+      const requests = opening
+        ? [[reader.execute(opening[0]), opening[1].split(' ')] as const]
+        : active.map((client) => write(client, random, file))
       await cluster.run(Promise.all(requests.map(([done]) => done.catch(ignoreSqlError))))
       await cluster.clock.advance(80)
 
