@@ -241,10 +241,18 @@ test('a query follows its attached databases', async () => {
   await sees(observer, 1)
   await cluster.run(far.execute('insert into item values (1)'))
   await sees(observer, 2)
+  expect(
+    (await cluster.run(client.describe(sql, { attach: { x: 'far' }, tables: true }))).tables,
+  ).toEqual(['counter', 'item'])
+  await cluster.clock.advance(100)
   const takeRuns = recordRuns()
   await cluster.run(far.execute('insert into noise values (1)'))
   await cluster.clock.advance(100)
   expect(takeRuns()).toEqual([])
+  await cluster.run(far.execute('drop table item; create view item as select * from noise'))
+  await cluster.clock.advance(100)
+  await cluster.run(far.execute('insert into noise values (2)'))
+  await sees(observer, 3)
   await cluster.run(writer.dropDatabase('far'))
   expect(await endOf(observer)).toBe('DATABASE_NOT_FOUND')
 })

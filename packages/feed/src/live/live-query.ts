@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import {
   type AttachOptions,
   type Database,
@@ -143,7 +144,7 @@ class LiveResults implements LiveQuery<unknown> {
     const { position, nodeId } = rows
     const columns = [...rows.columns]
     const copies = rows.map((row) => {
-      const values = row.map((it) => (it instanceof Uint8Array ? new Uint8Array(it) : it))
+      const values = row.map((it) => (isUint8Array(it) ? new Uint8Array(it) : it))
       return this.#asValues ? values : toRow(columns, values)
     })
     const columnTypes = rows.columnTypes?.map((type) => type ?? '')

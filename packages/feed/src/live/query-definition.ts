@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { isUint8Array } from 'node:util/types'
 import {
   type AttachOptions,
   checkCallOptions,
@@ -58,8 +59,7 @@ export function defineQuery(
 }
 
 function copyParameters(params: SqlParameters): SqlParameters {
-  const copy = (it: SqlParameter): SqlParameter =>
-    it instanceof Uint8Array ? new Uint8Array(it) : it
+  const copy = (it: SqlParameter): SqlParameter => (isUint8Array(it) ? new Uint8Array(it) : it)
   if (Array.isArray(params)) return params.map(copy)
   return Object.fromEntries(Object.entries(params).map(([name, it]) => [name, copy(it)]))
 }

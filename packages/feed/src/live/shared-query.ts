@@ -5,6 +5,7 @@
 // arrives later causes another run. The position of a result cannot spare that run: it may be newer
 // than the rows.
 
+import { isUint8Array } from 'node:util/types'
 import {
   type Client,
   type Database,
@@ -297,5 +298,5 @@ function areEqualValues(a: readonly SqlValue[], b: readonly SqlValue[]): boolean
 }
 
 function isEqualValue(a: SqlValue, b: SqlValue): boolean {
-  return a === b || (a instanceof Uint8Array && b instanceof Uint8Array && !Buffer.compare(a, b))
+  return a === b || (isUint8Array(a) && isUint8Array(b) && !Buffer.compare(a, b))
 }

@@ -52,7 +52,7 @@ export const LIVE_QUERY_ENDPOINTS = [
           : Object.fromEntries(Object.entries(params).map(([name, it]) => [name, toParameter(it)]))
         const query = liveQuery(client.database(param('database')), sql, values, {
           ...timeLimit,
-          ...(attach && { attach }),
+          attach,
           values: true,
           integers: 'bigint',
           rowsBytesMax: gateway.limits.responseBytesMax,

@@ -12,6 +12,9 @@ export const POLL_EVERY_STEPS = 1000
  */
 const LIKE_PATTERN_BYTES_MAX = 4096
 
+/** Default of SQLITE_LIMIT_LENGTH. */
+export const ROW_BYTES_MAX: number = 72 * 1024 * 1024
+
 const SQLITE_LIMIT_LENGTH = 0
 const SQLITE_LIMIT_LIKE_PATTERN_LENGTH = 8
 

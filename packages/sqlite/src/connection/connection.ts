@@ -15,7 +15,7 @@ import {
   SQLITE_PREPARE_PERSISTENT,
 } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
-import { limitConnection } from './connection-limits.ts'
+import { limitConnection, ROW_BYTES_MAX } from './connection-limits.ts'
 import { SqlText } from './sql-text.ts'
 import { replaceTuningPragma } from './tuning-pragmas.ts'
 import { notOneStatement, sqliteError } from './sqlite-error.ts'
@@ -140,8 +140,6 @@ const PROFILES: Readonly<Record<ConnectionProfile, number>> = {
 }
 
 const CACHED_STATEMENTS = 64
-/** Default of SQLITE_LIMIT_LENGTH. */
-export const ROW_BYTES_MAX: number = 72 * 1024 * 1024
 
 export class WasmConnection implements Connection, StatementConnection {
   readonly view: ConnectionView
@@ -192,9 +190,8 @@ export class WasmConnection implements Connection, StatementConnection {
     const code = exports.ql_conn_profile(pointer, PROFILES[options.profile])
     assert(code === SQLITE_OK, 'the profile is valid')
     exports.ql_conn_allow_transactions(pointer, Number(this.#allowTransactions))
-    const { profile, valueBytesMax } = options
-    const valueLimit = profile === 'unrestricted' ? undefined : ROW_BYTES_MAX
-    limitConnection(exports, pointer, valueBytesMax ?? valueLimit)
+    const valueLimit = options.profile === 'unrestricted' ? undefined : ROW_BYTES_MAX
+    limitConnection(exports, pointer, options.valueBytesMax ?? valueLimit)
   }
 
   get closed(): boolean {

@@ -1,6 +1,6 @@
 // The common base of engines and reader engines.
 import assert from 'node:assert'
-import { ROW_BYTES_MAX } from '../connection/connection.ts'
+import { ROW_BYTES_MAX } from '../connection/connection-limits.ts'
 import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { DefinedFunctions } from '../functions/defined-functions.ts'
 import type { FunctionDefinition } from '../functions/function-definition.ts'
