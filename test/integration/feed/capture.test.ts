@@ -18,12 +18,14 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
 
 const HAS_SHELL = spawnSync('sqlite3', ['-version']).status === 0
+/** Larger commits become drafts. */
+const LIMITS = { transactionPagesMax: 8 }
 
 let cluster: InlineCluster
 let client: Client
 
 beforeEach(async () => {
-  cluster = await InlineCluster.start({ seed: SEED, nodes: 3 })
+  cluster = await InlineCluster.start({ seed: SEED, nodes: 3, node: { limits: LIMITS } })
   client = await cluster.connect({ timeoutMs: 30_000 })
   await cluster.run(client.execute('create table t (id integer primary key, v)'))
 })
@@ -70,6 +72,16 @@ test('a new leader and a copy of the database go on capturing', async () => {
   await cluster.run(client.database('tenant').execute('delete from t'))
   expect(await feedOf(client)).toEqual(['insert', 'update'])
   expect(await feedOf(client.database('tenant'))).toEqual(['insert', 'update', 'delete'])
+})
+
+test('a commit that becomes a draft has its changes, and a load that does begins a history', async () => {
+  await cluster.run(enableChanges(client))
+  await cluster.run(client.execute('insert into t values (1, randomblob(2000000)), (2, 2)'))
+  await cluster.run(client.execute('delete from t where id = 2'))
+  expect(await feedOf(client)).toEqual(['insert', 'insert', 'delete'])
+  await cluster.run(client.importDatabase('main', await cluster.run(buffer(client.export()))))
+  await cluster.run(client.execute('update t set v = 1'))
+  expect(await feedOf(client)).toEqual(['update'])
 })
 
 test('a cursor is stored exactly once while the leader fails', async () => {

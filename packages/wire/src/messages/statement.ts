@@ -1,7 +1,6 @@
 // Statements and their results.
 
 import type * as pb from '../../generated/messages.js'
-import type { CaptureRequest } from '../sql/change-format.ts'
 
 export type {
   BatchResult,
@@ -16,6 +15,11 @@ export type StatementBatch = Omit<pb.ExecuteBatch, 'database'> & {
   /** Instead of statements. No encoded batch has it. */
   readonly capture?: CaptureRequest
 }
+
+/** A write that only the node can hand to the SQL worker, which knows no roles. */
+export type CaptureRequest =
+  | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
+  | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
 
 /** One write or several coalesced ones, encoded for the SQL worker. */
 export interface EncodedWrites {

@@ -7,11 +7,6 @@ import { integer } from '../options/option-rules.ts'
 
 export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
 
-/** A write that only the node can hand to the SQL worker, which knows no roles. */
-export type CaptureRequest =
-  | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
-  | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
-
 /** It exists exactly while capture is on. */
 export const CHANGES_TABLE = 'sqlite_quorumlite_changes'
 /** Texts by name: the settings, and stored cursors. */

@@ -183,7 +183,7 @@ describe('a large commit', () => {
   })
 
   test('in a write thread needs no memory for all changes of one statement', async () => {
-    await open({}, { limits: { shortWriteSteps: 1000 } })
+    await open({}, { limits: { shortWriteSteps: 1000, readerMemoryBytesMax: 64 * MIB } })
     await db.run('insert into t values (1, zeroblob(1000000))')
     await db.run(
       'create trigger again after insert on other begin update t set v = iif(new.v % 2, 1, zeroblob(1000000)); end',

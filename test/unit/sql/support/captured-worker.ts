@@ -38,7 +38,7 @@ export class CapturedWorker implements Disposable {
     return new CapturedWorker(await openLeader(options))
   }
 
-  private constructor(worker: TestWorker) {
+  constructor(worker: TestWorker) {
     this.worker = worker
   }
 

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { createEngine } from '@quorumlite/sqlite'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
+import { CapturedWorker } from '../support/captured-worker.ts'
 import { MAIN, TestWorker, openLeader, outcomeOf, sql } from '../support/sql-worker.ts'
 
 const LIMIT_MS = 300
@@ -60,6 +61,15 @@ test.each(SLOW)('%s leaves no temporary object', async (_, slow) => {
   expect(stopped.code).toBe('INTERRUPTED')
   await worker.result('INSERT INTO t VALUES (2)')
   expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
+})
+
+test.each(SLOW)('%s leaves nothing in the change feed', async (_, slow) => {
+  using db = new CapturedWorker(await open())
+  await db.enable()
+  const { error } = await db.attempt('INSERT INTO t VALUES (1)', 'CREATE TABLE u (v)', slow)
+  expect(error?.code).toBe('INTERRUPTED')
+  await db.run('INSERT INTO t VALUES (2)')
+  expect(await db.follow()).toMatchObject([{ op: 'insert', after: { v: 2n } }])
 })
 
 test('settings of FTS5 do not survive a batch that was rolled back', async () => {
