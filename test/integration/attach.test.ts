@@ -215,10 +215,10 @@ test(`two databases that are updated in turn show only states of the log, with $
   const running = Promise.all([write(), ...levels.map(read)])
   const work = async (readCount: number): Promise<void> => {
     const [writesDue, readsDue] = [acknowledged + 50, reads + readCount]
-    await Promise.race([
-      running,
-      expect.poll(() => acknowledged >= writesDue && reads >= readsDue).toBe(true),
-    ])
+    const done = async (): Promise<void> => {
+      await expect.poll(() => acknowledged >= writesDue && reads >= readsDue).toBe(true)
+    }
+    await Promise.race([running, done()])
   }
   try {
     for (let round = 0; round < KILLS; round++) {

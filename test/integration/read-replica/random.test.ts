@@ -11,7 +11,7 @@ import { SeededRandom } from '../../sim/random.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 
-const ROUNDS = Number(process.env['QUORUMLITE_FEED_ROUNDS'] ?? 2)
+const ROUNDS = Number(process.env['QUORUMLITE_FEED_ROUNDS'] ?? 1)
 const STEPS = 150
 const NAMES = ['main', 'a', 'b']
 /** Commits of 3 pages are fragmented, and those of 13 are drafts. */

@@ -172,14 +172,13 @@ test('it needs the role admin, and only the replica that loses it ends', async (
 test('a commit that does not match its checksum makes it load all pages again', async () => {
   const { cluster, write, open } = await setUp()
   await using replica = await open()
-  const { apply } = DatabaseCopy.prototype
   const discard = vi.spyOn(DatabaseCopy.prototype, 'close')
   vi.spyOn(DatabaseCopy.prototype, 'apply').mockImplementationOnce(function (
     this: DatabaseCopy,
     event,
   ) {
     if (event.kind === 'commit') event.data[event.data.length - 1]! ^= 1
-    return apply.call(this, event)
+    return this.apply(event)
   })
   await cluster.run(replica.waitFor((await write('update t set v = 77')).position))
   expect(discard).toHaveBeenCalled()

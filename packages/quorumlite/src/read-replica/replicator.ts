@@ -34,7 +34,7 @@ const PROBE_INTERVAL_MS = 1_000
 /** Probes that a replica has not reached yet. */
 const AHEAD_MAX = 64
 const RETRY_FIRST_MS = 50
-const RETRY_MAX_MS = 10_000
+const RETRY_MAX_MS = 2_000
 /** Streams of pages that may break while a replica opens. */
 const OPEN_ATTEMPTS = 5
 /** Trying again would not help, or is not wanted. */

@@ -88,7 +88,8 @@ export class ReadRouter {
       const found = this.#databases.use(database)
       if (!found) {
         const why = failure('UNAVAILABLE', `this node does not have '${alias}' at the moment`)
-        return void this.#services.report({ kind: 'refused', requestId, failure: why })
+        this.#services.report({ kind: 'refused', requestId, failure: why })
+        return undefined
       }
       attached.push({ alias, store: found.store })
     }
