@@ -227,6 +227,22 @@ test('more replicas than a node has streams share one, which ends with the last'
   expect(await streams()).toBe(0)
 })
 
+test('a replica that opens during writes catches up, and the others skip what they have', async () => {
+  const { cluster, client, reader, open } = await setUp()
+  await using first = await open()
+  const discard = vi.spyOn(DatabaseCopy.prototype, 'close')
+  const load = vi.spyOn(DatabaseCopy.prototype, 'load')
+  load.mockImplementationOnce(async function (this: DatabaseCopy, ...values) {
+    for (let i = 0; i < 3; i++) await client.execute('insert into t values (2)')
+    await first.sync()
+    return this.load(...values)
+  })
+  await using second = await cluster.run(openReadReplica(reader, 'main'))
+  for (const replica of [first, second]) expect(replica.get(COUNT)).toEqual({ n: 4 })
+  // Only before the first load of the second.
+  expect(discard).toHaveBeenCalledOnce()
+})
+
 test('opening outlasts the loss of its node, and ends with its signal or its client', async () => {
   const { cluster, reader, write, open } = await setUp(3)
   await write(rows(1_500, 3_000))
