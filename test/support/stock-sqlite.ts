@@ -9,16 +9,6 @@ const { capi, oo1, wasm } = await initSqlite()
 export class StockSqlite implements ChangesetTarget, Disposable {
   readonly #db = new oo1.DB(':memory:')
 
-  /** @param file by default the database is empty */
-  constructor(file?: Uint8Array) {
-    if (!file) return
-    const flags = capi.SQLITE_DESERIALIZE_FREEONCLOSE | capi.SQLITE_DESERIALIZE_RESIZEABLE
-    const pointer = wasm.allocFromTypedArray(file)
-    this.#db.checkRc(
-      capi.sqlite3_deserialize(this.#db, 'main', pointer, file.length, file.length, flags),
-    )
-  }
-
   exec(sql: string): void {
     this.#db.exec(sql)
   }
@@ -28,7 +18,7 @@ export class StockSqlite implements ChangesetTarget, Disposable {
   }
 
   applyChangeset(changeset: Uint8Array): boolean {
-    const pointer = wasm.allocFromTypedArray(changeset)
+    const pointer = wasm.allocFromTypedArray(new Uint8Array(changeset))
     const apply = capi.sqlite3changeset_apply as (...parameters: unknown[]) => number
     const abort = (): number => capi.SQLITE_CHANGESET_ABORT
     const code = apply(this.#db.pointer, changeset.length, pointer, 0, abort, 0)

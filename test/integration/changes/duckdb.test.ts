@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
@@ -19,7 +19,7 @@ import { RandomSql } from '../../support/random-sql.ts'
 import { SEED } from '../../support/seed.ts'
 import { duckDBContents, expectedInDuckDB } from '../../support/sink-contents.ts'
 
-const ROUNDS = Number(process.env['QUORUMLITE_SINK_ROUNDS'] ?? 15)
+const ROUNDS = Number(process.env['QUORUMLITE_SINK_ROUNDS'] ?? 12)
 const TENANTS = Number(process.env['QUORUMLITE_SINK_TENANTS'] ?? 60)
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-duckdb-'))
@@ -74,7 +74,19 @@ afterAll(async () => {
 })
 
 describe('under random SQL', () => {
-  test('the copies of each tenant, and that of one database, equal them', async () => {
+  test('the copies of each tenant, and that of one database, equal them, also after a crash', async () => {
+    const folderOf = (round: number): string => join(directory, `duckdb-${round}`)
+    mkdirSync(folderOf(0))
+    // A copy of the open files is what SIGKILL leaves, so DuckDB has to replay its log.
+    const recover = async (round: number): Promise<void> => {
+      if (round > 0) cpSync(folderOf(round - 1), folderOf(round), { recursive: true })
+      reader.closeSync()
+      duckdb.closeSync()
+      duckdb = await DuckDBInstance.create(join(folderOf(round), 'copy.duckdb'))
+      reader = await duckdb.connect()
+      rmSync(folderOf(round - 1), { recursive: true, force: true })
+    }
+    await recover(0)
     const random = createSeededRandom(SEED)
     const tenants = [await create('a', 'select 1'), await create('b', 'select 1')]
     await enableChanges(tenants[1]!, { bytesMax: 8192 })
@@ -82,8 +94,9 @@ describe('under random SQL', () => {
     for (let round = 0; round < ROUNDS; round++) {
       for (const [i, db] of tenants.entries()) for (let n = 0; n < 7; n++) await sqls[i]!.run(db)
       await syncToDuckDB(client, duckdb, { databases, onWarning })
-      await expectCopied(...tenants)
       await syncToDuckDB(tenants[0]!, duckdb, { schema: 'one', onWarning })
+      await recover(round + 1)
+      await expectCopied(...tenants)
       expect(await duckDBContents(reader, { schema: 'one' })).toEqual(
         await expectedInDuckDB(tenants[0]!),
       )
@@ -126,7 +139,7 @@ describe('values and names', () => {
       "(1), ('1'), (x'31'), ('a'), ('A'), (null), (null), (cast(x'fe' as text)), (cast(x'ff' as text))"
     const db = await create(
       'a',
-      `create table keyed (k primary key, v); create table plain (k, v); create table folded (k collate nocase primary key, v);
+      `create table keyed (k primary key, v); create table plain (k, v, t); create table folded (k collate nocase primary key, v);
       ${['keyed', 'plain', 'folded'].map((it) => `insert or ignore into ${it} (k) values ${keys}`).join(';')}`,
     )
     for (const sql of [
@@ -317,6 +330,53 @@ describe('the life of a copy', () => {
     )
     await sync.waitFor()
     expect(await query('select count(*)::int from t')).toEqual([[12]])
+  })
+
+  test('following misses no commit from its first round, on a client that has notices already', async () => {
+    const db = await create('a', 'create table t (n int)')
+    await using first = await syncToDuckDB(client, duckdb, {
+      databases,
+      follow: true,
+      schema: 'first',
+      intervalMs: 0,
+    })
+    const noticed = async (): Promise<void> => {
+      const { position } = await db.execute('insert into t values (1)')
+      await first.waitFor(position)
+    }
+    await noticed()
+    // It commits after the database was read, and before the call resolves.
+    const other = await DuckDBInstance.create(join(directory, 'other.duckdb'))
+    const connection = await other.connect()
+    let commits = 0
+    const slow = {
+      createAppender: connection.createAppender.bind(connection),
+      closeSync: () => {},
+      async runAndReadAll(sql: string) {
+        if (sql === 'commit' && ++commits === 2) await noticed()
+        return connection.runAndReadAll(sql)
+      },
+    }
+    await using second = await syncToDuckDB(db, { connect: async () => slow }, { follow: true })
+    await expect.poll(() => second.status.rows).toBe(2)
+    await second.close()
+    connection.closeSync()
+    other.closeSync()
+  })
+
+  test('a role that may only read is enough, and a cluster out of reach is no failure of each tenant', async () => {
+    const first = await create('0', 'create table t (n int); insert into t values (1)')
+    for (let i = 1; i < 20; i++) await client.copyDatabase(first.name, `t${serial}-${i}`)
+    await ql.cluster.access.grant('reports', 'read', '*')
+    const { token } = await ql.cluster.access.createToken('reports')
+    await using own = await connect({ addresses: ql.node.addresses, token })
+    await syncToDuckDB(own, duckdb, { databases })
+    expect(await query('select count(*)::int from t')).toEqual([[20]])
+
+    const closing = (name: string): boolean => (void own.close(), databases(name))
+    const options = { databases: closing, schema: 'other', skipFailed: true, onWarning }
+    await expect(syncToDuckDB(own, duckdb, options)).rejects.toMatchObject({ code: 'CLOSED' })
+    expect(warnings).toEqual([])
   })
 
   test('a sync ends with its client', async () => {

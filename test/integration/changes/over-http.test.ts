@@ -9,11 +9,20 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { systemClock } from '@quorumlite/runtime'
 import { EventSource } from 'eventsource'
-import { type ChangeBatch, changes, disableChanges, enableChanges } from 'quorumlite'
+import {
+  applyChangeset,
+  type ChangeBatch,
+  changes,
+  type ChangesetStep,
+  disableChanges,
+  enableChanges,
+} from 'quorumlite'
 import { serveGateway } from 'quorumlite/http'
 import { Webhook } from 'standardwebhooks'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { quorumlite } from '../../support/command-line.ts'
+import { sqliteContents } from '../../support/sink-contents.ts'
+import { StockSqlite } from '../../support/stock-sqlite.ts'
 import { BIN } from '../disaster/support.ts'
 import { type GatewayFixture, send, startGateway } from '../http/gateway-fixture.ts'
 import { SIGNING_SECRET, type WebhookBody } from './consumers.ts'
@@ -154,6 +163,18 @@ describe('quorumlite changes', () => {
       err: expect.stringContaining('changes enable') as string,
     })
     expect(await run('--after', 'yesterday')).toMatchObject({ code: 2 })
+  })
+
+  test('prints changesets that stock SQLite applies', async () => {
+    const { db, flags } = await setUp()
+    await db.execute(ODD_ROWS)
+    const { out } = await quorumlite('changes', '--changesets', '--after', 'snapshot', ...flags)
+    const fromHex = (key: string, value: unknown): unknown =>
+      key === 'changeset' ? Buffer.from(value as string, 'hex') : value
+    using copy = new StockSqlite()
+    for (const line of out.split('\n'))
+      applyChangeset(copy, (JSON.parse(line, fromHex) as { steps: ChangesetStep[] }).steps)
+    expect(await sqliteContents(copy)).toEqual(await sqliteContents(db))
   })
 
   function start(args: readonly string[], env = {}) {

@@ -5,7 +5,7 @@
 // DuckDB see only states that each database had.
 
 import { setMaxListeners } from 'node:events'
-import { type Client, type Deadline, Semaphore } from '@quorumlite/client'
+import { type Client, type Deadline, type OperationOptions, Semaphore } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ChangeBatch } from '../change.ts'
 import { changes } from '../change-stream.ts'
@@ -53,6 +53,15 @@ const GROUP_DATABASES_MAX = 500
 /** A long backlog is committed in parts of about this many rows, which a restart then keeps. */
 const TRANSACTION_ROWS = 200_000
 
+/** Errors that are about one database. */
+const DATABASE_CODES = [
+  'CHANGES_NOT_ENABLED',
+  'CURSOR_TOO_OLD',
+  'CURSOR_DIVERGED',
+  'DATABASE_NOT_FOUND',
+  'PERMISSION_DENIED',
+] as const
+
 /**
  * By catalog: the syncs of this thread take turns. They may share a connection, and two reports that
  * catch up at once would otherwise conflict.
@@ -62,15 +71,17 @@ const turns = new Map<string, Semaphore>()
 export class DatabaseCopier {
   readonly #parts: DatabaseCopierParts
   readonly #state: SyncState
-  readonly #abort = new AbortController()
+  readonly #call: OperationOptions
   /** Set when a table was found missing, so that databases without a new commit need a snapshot. */
   hasLostTables = false
 
   constructor(parts: DatabaseCopierParts) {
     this.#parts = parts
     this.#state = new SyncState(parts.schema, parts.source)
-    setMaxListeners(0, this.#abort.signal)
-    parts.deadline.onEnd(() => this.#abort.abort())
+    const [abort, { timeoutMs }] = [new AbortController(), parts.options]
+    setMaxListeners(0, abort.signal)
+    parts.deadline.onEnd(() => abort.abort())
+    this.#call = { signal: abort.signal, ...(timeoutMs && { timeoutMs }) }
   }
 
   /** The databases that DuckDB has, with their versions. */
@@ -87,8 +98,9 @@ export class DatabaseCopier {
     const queue = databases.toReversed()
     while (queue.length > 0) {
       await this.#inTurn(async () => {
-        const reads = await this.#readGroup(queue)
+        const reads: Read[] = []
         try {
+          await this.#readGroup(queue, reads)
           await this.#writeTogether(reads.filter(({ rest }) => !rest))
           for (const read of reads) if (read.rest) await this.#writeAlone(read)
         } finally {
@@ -120,21 +132,23 @@ export class DatabaseCopier {
     this.#parts.listener.warn({ kind: 'rebuild', message })
   }
 
-  async #readGroup(queue: Versioned[]): Promise<Read[]> {
-    const reads: Read[] = []
+  /** @throws if the cluster is out of reach, so that not each database waits for its time limit */
+  async #readGroup(queue: Versioned[], reads: Read[]): Promise<void> {
     const group = { bytes: 0 }
     const work = async (): Promise<void> => {
       while (group.bytes < GROUP_BYTES_MAX && reads.length < GROUP_DATABASES_MAX) {
         const next = queue.pop()
         if (!next || this.#parts.deadline.reason) return
-        await this.#read(next, group).then(
-          (read) => reads.push(read),
-          (error: unknown) => this.#failed(next[0], error),
-        )
+        try {
+          reads.push(await this.#read(next, group))
+        } catch (error) {
+          if (!hasCode(error, ...DATABASE_CODES)) await this.#parts.client.databases(this.#call)
+          this.#failed(next[0], error)
+        }
       }
     }
-    await Promise.all(Array.from({ length: CONCURRENT_READS }, work))
-    return reads
+    for (const outcome of await Promise.allSettled(Array.from({ length: CONCURRENT_READS }, work)))
+      if (outcome.status === 'rejected') throw this.#parts.deadline.reason ?? outcome.reason
   }
 
   async #read([database, version]: Versioned, group: { bytes: number }): Promise<Read> {
@@ -165,10 +179,8 @@ export class DatabaseCopier {
   /** Continues with a snapshot where the cursor is of no use. */
   async *#batches(database: string): AsyncGenerator<ChangeBatch, undefined> {
     const { client, options, listener } = this.#parts
-    const { timeoutMs } = options
     const db = client.database(database)
-    const call = { signal: this.#abort.signal, ...(timeoutMs && { timeoutMs }) }
-    const settings = { follow: false, exactlyOnce: true, lossless: true, ...call } as const
+    const settings = { follow: false, exactlyOnce: true, lossless: true, ...this.#call } as const
     let after = this.#state.cursorOf(database)?.cursor ?? 'snapshot'
     for (let mayEnable = options.enableChanges; ;) {
       try {
@@ -178,7 +190,7 @@ export class DatabaseCopier {
         if (hasCode(error, 'CHANGES_NOT_ENABLED')) {
           if (!mayEnable) throw notEnabled(error)
           mayEnable = false
-          await enableChanges(db, call)
+          await enableChanges(db, this.#call)
           continue
         }
         const isLost = hasCode(error, 'CURSOR_TOO_OLD', 'CURSOR_DIVERGED')

@@ -79,8 +79,8 @@ export interface DuckDBSyncWarning {
 export interface DuckDBSync extends AsyncDisposable {
   readonly status: DuckDBSyncStatus
   /**
-   * Resolves with the cause if the sync ends by itself: its client or DuckDB was closed, or its token
-   * revoked. It never rejects.
+   * Resolves with the cause if the sync ends by itself: its client was closed, its token revoked, or
+   * DuckDB cannot be used any more. It never rejects.
    */
   readonly failed: Promise<QuorumliteError>
   /**

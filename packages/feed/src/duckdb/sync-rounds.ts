@@ -95,6 +95,8 @@ export class SyncRounds {
   async follow(): Promise<never> {
     const { deadline, options } = this.#parts
     using _notices = this.#watch()
+    // A stream that others of this client use already reports no gap for the commits before now.
+    this.#needsList = true
     try {
       for (let attempts = 0; ;) {
         const error = await this.#round()
@@ -272,5 +274,8 @@ function retryMs(attempts: number): number {
 /** Other errors are those of a callback, or bugs. */
 export function toQuorumliteError(error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
-  return new QuorumliteError('INTERNAL', `the sync has failed: ${String(error)}`, { cause: error })
+  return new QuorumliteError('INTERNAL', `the sync has failed: ${String(error)}`, {
+    cause: error,
+    hint: 'Check the callbacks in its options. If none has thrown this, report it as a bug.',
+  })
 }
