@@ -80,7 +80,7 @@ test('stock SQLite equals the database after random SQL, without a conflict', ()
     }
   }))
 
-test('the changes of a key are merged, into the bytes that the session extension writes', () =>
+test('the changes of a key are merged, and an update has only its key and what differs', () =>
   run(async ({ db }) => {
     const copies = await copiesOf(
       db,
