@@ -196,6 +196,27 @@ describe('tenants', () => {
     expect(warnings).toEqual([])
   })
 
+  test('tables of several row groups keep their rows through migrations', async () => {
+    await query(`attach '${join(directory, 'small.duckdb')}' as small (row_group_size 2048)`)
+    const fill = (table: string): string => `insert into ${table} (n)
+      with recursive s(i) as (select 1 union all select i + 1 from s where i < 5000) select 1 from s`
+    const db = await create(
+      'a',
+      `create table t (n int, v text); create table u (n int); ${fill('t')}`,
+    )
+    for (const [sql, total] of [
+      ['select 1', 5000],
+      ["alter table t add z default 'a'; alter table t rename v to w", 5000],
+      [`delete from t; alter table t add y; ${fill('t')}`, 5000],
+      [`drop table t; alter table u rename to t; ${fill('t')}; ${fill('t')}`, 10_000],
+      ['alter table t rename to u; alter table u rename to t; update t set n = 2', 20_000],
+    ] as const) {
+      await db.execute(sql)
+      await syncToDuckDB(db, duckdb, { catalog: 'small' })
+      expect(await query('select sum(n)::int from small.t')).toEqual([[total]])
+    }
+  })
+
   test('many share transactions, and those without a commit are not read', async () => {
     const first = await create('0', 'create table t (n int); insert into t values (1)')
     for (let i = 1; i < TENANTS; i++) await client.copyDatabase(first.name, `t${serial}-${i}`)

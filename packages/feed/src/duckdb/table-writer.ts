@@ -191,17 +191,19 @@ export class TableWriter {
     if (old && describe(old) === describe(wanted)) return this.#state.layouts.put(table, wanted)
     const path = this.#schema.pathOf(wanted.name)
     let layout = wanted
-    if (old) {
+    if (old && (await this.#hasRows(path))) {
       const rows = { path, layout: old, nameOf: (column: string) => column }
       layout = await this.#widen(wanted, rows)
       await this.#schema.run(`create or replace table ${path} as ${this.#select(layout, rows)}`)
     } else {
-      await this.#state.checkFree(layout.name)
+      if (!old) await this.#state.checkFree(layout.name)
       const columns = this.#fieldsOf(layout).map(
         (it) => `${quoteName(it.name)} ${SQL_TYPES[it.type]}`,
       )
       if (this.#tenantColumn) columns.unshift(`${quoteName(this.#tenantColumn)} VARCHAR`)
-      await this.#schema.run(`create table ${path} (${columns.join()}, ${KEY_COLUMN} HUGEINT)`)
+      await this.#schema.run(
+        `create ${old ? 'or replace' : ''} table ${path} (${columns.join()}, ${KEY_COLUMN} HUGEINT)`,
+      )
     }
     await this.#schema.run(`comment on table ${path} is '${TABLE_COMMENT}'`)
     this.#state.layouts.put(table, layout)
@@ -217,11 +219,20 @@ export class TableWriter {
   }
 
   async #insert(table: string, rows: StoredRows): Promise<void> {
+    if (!(await this.#hasRows(rows.path))) return
     await this.#setLayout(table, await this.#widen(this.#state.layouts.get(table)!, rows))
     const layout = this.#state.layouts.get(table)!
     await this.#schema.run(
       `insert into ${this.#schema.pathOf(layout.name)} ${this.#select(layout, rows)}`,
     )
+  }
+
+  /**
+   * No table may be filled by a SELECT without rows. In DuckDB 1.4 to 2.0, the table then loses all
+   * rows if the same transaction adds a row group or more to it.
+   */
+  async #hasRows(path: string): Promise<boolean> {
+    return (await this.#schema.run(`select ${KEY_COLUMN} from ${path} limit 1`)).length > 0
   }
 
   /** The layout with a field for each value of these rows. */
