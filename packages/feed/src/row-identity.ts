@@ -1,5 +1,6 @@
 // Which row a change is about, for sinks that merge changes by key.
 
+import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from './change.ts'
@@ -21,7 +22,7 @@ export function identityOf(table: TableInfo, row: Row, rowid: number | bigint | 
 
 export function valueIdentity(value: SqlValue): string {
   if (typeof value === 'string') return `t${value.length}:${value}`
-  if (!(value instanceof Uint8Array)) return typeof value === 'number' ? `r${value}` : `${value}`
+  if (!isUint8Array(value)) return typeof value === 'number' ? `r${value}` : `${value}`
   return `${value instanceof InvalidText ? 'i' : 'b'}${toHex(value)}`
 }
 

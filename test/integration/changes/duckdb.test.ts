@@ -20,6 +20,7 @@ import { SEED } from '../../support/seed.ts'
 import { duckDBContents, expectedInDuckDB } from '../../support/sink-contents.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_SINK_ROUNDS'] ?? 12)
+const BULK_ROWS = Number(process.env['QUORUMLITE_SINK_BULK_ROWS'] ?? 120)
 const TENANTS = Number(process.env['QUORUMLITE_SINK_TENANTS'] ?? 60)
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-duckdb-'))
@@ -82,19 +83,24 @@ describe('under random SQL', () => {
       if (round > 0) cpSync(folderOf(round - 1), folderOf(round), { recursive: true })
       reader.closeSync()
       duckdb.closeSync()
-      duckdb = await DuckDBInstance.create(join(folderOf(round), 'copy.duckdb'))
+      duckdb = await DuckDBInstance.create()
       reader = await duckdb.connect()
+      // DuckDB writes whole row groups in another way than a few rows.
+      const file = join(folderOf(round), 'copy.duckdb')
+      await query(`attach '${file}' as file (row_group_size 2048); use file`)
       rmSync(folderOf(round - 1), { recursive: true, force: true })
     }
     await recover(0)
     const random = createSeededRandom(SEED)
     const tenants = [await create('a', 'select 1'), await create('b', 'select 1')]
     await enableChanges(tenants[1]!, { bytesMax: 8192 })
-    const sqls = tenants.map(() => new RandomSql(random, { bulkRowsMax: 120, schemaChanges: 0.2 }))
+    const sqls = tenants.map(
+      () => new RandomSql(random, { bulkRowsMax: BULK_ROWS, schemaChanges: 0.2 }),
+    )
     for (let round = 0; round < ROUNDS; round++) {
       for (const [i, db] of tenants.entries()) for (let n = 0; n < 7; n++) await sqls[i]!.run(db)
-      await syncToDuckDB(client, duckdb, { databases, onWarning })
-      await syncToDuckDB(tenants[0]!, duckdb, { schema: 'one', onWarning })
+      await syncToDuckDB(client, duckdb, { catalog: 'file', databases, onWarning })
+      await syncToDuckDB(tenants[0]!, duckdb, { catalog: 'file', schema: 'one', onWarning })
       await recover(round + 1)
       await expectCopied(...tenants)
       expect(await duckDBContents(reader, { schema: 'one' })).toEqual(

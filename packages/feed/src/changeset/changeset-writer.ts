@@ -1,5 +1,6 @@
 // The binary format of changesets: see "CHANGESET FORMAT" in ext/session/sqlite3session.c of SQLite.
 
+import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
@@ -16,7 +17,7 @@ export function writableColumns({ columns }: TableInfo): string[] {
 }
 
 export function isSameValue(a: SqlValue, b: SqlValue): boolean {
-  if (a instanceof Uint8Array) return valueIdentity(a) === valueIdentity(b)
+  if (isUint8Array(a)) return valueIdentity(a) === valueIdentity(b)
   return Object.is(a, b)
 }
 

@@ -1,5 +1,6 @@
 // SQL for the rows that a changeset cannot have: those without a primary key, or with NULL in it.
 
+import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
@@ -46,7 +47,7 @@ function toLiteral(value: SqlValue): string {
   if (typeof value === 'string' && !value.includes('\0')) return quoteText(value)
   if (typeof value === 'string') return `cast(x'${toHex(Buffer.from(value))}' as text)`
   if (value instanceof InvalidText) return `cast(x'${toHex(value)}' as text)`
-  return value instanceof Uint8Array ? `x'${toHex(value)}'` : String(value)
+  return isUint8Array(value) ? `x'${toHex(value)}'` : String(value)
 }
 
 /** An integer times powers of two, because SQLite does not round each decimal correctly. */

@@ -1,6 +1,7 @@
 // The row changes for one table of DuckDB that are not written yet, merged by key.
 
 import { hash } from 'node:crypto'
+import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { RowChange, TableInfo } from '../change.ts'
@@ -109,7 +110,7 @@ export function sizeOf({ before, after }: RowChange): number {
   for (const row of [before, after]) {
     for (const name in row) {
       const value = row[name]
-      bytes += 24 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0)
+      bytes += 24 + (typeof value === 'string' || isUint8Array(value) ? value.length : 0)
     }
   }
   return bytes
