@@ -7,7 +7,7 @@ import type { DatabaseInfo, WriteHandle } from '@quorumlite/client'
 import { verifyDirectory } from '@quorumlite/node'
 import { CLUSTER_VERSION } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
-import { open, recover } from 'quorumlite'
+import { changes, open, recover } from 'quorumlite'
 import { expect, test, vi } from 'vitest'
 import { read } from '../architecture/sources.ts'
 import { type Rows, Scratch, withRows } from '../support/node-directory.ts'
@@ -15,6 +15,8 @@ import { type Rows, Scratch, withRows } from '../support/node-directory.ts'
 interface RecordedDirectory {
   readonly databases: DatabaseInfo[]
   readonly writes: WriteHandle[]
+  /** Of the change feed, before both writes. From cluster version 3 on. */
+  readonly cursor?: string
   /** By path: compressed with Brotli, in lines of base64. */
   readonly files: Record<string, string[]>
 }
@@ -25,7 +27,7 @@ test.each(VERSIONS)(
   'a directory of cluster version %i has all its data and sessions',
   async (version) => {
     await using scratch = await Scratch.create('upgrades')
-    const { databases, writes } = unpack(version, scratch.path)
+    const { databases, writes, cursor } = unpack(version, scratch.path)
     expect((await verifyDirectory(scratch.path)).findings).toEqual([])
 
     await using opened = await open({
@@ -48,6 +50,15 @@ test.each(VERSIONS)(
     expect(await opened.cluster.access.tokens()).toMatchObject(
       version > 1 ? [{ principal: 'shop' }] : [],
     )
+    if (version > 2) {
+      const fed = []
+      for await (const batch of changes(client, { after: cursor!, follow: false }))
+        fed.push(...batch.changes)
+      expect(fed).toMatchObject([
+        { op: 'insert', table: 'notes', after: { id: 1, text: 'in the checkpoint' } },
+        { op: 'insert', table: 'notes', after: { id: 2, text: 'in the log' } },
+      ])
+    }
     await client.execute('delete from filler')
     expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
   },

@@ -13,7 +13,7 @@ import { brotliCompressSync } from 'node:zlib'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
 const entry = resolve(process.argv[2], 'packages/quorumlite/dist/index.js')
-const { open, connect } = await import(pathToFileURL(entry).href)
+const { changes, connect, enableChanges, open } = await import(pathToFileURL(entry).href)
 
 const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
 const limits = { checkpointLogBytes: 256 << 10, experimental: { fragmentBytesMax: 16 << 10 } }
@@ -38,6 +38,12 @@ await client.batch(['create table notes (id integer primary key, text)', 'create
 await client.createDatabase('dropped')
 // From cluster version 2 on.
 await quorumlite.cluster.access?.grant('shop', 'write', 'main')
+// From cluster version 3 on. The feed has only the notes, since the filler decides when a checkpoint is due.
+let cursor
+if (enableChanges) {
+  await enableChanges(client, { tables: ['notes'] })
+  for await (const batch of changes(client, { follow: false })) cursor = batch.cursor
+}
 const writes = [await leaveResult('in the checkpoint')]
 await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
 while ((await status()).storage.checkpoints === 0) await pause(10)
@@ -67,7 +73,7 @@ const file = join(
   import.meta.dirname,
   `directories/cluster-version-${clusterVersion?.current ?? 1}.json`,
 )
-writeFileSync(file, `${JSON.stringify({ databases, writes, files }, null, 2)}\n`)
+writeFileSync(file, `${JSON.stringify({ databases, writes, cursor, files }, null, 2)}\n`)
 
 await Promise.all(clients.map((each) => each.close()))
 await quorumlite.close()
