@@ -368,8 +368,9 @@ describe('the life of a copy', () => {
       intervalMs: 0,
     })
     const noticed = async (): Promise<void> => {
-      const { position } = await db.execute('insert into t values (1)')
-      await first.waitFor(position)
+      const { rows } = first.status
+      await db.execute('insert into t values (1)')
+      await expect.poll(() => first.status.rows).toBe(rows + 1)
     }
     await noticed()
     // It commits after the database was read, and before the call resolves.
