@@ -1,5 +1,6 @@
 import { type Client, type Migration, migrate, migrateAll } from 'quorumlite'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { InlineCluster } from '../../support/inline-cluster.ts'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
 
 const run = useSharedCluster(73)
@@ -104,6 +105,20 @@ test('migrates a copy that is made meanwhile, and passes over a dropped database
     expect(named.failed).toMatchObject([{ error: { code: 'DATABASE_NOT_FOUND' } }])
   }))
 
+test('finds a copy with the old schema, although another process has migrated all others', () =>
+  run(async ({ client }) => {
+    const { names, databases } = await createTenants(client, 'late', 1)
+    const list = client.databases.bind(client)
+    vi.spyOn(client, 'databases').mockImplementationOnce(async () => {
+      const listed = await list()
+      await client.copyDatabase(names[0]!, 'late-new')
+      await migrate(client.database(names[0]!), MIGRATIONS)
+      return listed
+    })
+    const { migrated } = await migrateAll(client, MIGRATIONS, { databases })
+    expect(migrated.map(({ database }) => database)).toEqual([names[0], 'late-new'])
+  }))
+
 test('begins no more databases at a time than it may, and none after enough failures', () =>
   run(async ({ client }) => {
     const { names, databases } = await createTenants(client, 'stop', 10)
@@ -115,6 +130,19 @@ test('begins no more databases at a time than it may, and none after enough fail
     expect(await valuesOf(client, skipped as string[])).toEqual(skipped.map(() => ({ n: 0 })))
   }))
 
+test('ends if the cluster is down, instead of waiting once for each database', async () => {
+  const cluster = await InlineCluster.start({ seed: 3, nodes: 1 })
+  onTestFinished(() => cluster.close())
+  const client = await cluster.connect()
+  const { databases } = await cluster.run(createTenants(client, 'down', 10))
+  const onProgress = vi.fn<() => void>().mockImplementationOnce(() => cluster.crash(0))
+  const options = { databases, concurrency: 1, timeoutMs: 1_000, onProgress }
+  await expect(cluster.run(migrateAll(client, MIGRATIONS, options))).rejects.toMatchObject({
+    retryable: true,
+  })
+  expect(onProgress).toHaveBeenCalledTimes(2)
+})
+
 test('a baseline is not recorded in an empty database', () =>
   run(async ({ client, db }) => {
     await client.createDatabase('by-hand')
@@ -124,12 +152,16 @@ test('a baseline is not recorded in an empty database', () =>
     expect(await valuesOf(client, databases)).toEqual([{ n: 1 }, { n: 1 }])
   }))
 
-test.each([{ databases: 'tenant-*' }, { databases: [1] }, { concurrency: 0 }, { prefix: 'a' }])(
-  'refuses %j',
-  (options) =>
-    run(async ({ client }) => {
-      await expect(migrateAll(client, MIGRATIONS, options as never)).rejects.toMatchObject({
-        code: 'INVALID_ARGUMENT',
-      })
-    }),
+test.each([
+  { databases: 'tenant-*' },
+  { databases: [1] },
+  { databases: async () => false },
+  { concurrency: 0 },
+  { prefix: 'a' },
+])('refuses %o', (options) =>
+  run(async ({ client }) => {
+    await expect(migrateAll(client, MIGRATIONS, options as never)).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+    })
+  }),
 )

@@ -1,5 +1,12 @@
+import { isPromise } from 'node:util/types'
 import { type Client, MIGRATION_TIMEOUT_MS, type OperationOptions } from '@quorumlite/client'
-import { checkOptions, DATABASE_NAME_RULE, QuorumliteError, rule } from '@quorumlite/wire'
+import {
+  checkOptions,
+  DATABASE_NAME_RULE,
+  OptionError,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
@@ -81,7 +88,7 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
  * migrated too, since they may be copies of one that was not migrated yet.
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if the source is wrong for any database; ABORTED,
- *   CLOSED; the errors of `Client.databases`
+ *   CLOSED; the errors of `Client.databases`, such as TIMEOUT if the cluster is down
  * @example
  * const { failed } = await migrateAll(client, './migrations', { databases: (name) => name.startsWith('tenant-') })
  * for (const { database, error } of failed) console.error(`${database}: ${error.message}`)
@@ -106,7 +113,6 @@ export async function migrateAll(
   const errors: unknown[] = []
   let done = 0
   let failures = 0
-  let hasApplied = false
 
   const mayContinue = (): boolean => failures < stopAfterFailures && errors.length === 0
   async function work(): Promise<void> {
@@ -115,23 +121,26 @@ export async function migrateAll(
       const outcome = await migrateOne(client, name, migrations, options)
       if (outcome) outcomes.set(name, outcome)
       if (outcome && 'error' in outcome) failures++
-      if (outcome?.applied.length) hasApplied = true
       options.onProgress?.({ done: ++done, total: seen.size, outcome })
+      // This throws if the cluster is down. Otherwise each database would wait for its own time limit.
+      if (outcome && 'error' in outcome && mayBeOutage(outcome.error))
+        await client.databases({ ...(options.signal && { signal: options.signal }) })
     }
   }
 
-  do {
+  while (mayContinue()) {
     for (const { id, name } of await select(client, options)) {
       if (!seen.has(id)) waiting.push(name)
       seen.add(id)
     }
-    hasApplied = false
+    // Also after a round that has applied nothing: another process may have migrated the template.
+    if (waiting.length === 0) break
     // All workers end before an error is thrown, so that nothing runs after the call.
     await Promise.all(
       Array.from({ length: concurrency }, () => work().catch((e) => errors.push(e))),
     )
     if (errors.length > 0) throw errors[0]
-  } while (hasApplied && !options.dryRun && mayContinue())
+  }
 
   const sorted = [...outcomes.keys()].toSorted().map((name) => outcomes.get(name)!)
   return {
@@ -148,7 +157,12 @@ async function select(
 ): Promise<{ id: number | string; name: string }[]> {
   if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))
   const all = await client.databases({ ...(signal && { signal }) })
-  return all.filter(({ name }) => !isCopyOfDryRun(name) && databases(name))
+  return all.filter(({ name }) => {
+    const answer: unknown = !isCopyOfDryRun(name) && databases(name)
+    // Any promise would count as true, also for `main`.
+    if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
+    return answer
+  })
 }
 
 async function migrateOne(
@@ -177,6 +191,10 @@ async function migrateOne(
     if (error.code === 'DATABASE_NOT_FOUND' && !Array.isArray(databases)) return undefined
     return { database, applied, error }
   }
+}
+
+function mayBeOutage({ code, retryable }: QuorumliteError): boolean {
+  return retryable || code === 'OUTCOME_UNKNOWN'
 }
 
 const FIND_TABLE =
