@@ -22,6 +22,8 @@ const QUERY_WORDS: ReadonlySet<string> = new Set(['select', 'with', 'values'])
 const PURE_FUNCTIONS = ['json_each', 'json_tree', 'jsonb_each', 'jsonb_tree']
 /** Modules that read only their shadow tables, and tables that their arguments name. */
 const LOCAL_MODULE = /^(fts3|fts3tokenize|fts4|fts4aux|fts5|fts5vocab|geopoly|rtree|rtree_i32)$/
+const OPEN_OPCODES: ReadonlySet<unknown> = new Set(['OpenRead', 'ReopenIdx', 'VOpen'])
+const STEP_ROWS = 1_000
 const MODULE = /\busing\s+["'`[]?(\w+)/gi
 
 /** Names as commits report them, of all attached databases. Undefined if any commit may change the result. */
@@ -54,9 +56,8 @@ class TableSearch {
   }
 
   addQuery(sql: string): boolean {
-    return this.#all(`EXPLAIN ${sql}`).every(([, opcode, , root, database, operand]) => {
+    return this.#opensOf(sql).every(([, opcode, , root, database, operand]) => {
       if (opcode === 'VOpen') return this.#addVirtual(operand)
-      if (opcode !== 'OpenRead' && opcode !== 'ReopenIdx') return true
       return this.#add(this.#byRoot.get(`${Number(database)} ${Number(root)}`))
     })
   }
@@ -114,18 +115,28 @@ class TableSearch {
   /** Undefined if it cannot be read, for example without its module. */
   #operandOf(source: string): unknown {
     try {
-      return this.#all(`EXPLAIN SELECT 1 FROM ${source}`).find((it) => it[1] === 'VOpen')?.[5]
+      return this.#opensOf(`SELECT 1 FROM ${source}`).find((it) => it[1] === 'VOpen')?.[5]
     } catch (error) {
       if (isOrdinarySqlError(error)) return undefined
       throw error
     }
   }
 
+  /** The instructions that open a table or an index. A short query can have millions of others. */
+  #opensOf(sql: string): unknown[][] {
+    return this.#all(`EXPLAIN ${sql}`, ([, opcode]) => OPEN_OPCODES.has(opcode))
+  }
+
   /** Without values, SQLite makes a plan that is valid for all. */
-  #all(sql: string): unknown[][] {
+  #all(sql: string, keeps: (row: unknown[]) => boolean = () => true): unknown[][] {
     using statement = this.#connection.prepare(sql).statement!
-    const nulls = statement.parameterNames.map(() => null)
-    return statement.all(nulls, { integers: 'number' })
+    statement.bind(statement.parameterNames.map(() => null))
+    const kept: unknown[][] = []
+    for (;;) {
+      const { rows, done } = statement.step(STEP_ROWS, { integers: 'number' })
+      kept.push(...rows.filter(keeps))
+      if (done) return kept
+    }
   }
 }
 
