@@ -12,7 +12,12 @@ export {
   type WebhookError,
   type WebhookInfo,
 } from './webhook/webhook-state.ts'
-export { type LiveQuery, liveQuery, type LiveQueryOptions } from './live/live-query.ts'
+export {
+  convertedLiveQuery,
+  type LiveQuery,
+  liveQuery,
+  type LiveQueryOptions,
+} from './live/live-query.ts'
 export { valueToJson } from './value-json.ts'
 export {
   type ChangeSettings,

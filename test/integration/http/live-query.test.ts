@@ -1,10 +1,15 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { recordRuns } from '../live/observer.ts'
 import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
 beforeAll(async () => {
-  fixture = await startGateway({ limits: { eventStreamsPerTokenMax: 2 } })
+  fixture = await startGateway({
+    limits: { eventStreamsPerTokenMax: 2, bodyBytesMax: 100_000, bodiesBytesMax: 200_000 },
+  })
   await fixture.ql.db.execute('create table t (v)')
 })
 afterAll(() => fixture.close())
@@ -62,6 +67,43 @@ test('the streams of one token share their runs, and a revocation ends only its 
   await fixture.ql.db.execute('insert into t values (2)')
   const refused = expect.stringContaining('AUTHENTICATION_FAILED')
   expect(await all()).toEqual([refused, refused, counted(2)])
+})
+
+test('a stream that waits keeps neither its last rows nor their text', async () => {
+  vi.restoreAllMocks()
+  vi.clearAllMocks()
+  setFlagsFromString('--expose-gc')
+  const usedBytes = async (): Promise<number> => {
+    // The second collection waits until the buffers of the first are freed.
+    for (let i = 0; i < 2; i++) await setImmediate().then(() => runInNewContext('gc()'))
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return heapUsed + arrayBuffers
+  }
+  const sql = 'select hex(zeroblob(4000)) from json_each(?)'
+  const params = [JSON.stringify(Array.from({ length: 1_000 }, () => 0))]
+  const token = await fixture.tokenFor('read', 'main')
+  await using first = await follow(token, { sql: 'select 1' })
+  await first.next()
+  const before = await usedBytes()
+  const response = await send(`${fixture.url}/api/databases/main/live`, token, {
+    sql,
+    params,
+  })
+  const reader = response.body!.getReader()
+  for (let bytes = 0, last = 0; bytes < 8e6 || last !== 10;) {
+    const chunk: Uint8Array = (await reader.read()).value!
+    ;[bytes, last] = [bytes + chunk.length, chunk.at(-1)!]
+  }
+  expect((await usedBytes()) - before).toBeLessThan(4e6)
+  await reader.cancel()
+})
+
+test('a large request counts for as long as its stream lasts', async () => {
+  const token = await fixture.tokenFor('read', 'main')
+  const body = { sql: 'select length(?)', params: ['x'.repeat(60_000)] }
+  await using first = await follow(token, body)
+  await using second = await follow(token, body)
+  expect([first.status, second.status]).toEqual([200, 429])
 })
 
 test.for([

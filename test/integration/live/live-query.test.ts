@@ -127,6 +127,26 @@ test('a slow reader causes no runs, and gets the latest rows if they differ from
   expect((await cluster.run(next)).value).toEqual([{ n: 7 }])
 })
 
+test('results differ also if only their types or the bounds of their values do', async () => {
+  const { cluster, client, execute, observe } = await setUp(1)
+  const observer = await observe({}, client, 'select v from other order by rowid')
+  const lists = [
+    '(1)',
+    "('1')",
+    "(x'31')",
+    "(x'32')",
+    '(null)',
+    "('null')",
+    "('a'), ('')",
+    "(''), ('a')",
+  ]
+  for (const list of lists) {
+    await execute(`delete from other; insert into other values ${list}`)
+    await cluster.clock.advance(100)
+  }
+  expect(observer.results).toHaveLength(1 + lists.length)
+})
+
 test('a follower with a live query learns of a commit without delay', async () => {
   const { cluster, client, count } = await setUp(3)
   const follower = cluster.node((cluster.leader()! + 1) % 3).server.replica
@@ -176,6 +196,17 @@ test('a query outlasts the loss of all nodes, unless it limits its staleness', a
   await cluster.awaitLeader()
   await count()
   await sees(patient, 2)
+})
+
+test('the limit of staleness holds while a run waits for its node, and notices arrive', async () => {
+  const { cluster, observe, count } = await setUp(3)
+  const follower = (cluster.leader()! + 1) % 3
+  const readFrom = cluster.node(follower).server.replica.nodeId
+  const observer = await observe({ readFrom, maxStalenessMs: 5_000, timeoutMs: 60_000 })
+  cluster.crash(follower)
+  await count()
+  await cluster.clock.advance(8_000)
+  expect(observer.end).toBe('STALE')
 })
 
 test.for(['POSITION_TOO_OLD', 'TIMELINE_CHANGED'] as const)(
@@ -255,6 +286,13 @@ test('a query follows its attached databases', async () => {
   await sees(observer, 3)
   await cluster.run(writer.dropDatabase('far'))
   expect(await endOf(observer)).toBe('DATABASE_NOT_FOUND')
+})
+
+test('the tables of a query with a long program are all found', async () => {
+  const { cluster, client } = await setUp(1)
+  const sql = `select ${'n, '.repeat(1_500)} (select v from other) from counter`
+  const { tables } = await cluster.run(client.describe(sql, { tables: true }))
+  expect(tables).toEqual(['counter', 'other'])
 })
 
 test.for([

@@ -69,36 +69,57 @@ export function liveQuery(
   params?: SqlParameters,
   options: LiveQueryOptions = {},
 ): LiveQuery<unknown> {
-  return new LiveResults(defineQuery(db, statement, params, options), options)
+  const definition = defineQuery(db, statement, params, options)
+  const { values = false, signal } = options
+  return new LiveResults(definition, signal, (rows) => copyRows(rows, values))
+}
+
+/**
+ * For the gateway: as `liveQuery`, but yields what `convert` returns. All readers that share a run
+ * get the same object as `rows`, so they can share its conversion, and must not change it.
+ */
+export function convertedLiveQuery<T>(
+  db: Database,
+  statement: StatementInput,
+  params: SqlParameters | undefined,
+  options: LiveQueryOptions,
+  convert: (rows: Rows<SqlValue[]>) => T,
+): AsyncIterable<T, undefined> {
+  return new LiveResults(defineQuery(db, statement, params, options), options.signal, convert)
 }
 
 const DONE = { done: true, value: undefined } as const
+const ignore = (): void => undefined
 
 /** Not a generator, whose `return` would wait for the next result. */
-class LiveResults implements LiveQuery<unknown> {
+class LiveResults<T> {
   readonly #definition: QueryDefinition
-  readonly #asValues: boolean
+  readonly #convert: (rows: ValueRows) => T
   readonly #signal: AbortSignal | undefined
   #reader: QueryReader | undefined
   #isRead = false
   #isClosed = false
-  /** Calls of `next` are answered in their order. */
-  #lastCall: Promise<unknown> = Promise.resolve()
+  /** Calls of `next` are answered in their order. It has no value, which would stay in memory. */
+  #lastCall: Promise<void> = Promise.resolve()
 
-  constructor(definition: QueryDefinition, { values = false, signal }: LiveQueryOptions) {
+  constructor(
+    definition: QueryDefinition,
+    signal: AbortSignal | undefined,
+    convert: (rows: ValueRows) => T,
+  ) {
     this.#definition = definition
-    this.#asValues = values
+    this.#convert = convert
     this.#signal = signal
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<Rows<unknown>, undefined> {
+  [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
     if (this.#isRead)
       throw new QuorumliteError('INVALID_ARGUMENT', 'a live query can be read only once')
     this.#isRead = true
     return {
       next: () => {
         const call = this.#lastCall.then(() => this.#next())
-        this.#lastCall = call.catch(() => undefined)
+        this.#lastCall = call.then(ignore, ignore)
         return call
       },
       return: () => this.close().then(() => DONE),
@@ -115,12 +136,12 @@ class LiveResults implements LiveQuery<unknown> {
     return this.close()
   }
 
-  async #next(): Promise<IteratorResult<Rows<unknown>, undefined>> {
+  async #next(): Promise<IteratorResult<T, undefined>> {
     if (this.#isClosed) return DONE
     try {
       const rows = this.#signal?.aborted ? undefined : await this.#join().next()
       if (this.#isClosed) return DONE
-      if (rows) return { done: false, value: this.#copy(rows) }
+      if (rows) return { done: false, value: this.#convert(rows) }
       const cause: unknown = this.#signal?.reason
       throw new QuorumliteError('ABORTED', 'the live query was aborted', { cause })
     } catch (error) {
@@ -138,16 +159,16 @@ class LiveResults implements LiveQuery<unknown> {
     this.#signal?.removeEventListener('abort', this.#leave)
     this.#reader?.leave()
   }
+}
 
-  /** The caller may change what it gets, for example sort it. */
-  #copy(rows: ValueRows): Rows<unknown> {
-    const { position, nodeId } = rows
-    const columns = [...rows.columns]
-    const copies = rows.map((row) => {
-      const values = row.map((it) => (isUint8Array(it) ? new Uint8Array(it) : it))
-      return this.#asValues ? values : toRow(columns, values)
-    })
-    const columnTypes = rows.columnTypes?.map((type) => type ?? '')
-    return toRows(copies, { columns, columnTypes, position, nodeId })
-  }
+/** The caller may change what it gets, for example sort it. */
+function copyRows(rows: ValueRows, asValues: boolean): Rows<unknown> {
+  const { position, nodeId } = rows
+  const columns = [...rows.columns]
+  const copies = rows.map((row) => {
+    const values = row.map((it) => (isUint8Array(it) ? new Uint8Array(it) : it))
+    return asValues ? values : toRow(columns, values)
+  })
+  const columnTypes = rows.columnTypes?.map((type) => type ?? '')
+  return toRows(copies, { columns, columnTypes, position, nodeId })
 }

@@ -4,7 +4,10 @@
 // began, on whichever node it runs, and no result is older than the one before it. A notice that
 // arrives later causes another run. The position of a result cannot spare that run: it may be newer
 // than the rows.
+//
+// Only a digest of the rows is kept, so a query that waits takes no memory for them.
 
+import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import {
   type Client,
@@ -30,16 +33,12 @@ export interface QueryReader {
 interface Reader {
   /** The number of runs that had begun when it joined. Their results may be too old for it. */
   readonly runsBefore: number
-  last?: Result
+  /** Of its last result. */
+  digest?: string
   /** Of its first result. */
   firstIndex?: number
   waiting?: ((rows: ValueRows | undefined) => void) | undefined
   failure?: { readonly error: unknown }
-}
-
-/** One object for consecutive runs with the same rows. */
-interface Result {
-  rows: ValueRows
 }
 
 /** The first run waits so long for the stream of notices, whose beginning would cause a second one. */
@@ -48,6 +47,7 @@ const RETRY_MS = 250
 /** So many runs in a row have exceeded their time although the cluster has answered before each. */
 const SLOW_RUNS_MAX = 3
 const STALENESS_CHECK_MS = 500
+const DIGEST_TEXT_MAX = 16_384
 
 const queriesOf = new WeakMap<Client, Map<string, SharedQuery>>()
 
@@ -72,7 +72,8 @@ class SharedQuery {
   /** Those that it reads, in lower case. Null: any. Undefined: the schema may have changed. */
   #tables: ReadonlySet<string> | null | undefined
   #schemaChanges = 0
-  #result: Result | undefined
+  /** Of the rows of the last run. */
+  #digest: string | undefined
   /** A commit may have changed the rows since the last run began, or that run has failed. */
   #isOutdated = true
   #isRunning = false
@@ -80,7 +81,8 @@ class SharedQuery {
   #slowRuns = 0
   #lastRunMs = Infinity
   #nextRunAtMs = 0
-  #failingSinceMs = Infinity
+  /** When the first run after the last result has begun. */
+  #doubtedSinceMs = Infinity
   #pause: Timer | undefined
   #stalenessCheck: Timer | undefined
 
@@ -119,23 +121,25 @@ class SharedQuery {
     if (this.#readers.has(reader)) {
       rows = await new Promise((resolve) => {
         reader.waiting = resolve
-        if (this.#isOutdated) this.#schedule()
-        else if (!this.#isRunning) this.#offer(reader)
+        // It was busy when the last rows arrived.
+        if (!this.#isRunning && reader.digest !== this.#digest) this.#isOutdated = true
+        this.#schedule()
       })
     }
     if (!rows && reader.failure) throw reader.failure.error
     return rows
   }
 
-  #offer(reader: Reader): void {
-    const result = this.#result!
-    const { waiting, last } = reader
-    if (!waiting || last === result || reader.runsBefore === this.#runs) return
-    reader.last = result
-    if (last && areEqual(last.rows, result.rows)) return
-    reader.firstIndex ??= result.rows.position.index
-    reader.waiting = undefined
-    waiting(result.rows)
+  #offer(rows: ValueRows): void {
+    const digest = (this.#digest = digestOf(rows))
+    for (const reader of this.#readers) {
+      const { waiting } = reader
+      if (!waiting || reader.digest === digest || reader.runsBefore === this.#runs) continue
+      reader.digest = digest
+      reader.firstIndex ??= rows.position.index
+      reader.waiting = undefined
+      waiting(rows)
+    }
   }
 
   #onNotice({ kind, name, position, tables }: DatabaseNotice): void {
@@ -185,14 +189,14 @@ class SharedQuery {
 
   async #run(): Promise<void> {
     this.#isRunning = true
+    if (this.#digest) this.#doubtedSinceMs = Math.min(this.#doubtedSinceMs, this.#clock.nowMs())
     let isDescribed = false
     try {
       if (this.#tables === undefined) {
         await this.#describe()
         isDescribed = true
       }
-      await this.#query()
-      for (const reader of this.#readers) this.#offer(reader)
+      this.#offer(await this.#query())
     } catch (error) {
       this.#onFailure(error, isDescribed)
     }
@@ -214,7 +218,7 @@ class SharedQuery {
     this.#tables = tables ? new Set(tables.map((name) => name.toLowerCase())) : null
   }
 
-  async #query(): Promise<void> {
+  async #query(): Promise<ValueRows> {
     const { statement, options } = this.#definition
     const { signal } = this.#ended
     const startedMs = this.#clock.nowMs()
@@ -227,9 +231,8 @@ class SharedQuery {
     this.#nextRunAtMs = nowMs + Math.min(nowMs - startedMs, this.#lastRunMs)
     this.#lastRunMs = nowMs - startedMs
     this.#slowRuns = 0
-    this.#failingSinceMs = Infinity
-    if (this.#result && areEqual(this.#result.rows, rows)) this.#result.rows = rows
-    else this.#result = { rows }
+    this.#doubtedSinceMs = Infinity
+    return rows
   }
 
   /** `wasServed`: the cluster has answered right before the run. */
@@ -237,19 +240,17 @@ class SharedQuery {
     const isSlow = wasServed && isRetryable(error) && SLOW_CODES.has(error.code)
     this.#slowRuns = isSlow ? this.#slowRuns + 1 : 0
     if (!isRetryable(error) || this.#slowRuns >= SLOW_RUNS_MAX) return this.#fail(error)
-    const nowMs = this.#clock.nowMs()
-    this.#failingSinceMs = Math.min(this.#failingSinceMs, nowMs)
-    this.#nextRunAtMs = nowMs + RETRY_MS
+    this.#nextRunAtMs = this.#clock.nowMs() + RETRY_MS
     this.#isOutdated = true
     // The next run begins with a description, which tells an outage from a slow query.
     this.#tables = undefined
     // As a query would, so that a wrong address or a cluster that is down does not look like a hang.
-    this.#fail(error, ({ last }) => !last)
+    this.#fail(error, ({ digest }) => !digest)
   }
 
   #checkStaleness(sinceMs: number): void {
     const { maxStalenessMs } = this.#definition
-    const confirmedAtMs = Math.min(this.#heardAtMs ?? sinceMs, this.#failingSinceMs)
+    const confirmedAtMs = Math.min(this.#heardAtMs ?? sinceMs, this.#doubtedSinceMs)
     if (this.#clock.nowMs() - confirmedAtMs > maxStalenessMs) {
       const message = `the cluster has not confirmed the rows of the live query for ${maxStalenessMs} ms`
       return this.#fail(new QuorumliteError('STALE', message))
@@ -284,19 +285,21 @@ function isRetryable(error: unknown): error is QuorumliteError {
   return error instanceof QuorumliteError && error.retryable
 }
 
-function areEqual(a: ValueRows, b: ValueRows): boolean {
-  return (
-    a.length === b.length &&
-    areEqualValues(a.columns, b.columns) &&
-    areEqualValues(a.columnTypes ?? [], b.columnTypes ?? []) &&
-    a.every((row, i) => areEqualValues(row, b[i]!))
-  )
-}
-
-function areEqualValues(a: readonly SqlValue[], b: readonly SqlValue[]): boolean {
-  return a.length === b.length && a.every((value, i) => isEqualValue(value, b[i]!))
-}
-
-function isEqualValue(a: SqlValue, b: SqlValue): boolean {
-  return a === b || (isUint8Array(a) && isUint8Array(b) && !Buffer.compare(a, b))
+function digestOf(rows: ValueRows): string {
+  const hash = createHash('sha256')
+  // Short values are collected, since each update is a call into C++.
+  let text = JSON.stringify([rows.columns, rows.columnTypes])
+  for (const row of rows) {
+    for (const value of row) {
+      const isBlob = isUint8Array(value)
+      if (isBlob) text += `blob ${value.length} `
+      else if (typeof value === 'string') text += `text ${value.length} ${value}`
+      else text += `${typeof value} ${value} `
+      if (!isBlob && text.length < DIGEST_TEXT_MAX) continue
+      hash.update(text)
+      if (isBlob) hash.update(value)
+      text = ''
+    }
+  }
+  return hash.update(text).digest('base64')
 }

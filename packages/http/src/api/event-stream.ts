@@ -65,11 +65,17 @@ class EventStream {
   readonly #ended = new AbortController()
   /** Of the memory of the event that the client has not read yet. */
   #release: (() => void) | undefined
+  /** Of the memory of the request, which its source keeps. */
+  readonly #releaseRequest: (() => void) | undefined
 
   constructor(c: RequestContext, gateway: GatewayContext) {
-    const { caller } = c.var
+    const { caller, body } = c.var
     if (caller.eventStreams >= gateway.limits.eventStreamsPerTokenMax)
       throw tooMany('the token has too many streams of events (limit eventStreamsPerTokenMax)')
+    if (body.heldBytes > SMALL_BODY_BYTES) {
+      this.#releaseRequest = body.holdResponse(body.heldBytes)
+      if (!this.#releaseRequest) throw tooManyBodies()
+    }
     this.#c = c
     this.#gateway = gateway
     caller.eventStreams++
@@ -89,20 +95,23 @@ class EventStream {
     this.#ended.abort()
     this.#release?.()
     this.#release = undefined
+    this.#releaseRequest?.()
     this.#c.var.caller.eventStreams--
     this.#gateway.clients.release(this.#c.var.caller)
   }
 
   toBody(source: AsyncIterable<ServerEvent>): ReadableStream<Uint8Array> {
-    const texts = this.#texts(source)
+    const events = source[Symbol.asyncIterator]()
     let isCancelled = false
     return new ReadableStream(
       {
-        // The headers leave with the first bytes.
-        start: (controller) => controller.enqueue(Buffer.from('retry: 1000\n\n')),
+        // The headers leave with the first bytes. Hono keeps the first two chunks until the stream ends.
+        start: (controller) => {
+          for (const line of ['retry: 1000\n', '\n']) controller.enqueue(Buffer.from(line))
+        },
         pull: async (controller) => {
           const timer = this.#keepAlive(controller, () => isCancelled)
-          const { value } = await texts.next().finally(() => timer.cancel())
+          const value = await this.#nextText(events).finally(() => timer.cancel())
           if (isCancelled) return
           if (value === undefined) controller.close()
           else controller.enqueue(Buffer.from(value))
@@ -110,7 +119,7 @@ class EventStream {
         cancel: () => {
           isCancelled = true
           this.end()
-          void texts.return(undefined)
+          events.return?.().catch(() => undefined)
         },
       },
       { highWaterMark: 0 },
@@ -127,28 +136,29 @@ class EventStream {
     return { cancel: () => timer.cancel() }
   }
 
-  async *#texts(source: AsyncIterable<ServerEvent>): AsyncGenerator<string, undefined> {
+  /** Undefined after the last event. Not a generator, which would keep each event in memory until the next. */
+  async #nextText(events: AsyncIterator<ServerEvent>): Promise<string | undefined> {
+    this.#release?.()
+    this.#release = undefined
     try {
-      for await (const event of source) {
-        if (this.signal.aborted) return
-        const text = encodeEvent(event)
-        if (text.length > SMALL_BODY_BYTES) {
-          this.#release = this.#c.var.body.holdResponse(text.length)
-          if (!this.#release) throw tooManyBodies()
-        }
-        yield text
-        this.#release?.()
-        this.#release = undefined
+      const next = this.signal.aborted ? undefined : await events.next()
+      if (!next || next.done || this.signal.aborted) {
+        this.end()
+        return undefined
       }
+      const text = encodeEvent(next.value)
+      if (text.length > SMALL_BODY_BYTES) {
+        this.#release = this.#c.var.body.holdResponse(text.length)
+        if (!this.#release) throw tooManyBodies()
+      }
+      return text
     } catch (err) {
-      if (this.signal.aborted) return
+      if (this.signal.aborted) return undefined
       const { status, body } = describeError(err)
       if (status === 500) this.#gateway.options.logger?.error({ err }, 'a stream has failed')
       if (endsClient(err)) this.#gateway.clients.discard(this.#c.var.caller)
       this.end()
-      yield encodeEvent({ event: 'error', data: JSON.stringify(body) })
-    } finally {
-      this.end()
+      return encodeEvent({ event: 'error', data: JSON.stringify(body) })
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { Rows } from '@quorumlite/client'
-import { liveQuery, valueToJson } from '@quorumlite/feed'
+import { convertedLiveQuery, valueToJson } from '@quorumlite/feed'
 import { QuorumliteError, real, type SqlParameter, type SqlValue } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { Count, described, endpoint } from './endpoint.ts'
@@ -50,35 +50,42 @@ export const LIVE_QUERY_ENDPOINTS = [
         const values = Array.isArray(params)
           ? params.map(toParameter)
           : Object.fromEntries(Object.entries(params).map(([name, it]) => [name, toParameter(it)]))
-        const query = liveQuery(client.database(param('database')), sql, values, {
+        const options = {
           ...timeLimit,
           attach,
-          values: true,
           integers: 'bigint',
           rowsBytesMax: gateway.limits.responseBytesMax,
           // The keep-alives of the stream would hide that the gateway is cut off.
           maxStalenessMs: Math.max(STALENESS_MIN_MS, gateway.limits.timeoutMs),
           signal,
-        })
-        const results = query[Symbol.asyncIterator]()
-        return toEvents(await results.next(), results)
+        } as const
+        const db = client.database(param('database'))
+        return begin(convertedLiveQuery(db, sql, values, options, toEvent))
       }),
   ),
 ]
 
 const STALENESS_MIN_MS = 10_000
 
-async function* toEvents(
-  first: IteratorResult<Rows<SqlValue[]>, undefined>,
-  results: AsyncIterator<Rows<SqlValue[]>, undefined>,
-): AsyncGenerator<ServerEvent> {
-  for (let next = first; !next.done; next = await results.next()) {
-    const { columns, position } = next.value
-    const rows = next.value.map((row) => `[${row.map(valueToJson).join()}]`).join()
-    yield {
-      data: `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}`,
-    }
+/** Streams that share a run share its text. */
+const EVENTS = new WeakMap<object, ServerEvent>()
+
+/** Waits for the first event, so that its error gets a status. Not a generator, which would keep it in memory. */
+async function begin(source: AsyncIterable<ServerEvent>): Promise<AsyncIterable<ServerEvent>> {
+  const events = source[Symbol.asyncIterator]()
+  const ahead = [await events.next()]
+  const next = async (): Promise<IteratorResult<ServerEvent>> => ahead.pop() ?? events.next()
+  return { [Symbol.asyncIterator]: () => ({ next }) }
+}
+
+function toEvent(result: Rows<SqlValue[]>): ServerEvent {
+  if (!EVENTS.has(result)) {
+    const { columns, position } = result
+    const rows = result.map((row) => `[${row.map(valueToJson).join()}]`).join()
+    const data = `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}`
+    EVENTS.set(result, { data })
   }
+  return EVENTS.get(result)!
 }
 
 function toParameter(value: v.InferOutput<typeof Parameter>): SqlParameter {
