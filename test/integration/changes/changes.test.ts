@@ -310,6 +310,23 @@ describe('a snapshot', () => {
     expect(values.filter((it) => typeof it === 'number')).toEqual([1, 2, 3, 4, 5])
   })
 
+  test('has the change of a copied row whose key is not valid UTF-8', async () => {
+    const { write, read } = await setUp()
+    await write(
+      "create table s (k text primary key, v) without rowid; insert into s values (cast(x'80' as text), 1), ('é', 2), ('ü', 3)",
+    )
+    const { cursor: after } = (await read({ after: 'snapshot', snapshotRows: 2 }))[1]!
+    await write('update s set v = 0 where v = 1')
+    expect(valuesOf(await read({ after, exactlyOnce: true }))).toEqual(['update', 3, 'reload'])
+  })
+
+  test('refuses a forged cursor that does not fit the key of its table', async () => {
+    const { db, cursor, write, codeOf } = await setUp()
+    await write('insert into t values (1)')
+    const progress = Buffer.from('[null,[],["t",[[5,0,0]],["i1"]]]').toString('base64url')
+    expect(await codeOf(readAll(db, { after: `${cursor}_${progress}` }))).toBe('CURSOR_DIVERGED')
+  })
+
   test('has short cursors, also if keys are long', async () => {
     const { write, read } = await setUp()
     await write(

@@ -160,8 +160,11 @@ export class ChangeReader implements Disposable {
     const end = (until?.number === row.number ? until.offset : undefined) ?? all.length
     const changes: Change[] = []
     let offset = start
+    let lossless = this.#options.lossless ? all : undefined
+    const exact = (): Change =>
+      (lossless ??= decodeChanges(row.data, { integers: 'bigint', lossless: true }))[offset]!
     for (; offset < end; offset++) {
-      const kept = restrict(this.#progress, all[offset]!)
+      const kept = restrict(this.#progress, all[offset]!, exact)
       // A rename and its reload stay together.
       if (kept[0] && fits?.(kept[0]) === false) break
       changes.push(...kept)

@@ -4,6 +4,7 @@
 // the same way: https://vitess.io/docs/reference/vreplication/internal/life-of-a-stream/
 
 import type { Row } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
 import { keyOf } from '../capture/row-key.ts'
 import type { Change, RowChange, SchemaChange } from '../change.ts'
 import { compareKeys, type OrderKey, orderKeyOf, type RowOrder } from './row-order.ts'
@@ -54,13 +55,16 @@ export function withoutTable(progress: CopyProgress, table: string): CopyProgres
   return { unreadFrom, waiting: waiting.filter((it) => it !== table), partial }
 }
 
-/** What a change means for the rows of the consumer. */
-export function restrict(progress: CopyProgress, change: Change): Change[] {
+/**
+ * What a change means for the rows of the consumer.
+ * @param exact returns the same change with the bytes of invalid text, by which keys are ordered
+ */
+export function restrict(progress: CopyProgress, change: Change, exact: () => Change): Change[] {
   if (change.op === 'schema') return [change, ...reloadsAfterRename(progress, change)]
   if (change.op === 'reload' || change.op === 'reset' || hasAllRows(progress, change.table))
     return [change]
   const { partial } = progress
-  const kept = partial?.table === change.table && restrictToRange(partial, change)
+  const kept = partial?.table === change.table && restrictToRange(partial, change, exact)
   return kept ? [kept] : []
 }
 
@@ -78,8 +82,19 @@ function reloadsAfterRename(progress: CopyProgress, { tables }: SchemaChange): C
   })
 }
 
-function restrictToRange({ order, last }: PartialTable, change: RowChange): Change | undefined {
-  const { table, tableInfo, before, after, rowidBefore, rowidAfter } = change
+function restrictToRange(
+  { order, last }: PartialTable,
+  change: RowChange,
+  exact: () => Change,
+): Change | undefined {
+  const { table, tableInfo, rowidBefore, rowidAfter } = change
+  const { withoutRowid, primaryKey } = tableInfo
+  if (withoutRowid !== order.length > 0 || order.some((it) => it.column >= primaryKey.length))
+    throw new QuorumliteError(
+      'CURSOR_DIVERGED',
+      `the cursor does not fit the key of table '${table}'`,
+    )
+  const { before, after } = withoutRowid ? (exact() as RowChange) : change
   const isCopied = (row: Row | undefined, rowid: number | bigint | undefined): boolean =>
     !!row && compareKeys(order, orderKeyOf(order, tableInfo, row, rowid), last) <= 0
   const [wasIn, isIn] = [isCopied(before, rowidBefore), isCopied(after, rowidAfter)]
