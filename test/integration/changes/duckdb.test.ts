@@ -413,6 +413,7 @@ describe('the life of a copy', () => {
     await using sync = await syncToDuckDB(own, duckdb, { follow: true, onWarning })
     await own.close()
     expect(await sync.failed).toMatchObject({ code: 'CLOSED' })
+    expect(warnings).toEqual([])
     await expect(sync.waitFor()).rejects.toMatchObject({ code: 'CLOSED' })
   })
 

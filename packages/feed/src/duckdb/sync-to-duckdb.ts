@@ -104,6 +104,8 @@ class FollowingSync implements DuckDBSync {
       release()
       if (this.#isClosed || options.signal?.aborted) return
       fail(error)
+      // A service closes its client when it stops.
+      if (error.code === 'CLOSED') return
       rounds.warn({ kind: 'failed', message: `the sync has ended: ${error.message}`, error })
     })
   }
