@@ -6,7 +6,10 @@ import { join } from 'node:path'
 import { verifyDirectory } from '@quorumlite/node'
 import {
   backup,
+  changes,
   connect,
+  type Database,
+  enableChanges,
   freeAddresses,
   generateSecret,
   open,
@@ -59,6 +62,33 @@ beforeAll(async () => {
 afterAll(async () => {
   await source.close()
   fs.rmSync(root, { recursive: true, force: true })
+})
+
+test('a cursor of the change feed goes on only in a restored cluster that has all its changes', async () => {
+  const read = async (db: Database, after = 'now'): Promise<string[]> => {
+    const cursors = []
+    for await (const { cursor } of changes(db, { after, follow: false })) cursors.push(cursor)
+    return cursors
+  }
+  await using ql = await start('followed')
+  await enableChanges(ql.db)
+  const [early] = await read(ql.db)
+  await ql.db.execute('create table t (a)')
+  await backup(ql.client, at('feed'))
+  await ql.db.execute('insert into t values (1)')
+  const [kept, lost] = await read(ql.db, early)
+  const archive = await openArchive(at('feed'))
+  await archive.restoreInto(ql.client, 'main', { replace: true })
+  await expect(read(ql.db, early)).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await archive.restoreInto(ql.client, 'main', { as: 'other' })
+  await expect(read(ql.database('other'), early)).rejects.toMatchObject({
+    code: 'CHANGES_NOT_ENABLED',
+  })
+  await archive.restoreCluster({ dataDir: at('refollowed') })
+  await using restored = await start('refollowed')
+  await restored.db.execute('insert into t values (2)')
+  expect(await read(restored.db, early)).toEqual([kept, ...(await read(restored.db))])
+  await expect(read(restored.db, lost)).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
 })
 
 test('forks share their pages again after a restore', async () => {

@@ -5,11 +5,14 @@ import {
   enableChanges,
   listWebhooks,
   removeWebhook,
+  type WebhookInfo,
   type WebhookOptions,
 } from '@quorumlite/feed'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
+import { storeCursor } from '../../../packages/feed/src/capture/stored-cursors.ts'
 import { startTenants } from '../access/tenants.ts'
+import { recoverMachine } from '../disaster/support.ts'
 import { SIGNING_SECRET, sleep, type WebhookBody } from './consumers.ts'
 
 interface Request {
@@ -20,8 +23,8 @@ interface Request {
   readonly atMs: number
 }
 
-async function setUp() {
-  const tenants = await startTenants({ nodes: 1 })
+async function setUp(nodes = 1) {
+  const tenants = await startTenants({ nodes })
   const { cluster, root, run } = tenants
   const db = root.database('shop')
   await run(enableChanges(db))
@@ -184,6 +187,57 @@ test('a lost cursor ends the delivery, also after a restart, until the webhook i
   expect(await run(delivery.failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
   expect(requests.map((it) => it.values)).toEqual([[2]])
 })
+
+test('it does not go on after a recovery that has lost a delivered commit, and its cursor', async () => {
+  const { cluster, root, run, requests, start, insert, until } = await setUp(3)
+  // A recovery ends all tokens.
+  const delivery = await start({}, root.database('shop'))
+  await cluster.clock.advance(200)
+  cluster.crash(2)
+  await insert(1)
+  await until(1)
+  await cluster.clock.advance(200)
+  for (const i of [0, 1]) cluster.crash(i)
+  await recoverMachine(cluster, 2)
+  await cluster.startNode(2)
+  const db = (await cluster.connect()).database('shop')
+  await run(db.execute('insert into t values (2)'))
+  for (const { failed } of [delivery, await start({}, db)])
+    expect(await run(failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
+  expect(requests.map((it) => it.values)).toEqual([[1]])
+})
+
+test('in an older copy of its database, it goes on only after a cursor that fits', async () => {
+  const { root, db, run, requests, start, insert, until } = await setUp()
+  const delivery = await start()
+  const [{ cursor }] = (await run(listWebhooks(db))) as [WebhookInfo]
+  await run(root.copyDatabase('shop', 'earlier'))
+  await insert(1)
+  await until(1)
+  await run(delivery.close())
+  await run(root.dropDatabase('shop'))
+  await run(root.copyDatabase('earlier', 'shop'))
+  await insert(2)
+  expect(await run((await start({}, db)).failed)).toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await run(removeWebhook(db, 'search'))
+  const refused = start({ after: requests[0]!.id }, db)
+  await expect(refused).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  await start({ after: cursor }, db)
+  await until(2)
+  expect(requests.map((it) => it.values)).toEqual([[1], [2]])
+})
+
+test.each(['{', 'null', '{"cursor":1}'])(
+  'a forged state %s ends it, and no process',
+  async (value) => {
+    const { db, run, start } = await setUp()
+    await run(storeCursor(db, 'webhook:search', { expected: undefined, value }))
+    const delivery = await start()
+    expect(await run(delivery.failed)).toMatchObject({ code: 'INVALID_ARGUMENT' })
+    await run(delivery.close())
+    expect(await run(listWebhooks(db))).toMatchObject([{ error: { code: 'MALFORMED' } }])
+  },
+)
 
 test('it needs the role write, a feed, and valid options, and errors show no secret', async () => {
   const { root, start, connect, tokenFor } = await setUp()

@@ -39,7 +39,8 @@ export function readStoredCursors(
  * Replaces the text under a name if it is the expected one, and resolves with whether it was.
  * Undefined stands for none. It needs the role `write`, and adds nothing to the feed.
  *
- * @throws QuorumliteError CHANGES_NOT_ENABLED, INVALID_ARGUMENT, and the errors of a write
+ * @throws QuorumliteError CURSOR_DIVERGED if the text was stored before a copy, a restore or a recovery,
+ * and is not being removed; CHANGES_NOT_ENABLED, INVALID_ARGUMENT, and the errors of a write
  */
 export function storeCursor(
   db: Database,

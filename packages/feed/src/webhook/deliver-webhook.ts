@@ -13,7 +13,7 @@ import { childController, mayPass, Source } from '../reading/source.ts'
 import { nextMessage, type WebhookMessage } from './next-message.ts'
 import { WEBHOOK_RULES, type WebhookOptions } from './options.ts'
 import { type Failure, postMessage } from './post-message.ts'
-import { storedNameOf, type WebhookState } from './webhook-state.ts'
+import { parseState, storedNameOf, type WebhookState } from './webhook-state.ts'
 
 export interface WebhookDelivery extends AsyncDisposable {
   /**
@@ -26,7 +26,7 @@ export interface WebhookDelivery extends AsyncDisposable {
 }
 
 const TIMEOUT_MS = 15_000
-const BODY_BYTES_MAX = 64 << 10
+const BODY_BYTES = 64 << 10
 /** The time of a holder from a commit, or from the end of a pause, to its next write of the state. */
 const IDLE_LEASE_MS = 2000
 /** Its time for both writes of an attempt. */
@@ -118,7 +118,7 @@ class Delivery implements WebhookDelivery {
   }
 
   get #state(): WebhookState {
-    return JSON.parse(this.#text) as WebhookState
+    return parseState(this.#text)
   }
 
   async #run(): Promise<never> {
@@ -161,7 +161,7 @@ class Delivery implements WebhookDelivery {
 
   /** Resolves when another process has changed the state. */
   async #deliver(): Promise<void> {
-    const { reloadRows = true, bodyBytesMax = BODY_BYTES_MAX } = this.#options
+    const { reloadRows = true, bodyBytesMax = BODY_BYTES } = this.#options
     using reader = new ChangeReader(this.#source, {
       ...READER_OPTIONS,
       after: this.#state.cursor,
@@ -283,7 +283,7 @@ class Delivery implements WebhookDelivery {
     const known =
       cause instanceof QuorumliteError ? cause : new QuorumliteError('INTERNAL', String(cause))
     const hint = isLostCursor(known)
-      ? "The receiver has missed changes. Remove the webhook (`removeWebhook`, `quorumlite changes remove-webhook`), and deliver it again, with `after: 'snapshot'` if the receiver keeps a copy."
+      ? "The receiver may differ from the database. Remove the webhook (`removeWebhook`, `quorumlite changes remove-webhook`), and deliver it again: after the last cursor that the receiver has, or if that is refused, with `after: 'snapshot'`."
       : known.hint
     return new QuorumliteError(known.code, `${this.#subject} has ended: ${known.message}`, {
       cause,

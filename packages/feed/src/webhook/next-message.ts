@@ -3,6 +3,7 @@ import type { Change, ChangeBatch, Cursor } from '../change.ts'
 import { batchToJson, changeToJson } from '../json.ts'
 import type { ChangeReader } from '../reading/change-reader.ts'
 import { decodeCursor, encodePlace } from '../reading/cursor.ts'
+import { BODY_BYTES_MAX } from './options.ts'
 
 export interface WebhookMessage {
   readonly id: string
@@ -33,7 +34,8 @@ export async function nextMessage(
 ): Promise<WebhookMessage | undefined> {
   const until = repeats === undefined ? undefined : decodeCursor(repeats).place
   const batches: ChangeBatch[] = []
-  let leftBytes = until ? Infinity : bodyBytesMax - BODY_BYTES - after.length
+  // The process that has made the repeated message may have had another limit.
+  let leftBytes = (until ? BODY_BYTES_MAX : bodyBytesMax) - BODY_BYTES - after.length
   let isEmpty = true
   const fits = (change: Change): boolean => {
     leftBytes -= Buffer.byteLength(changeToJson(change)) + 1

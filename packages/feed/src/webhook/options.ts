@@ -32,6 +32,8 @@ export interface WebhookOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export const BODY_BYTES_MAX: number = 64 << 20
+
 export const WEBHOOK_NAME_RULE: OptionRule = rule.required(
   rule.where(
     '1 to 64 letters, digits, ., - or _',
@@ -60,7 +62,7 @@ export const WEBHOOK_RULES: OptionRules<WebhookOptions> = {
   reloadRows: rule.boolean,
   headers: hidden(rule.where('an object with the names and values of headers', areHeaders)),
   timeoutMs: rule.integer(1, 600_000),
-  bodyBytesMax: rule.integer(1024, 64 << 20),
+  bodyBytesMax: rule.integer(1024, BODY_BYTES_MAX),
   onError: rule.callback,
   fetch: rule.callback,
   signal: rule.signal,

@@ -46,6 +46,24 @@ export function storedNameOf(webhook: string): string {
   return PREFIX + webhook
 }
 
+/** The role `write` can store any text. What is no state has an empty cursor, which ends the delivery. */
+export function parseState(text: string): WebhookState {
+  try {
+    const state = JSON.parse(text) as WebhookState
+    if (typeof state.cursor === 'string' && Number.isFinite(state.leaseMs + state.revision))
+      return state
+  } catch {
+    // It is no JSON, or null.
+  }
+  const error = {
+    code: 'MALFORMED',
+    message: 'its stored state is not valid',
+    attempts: 0,
+    timeMs: 0,
+  } as const
+  return { cursor: '', leaseMs: 0, revision: 0, error }
+}
+
 /**
  * The webhooks of a database, whether or not a process delivers them. It needs the role `read`.
  *
@@ -60,7 +78,7 @@ export async function listWebhooks(
     name.startsWith(PREFIX),
   )
   return stored.map(([name, text]) => {
-    const { cursor, deliveredAtMs, error } = JSON.parse(text) as WebhookState
+    const { cursor, deliveredAtMs, error } = parseState(text)
     return { name: name.slice(PREFIX.length), cursor, deliveredAtMs, error }
   })
 }

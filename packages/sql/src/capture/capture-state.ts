@@ -29,6 +29,8 @@ import {
 export type CaptureState = ReadonlyMap<string, string>
 
 const STORED_CURSORS_MAX = 256
+/** Each stored cursor has a second row, with the identity of the database that it was stored in. */
+const IDENTITY_PREFIX = 'identity:'
 const SQLITE_CORRUPT = 11
 
 /** Of the names with this prefix, SQLite drops only those that begin like its statistics. */
@@ -42,13 +44,14 @@ const IS_RESERVED = ['name', 'tbl_name']
   .join(' OR ')
 
 /** Runs the request as one transaction. Returns whether it has changed something. Throws as a statement. */
-export function runCaptureRequest(writer: Connection, { kind, value }: CaptureRequest): boolean {
+export function runCaptureRequest(writer: Connection, request: CaptureRequest): boolean {
+  const { kind, value, identity } = request
   const capture = ChangeCapture.of(writer)
   writer.begin()
   capture.begin()
   const hasChanged =
     kind === 'storeCursor'
-      ? storeCursor(capture.own, value)
+      ? storeCursor(capture.own, value, identity)
       : value.settings
         ? enable(writer, capture, value.settings)
         : disable(writer, capture)
@@ -138,14 +141,28 @@ function disable(writer: Connection, capture: ChangeCapture): boolean {
   return true
 }
 
-function storeCursor(own: OwnStatements, { name, expected, value }: StoreCursorRequest): boolean {
+/**
+ * A stored cursor goes back in time with its database, so it stays valid while its consumer may have
+ * changes that are lost. In a database with another identity it can only be removed.
+ */
+function storeCursor(
+  own: OwnStatements,
+  { name, expected, value }: StoreCursorRequest,
+  identity: string | undefined,
+): boolean {
   if (!hasStateTable(own))
     throw new QuorumliteError('CHANGES_NOT_ENABLED', 'the database has no change feed')
   const key = STORED_CURSOR_PREFIX + name
   if (readState(own, key) !== expected) return false
-  if (expected === undefined && value !== undefined && countState(own) > STORED_CURSORS_MAX) {
+  if (expected === undefined && value !== undefined && countState(own) >= 2 * STORED_CURSORS_MAX) {
     const message = `a database stores at most ${STORED_CURSORS_MAX} cursors`
     throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Remove unused webhooks.' })
+  }
+  if (expected === undefined || value === undefined)
+    writeState(own, IDENTITY_PREFIX + name, value === undefined ? undefined : identity)
+  else if (readState(own, IDENTITY_PREFIX + name) !== identity) {
+    const message = 'its cursor was stored before the database was restored, recovered or copied'
+    throw new QuorumliteError('CURSOR_DIVERGED', message)
   }
   writeState(own, key, value)
   return true

@@ -17,9 +17,13 @@ export type StatementBatch = Omit<pb.ExecuteBatch, 'database'> & {
 }
 
 /** A write that only the node can hand to the SQL worker, which knows no roles. */
-export type CaptureRequest =
+export type CaptureRequest = (
   | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
   | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
+) & {
+  /** Set by the leader: its timeline and the id of the database. A copy, a restore and a recovery have another. */
+  readonly identity?: string
+}
 
 /** One write or several coalesced ones, encoded for the SQL worker. */
 export interface EncodedWrites {

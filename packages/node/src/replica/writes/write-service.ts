@@ -332,7 +332,10 @@ export class WriteService {
           timeoutMs: operation.timeoutMs ?? 0,
           count,
           statements,
-          capture: operation.capture,
+          capture: operation.capture && {
+            ...operation.capture,
+            identity: `${Buffer.from(this.#options.state.timelineId).toString('hex')}-${id}`,
+          },
           stream: operation.origin?.id,
           principal: operation.origin?.principal,
         }))
