@@ -1,9 +1,10 @@
 // Decides which databases are copied when: those that the cluster lists with another version than
 // DuckDB has, and while following those with a notice. A round copies all that are due.
 
+import { isPromise } from 'node:util/types'
 import type { Client, Deadline } from '@quorumlite/client'
 import type { Timer } from '@quorumlite/runtime'
-import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import { type LogPosition, OptionError, QuorumliteError } from '@quorumlite/wire'
 import { type CommitListener, watchAllCommits, watchCommits } from '../commit-watch.ts'
 import { toHex } from '../row-identity.ts'
 import { DatabaseCopier } from './database-copier.ts'
@@ -258,7 +259,10 @@ export class SyncRounds {
 
   #isSelected(name: string): boolean {
     const { databases } = this.#parts.options
-    return typeof databases === 'function' ? databases(name) : this.#named.has(name)
+    const answer = typeof databases === 'function' ? databases(name) : this.#named.has(name)
+    // Any promise would count as true, and so select all databases.
+    if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
+    return answer
   }
 }
 
