@@ -5,6 +5,7 @@
 // Usage: node test/http-clients/run.mjs [CHECK...]. Default: all checks.
 // QUORUMLITE_CLIENTS_DIR names a directory in which the clients stay installed.
 
+import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
@@ -12,6 +13,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { changes, enableChanges } from 'quorumlite'
 import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
 
 // The nodes end with an exit of this process, and not with its death by a signal.
@@ -48,7 +50,7 @@ const CHECKS = {
   serverless: nodeTest('serverless'),
   rqlite: nodeTest('rqlite'),
   differential: nodeTest('differential'),
-  'drizzle-kit': nodeTest('drizzle-kit'),
+  'drizzle-kit': [['npm'], pushWithFeed],
   python: [['python3'], () => run('python3', 'clients.py', '-v')],
   go: [['go'], () => run('go/clients')],
   docs: [['npm', 'python3', 'go'], runExamples],
@@ -81,7 +83,7 @@ async function main() {
     for (const name of chosen) {
       console.log(`-- ${name}`)
       await client.createDatabase((env.DATABASE = name))
-      await CHECKS[name][1]().catch((error) => {
+      await CHECKS[name][1](client.database(name)).catch((error) => {
         console.error(`-- ${name} has failed: ${error.message}`)
         process.exitCode = 1
       })
@@ -90,6 +92,22 @@ async function main() {
   } finally {
     await cluster[Symbol.asyncDispose]()
   }
+}
+
+/** drizzle-kit drops the tables that its schema lacks, which must not include those of the change feed. */
+async function pushWithFeed(db) {
+  await enableChanges(db)
+  const feed = changes(db)
+  await feed.ready()
+  await nodeTest('drizzle-kit')[1]()
+  await db.execute('insert into book values (99, null)')
+  const deleted = []
+  for await (const batch of feed) {
+    for (const { op, table, key } of batch.changes)
+      if (op === 'delete') deleted.push(`${table} ${key.id}`)
+    if (batch.changes.at(-1)?.key?.id === 99) break
+  }
+  assert.deepEqual(deleted.toSorted(), ['author 1', 'book 1', 'book 2'])
 }
 
 /** The examples with which docs/http.md begins. Each has to print what its last comment says. */
