@@ -199,6 +199,7 @@ test('a notice unites the tables of its commits, and a description has those of 
     (await cluster.run(client.describe(sql, { tables: true }))).tables
   expect(await read('select 1 from v join other using (a) where ?')).toEqual(['t', 'Other'])
   expect([await read('select 1'), await read('delete from t')]).toEqual([[], null])
+  expect(await read(`select rtreecheck('t')`)).toBeNull()
 })
 
 test('a backup of release 0.2 is told what has replaced it', async () => {

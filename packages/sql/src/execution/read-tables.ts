@@ -23,6 +23,8 @@ const PURE_FUNCTIONS = ['json_each', 'json_tree', 'jsonb_each', 'jsonb_tree']
 /** Modules that read only their shadow tables, and tables that their arguments name. */
 const LOCAL_MODULE = /^(fts3|fts3tokenize|fts4|fts4aux|fts5|fts5vocab|geopoly|rtree|rtree_i32)$/
 const OPEN_OPCODES: ReadonlySet<unknown> = new Set(['OpenRead', 'ReopenIdx', 'VOpen'])
+/** The only SQL function that reads tables, as a program names it. */
+const READING_FUNCTION = 'rtreecheck(-1)'
 const STEP_ROWS = 1_000
 const MODULE = /\busing\s+["'`[]?(\w+)/gi
 
@@ -57,6 +59,7 @@ class TableSearch {
 
   addQuery(sql: string): boolean {
     return this.#opensOf(sql).every(([, opcode, , root, database, operand]) => {
+      if (opcode === 'Function') return false
       if (opcode === 'VOpen') return this.#addVirtual(operand)
       return this.#add(this.#byRoot.get(`${Number(database)} ${Number(root)}`))
     })
@@ -122,9 +125,13 @@ class TableSearch {
     }
   }
 
-  /** The instructions that open a table or an index. A short query can have millions of others. */
+  /** The instructions that open a table or an index, or call a function that does. A short query can have millions of others. */
   #opensOf(sql: string): unknown[][] {
-    return this.#all(`EXPLAIN ${sql}`, ([, opcode]) => OPEN_OPCODES.has(opcode))
+    return this.#all(
+      `EXPLAIN ${sql}`,
+      ([, opcode, , , , operand]) =>
+        OPEN_OPCODES.has(opcode) || (opcode === 'Function' && operand === READING_FUNCTION),
+    )
   }
 
   /** Without values, SQLite makes a plan that is valid for all. */
