@@ -47,6 +47,9 @@ const BEHIND = HAS_NEW_VERSION
 /** The previous release keeps pages in rows, and cannot open a directory that this one has started. */
 const CONVERTS = !existsSync(join(PREVIOUS, 'pages'))
 
+/** For the tests of what that release lacks. */
+const IS_RELEASE_0_2 = release !== undefined && PREVIOUS_VERSION === 2
+
 /** For each cluster version, a call that needs it. */
 const FEATURES: Record<number, () => Promise<unknown>> = {
   2: () => clusterOf(client).access.grant('shop', 'read', 'main'),
@@ -105,7 +108,7 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release)(
+test.runIf(IS_RELEASE_0_2)(
   'activity names a node of the previous release, and cancels for its driver',
   async () => {
     await found(OLD, NEW, NEW)
@@ -203,7 +206,7 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release)(
+test.runIf(IS_RELEASE_0_2)(
   'an old node applies results with declared types, and is not asked to describe or attach',
   async () => {
     await found(OLD, NEW, NEW)
@@ -226,7 +229,7 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release)(
+test.runIf(IS_RELEASE_0_2)(
   'a large result that an old leader or an old driver cannot handle changes nothing',
   async () => {
     await found(OLD, NEW, NEW)
@@ -256,7 +259,7 @@ test.runIf(release)(
   },
 )
 
-test.runIf(release)(
+test.runIf(IS_RELEASE_0_2)(
   'no setting of a handle is ignored by an old leader, or lost by an old driver',
   async () => {
     await found(OLD, NEW, NEW)
