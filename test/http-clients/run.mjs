@@ -104,7 +104,7 @@ async function pushWithFeed(db) {
   const deleted = []
   for await (const batch of feed) {
     for (const { op, table, key } of batch.changes)
-      if (op === 'delete') deleted.push(`${table} ${key.id}`)
+      if (op === 'delete') deleted.push(`${table} ${Number(key.id)}`)
     if (batch.changes.at(-1)?.key?.id === 99) break
   }
   assert.deepEqual(deleted.toSorted(), ['author 1', 'book 1', 'book 2'])
