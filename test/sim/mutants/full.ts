@@ -299,8 +299,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a read-only BEGIN has no timeout': [
     'client/src/transactions/transaction-runner.ts',
-    'const beginning = ',
-    'if (readOnly) deadline[Symbol.dispose]()\n    const beginning = ',
+    'if (readOnly) return reads.tryNodes(',
+    'if (readOnly) deadline[Symbol.dispose]()\n    if (readOnly) return reads.tryNodes(',
   ],
   'an unresponsive node blocks reads that any node may answer': [
     'client/src/connections/connection-pool.ts',
