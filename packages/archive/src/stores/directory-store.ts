@@ -35,7 +35,8 @@ export class DirectoryStore implements ObjectStore {
     return pathToFileURL(this.#root).href + (key && `/${key}`)
   }
 
-  async create(key: string, body: ObjectBody, { timeMs }: CreateOptions = {}): Promise<boolean> {
+  async create(key: string, body: ObjectBody, options: CreateOptions = {}): Promise<boolean> {
+    const { timeMs, replace } = options
     checkSignal(this.#signal)
     const path = join(this.#root, key)
     const partial = join(this.#root, PARTIAL_FOLDER, randomUUID())
@@ -48,7 +49,8 @@ export class DirectoryStore implements ObjectStore {
       } finally {
         await file.close()
       }
-      const isNew = await withFolder(path, () => fs.link(partial, path)).then(
+      const publish = replace ? fs.rename : fs.link
+      const isNew = await withFolder(path, () => publish(partial, path)).then(
         () => true,
         unless('EEXIST', false),
       )

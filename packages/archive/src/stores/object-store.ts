@@ -7,6 +7,11 @@ export interface CreateOptions {
   readonly timeMs?: number
   /** For a stream: about how long it can be at most. */
   readonly bytesMax?: number
+  /**
+   * Overwrites an existing object in one step. The new content has to mean what the old one did, or
+   * should have: this is for repairs, since readers rely on objects that never change.
+   */
+  readonly replace?: boolean
 }
 
 export interface ByteRange {

@@ -33,7 +33,8 @@ export class S3Store implements ObjectStore {
   }
 
   async create(key: string, body: ObjectBody, options: CreateOptions = {}): Promise<boolean> {
-    const { timeMs, bytesMax = 0 } = options
+    const { timeMs, bytesMax = 0, replace } = options
+    const condition = replace ? {} : ONLY_IF_NEW
     const metadata =
       timeMs === undefined
         ? {}
@@ -42,13 +43,14 @@ export class S3Store implements ObjectStore {
       const partBytes = Math.max(PART_BYTES_MIN, Math.ceil(bytesMax / PARTS_PLANNED_MAX))
       const parts = toParts(body, partBytes)
       const first = (await parts.next()).value!
-      if (first.length === partBytes) return this.#createInParts(key, first, parts, metadata)
+      if (first.length === partBytes)
+        return this.#createInParts(key, first, parts, metadata, condition)
       body = first
     }
     const { code } = await this.#requests.send({
       method: 'PUT',
       key: this.#prefix + key,
-      headers: { ...ONLY_IF_NEW, ...metadata },
+      headers: { ...condition, ...metadata },
       body,
       expected: [EXISTS],
     })
@@ -88,6 +90,7 @@ export class S3Store implements ObjectStore {
     first: Buffer,
     rest: AsyncIterable<Buffer>,
     headers: Record<string, string>,
+    condition: Record<string, string>,
   ): Promise<boolean> {
     const key = this.#prefix + name
     const query = { uploads: '' }
@@ -109,7 +112,7 @@ export class S3Store implements ObjectStore {
         method: 'POST',
         key,
         query: { uploadId },
-        headers: { ...ONLY_IF_NEW, 'content-type': 'application/xml' },
+        headers: { ...condition, 'content-type': 'application/xml' },
         body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
         expected: [EXISTS, 'NoSuchUpload'],
       })
