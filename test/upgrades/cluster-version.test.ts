@@ -1,4 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
+import { CLUSTER_VERSION } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
 import { wait } from '../integration/limits/scene-steps.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
@@ -51,14 +52,14 @@ test('the version rises only while all members are connected and accept it, and 
 
   await restart(3, FREE)
   await wait({ cluster }, 2 * LONG_MS)
-  expect(versions()).toEqual([3, 3, 3, 3])
+  expect(versions()).toEqual(Array(4).fill(CLUSTER_VERSION))
   expect(cluster.events.filter(({ event }) => event.kind === 'clusterVersionRaised')).toHaveLength(
-    2,
+    CLUSTER_VERSION - 1,
   )
 
   await cluster.run(cluster.node(1).server.replica.checkpoint())
   await restart(1, HELD)
-  expect(versions()).toEqual([3, 3, 3, 3])
+  expect(versions()).toEqual(Array(4).fill(CLUSTER_VERSION))
 })
 
 test.each([0, 1, 2, undefined])(
@@ -68,6 +69,6 @@ test.each([0, 1, 2, undefined])(
     cluster = listed.inline
     if (held !== undefined) await listed.start(listed.servers[held]!, HELD)
     await listed.startAll()
-    expect(versions()).toEqual(held === undefined ? [3, 3, 3] : [1, 1, 1])
+    expect(versions()).toEqual(Array(3).fill(held === undefined ? CLUSTER_VERSION : 1))
   },
 )

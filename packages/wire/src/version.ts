@@ -5,7 +5,7 @@ import { DATABASE_PAGES_IN_MEMORY_MAX } from './limits.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 4
+export const PROTOCOL_VERSION = 5
 /** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 2
 
@@ -22,6 +22,7 @@ const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 2, stateFormat: 3 },
   { protocol: 3, stateFormat: 4 },
   { protocol: 4, stateFormat: 5 },
+  { protocol: 5, stateFormat: 6 },
 ]
 
 /** The highest cluster version of this code. */
