@@ -50,18 +50,22 @@ install_tools() {
     check "apt-get install prometheus chromium" "${apt[@]}" install --no-install-recommends prometheus chromium
 }
 
-# MinIO and Litestream, for the tests of the archive. Debian has neither.
+# The S3 servers and Litestream, for the tests of the archive. Debian lacks most of them.
 install_counterparts() {
-  command -v minio >/dev/null && command -v litestream >/dev/null && return
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/archive-counterparts
+  local program missing=
+  PATH=$PATH:$prefix/bin
+  for program in minio weed rclone litestream; do
+    command -v "$program" >/dev/null || missing=yes
+  done
+  [ -n "$missing" ] || return 0
   if ! command -v micromamba >/dev/null; then
-    record "not run: install MinIO and Litestream (needs micromamba)"
+    record "not run: install MinIO, SeaweedFS, rclone and Litestream (needs micromamba)"
     return
   fi
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/archive-counterparts
-  [ -x "$prefix/bin/minio" ] && [ -x "$prefix/bin/litestream" ] ||
-    check "install MinIO and Litestream" \
-      micromamba create -y -q -p "$prefix" -c conda-forge litestream=0.5 minio-server
-  PATH=$PATH:$prefix/bin
+  rm -rf "$prefix"
+  check "install MinIO, SeaweedFS, rclone and Litestream" \
+    micromamba create -y -q -p "$prefix" -c conda-forge litestream=0.5 minio-server seaweedfs=4.18 rclone=1.73
 }
 
 # Installs what the checks need, or ends the run.

@@ -1,16 +1,17 @@
-// What the directory, MinIO and the simulated S3 all do.
+// The contract of `ObjectStore`. Directories, the simulated S3, MinIO, SeaweedFS and rclone all pass it.
 
 import { randomBytes, randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { readBytes, type ObjectStore } from '../../packages/archive/src/stores/object-store.ts'
-import { collect } from '../../packages/archive/src/waiting.ts'
+import { collect, mapAhead } from '../../packages/archive/src/waiting.ts'
 
 async function* inChunks(bytes: Buffer, failure?: Error): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 300_007) yield bytes.subarray(at, at + 300_007)
   if (failure) throw failure
 }
 
-export function testObjectStore(open: () => ObjectStore): void {
+/** `pageKeys`: the longest listing that the store sends in one response. */
+export function testObjectStore(open: () => ObjectStore, pageKeys = 50): void {
   const folder = (): string => `${randomUUID()}/`
 
   test('of eight racing creates one wins, and the object has its content', async () => {
@@ -47,7 +48,40 @@ export function testObjectStore(open: () => ObjectStore): void {
     expect(await collect(store.list(at, 'n157'))).toEqual(['n158', 'n159'])
     expect(await collect(store.list(`${at}none/`))).toEqual([])
     await store.delete(['b/1', 'b/2/3', 'never', ...numbers].map((name) => at + name))
-    expect(await collect(store.list(at))).toEqual(['a'])
+    // Stores on a file system may keep empty folders.
+    expect((await collect(store.list(at))).filter((name) => name !== 'b/')).toEqual(['a'])
+    expect((await collect(store.list(`${at}b/`))).filter((name) => name !== '2/')).toEqual([])
+  })
+
+  test('lists more than a page', async () => {
+    const [store, at] = [open(), folder()]
+    const names = Array.from({ length: pageKeys + 10 }, (_, i) => `${10_000 + i}.seg`)
+    const create = (name: string): Promise<boolean> => store.create(at + name, Buffer.from('x'))
+    await collect(mapAhead(names, store.concurrency, create))
+    expect(await collect(store.list(at))).toEqual(names)
+    expect(await collect(store.list(at, '10004'))).toEqual(names.slice(4))
+    expect(await collect(store.list(at, '2'))).toEqual([])
+  })
+
+  test('keeps the folders of databases with similar names apart', async () => {
+    const [store, at] = [open(), folder()]
+    const names = ['a~1/', 'a~10/', 'A~2/', 'a.~3/', 'a..b~4/', 'a-b~5/', '_~6/'].toSorted()
+    for (const name of names) await store.create(`${at}${name}0000/x.ltx`, Buffer.from(name))
+    expect(await collect(store.list(at))).toEqual(names)
+    for (const name of names) {
+      expect(await collect(store.list(at + name))).toEqual(['0000/'])
+      expect(String(await readBytes(store, `${at}${name}0000/x.ltx`))).toBe(name)
+    }
+  })
+
+  test.each([100, (8 << 20) + 5])('replaces an object by a stream of %i bytes, or not at all', async (length) => {
+    const [store, key, bytes] = [open(), `${folder()}x`, randomBytes(length)]
+    expect(await store.create(key, Buffer.from('old'), { replace: true })).toBe(true)
+    const failure = new Error('the source has failed')
+    await expect(store.create(key, inChunks(bytes, failure), { replace: true })).rejects.toBe(failure)
+    expect(String(await readBytes(store, key))).toBe('old')
+    expect(await store.create(key, inChunks(bytes), { replace: true })).toBe(true)
+    expect((await readBytes(store, key)).equals(bytes)).toBe(true)
   })
 
   test.each([100, 8 << 20, (8 << 20) + 5])('stores a stream of %i bytes once', async (length) => {

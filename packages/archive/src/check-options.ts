@@ -4,12 +4,12 @@ import { isDate } from 'node:util/types'
 import { checkOption, OptionError, rule, type OptionRule, type OptionRules } from '@quorumlite/wire'
 import type * as api from './api/options.ts'
 import { durationMsOf, parseDuration } from './api/parse-time.ts'
-import { locate } from './stores/open-store.ts'
+import { locate } from './stores/store-location.ts'
 
 /** What a node is configured with. */
 export type ArchiveSettings = Pick<
   api.ArchiverOptions,
-  'url' | 'every' | 'ltxEvery' | 'keep' | 'credentials'
+  'url' | 'every' | 'ltxEvery' | 'keep' | 'credentials' | 'singleArchiver'
 >
 
 export interface Intervals {
@@ -52,6 +52,7 @@ const SETTINGS: OptionRules<ArchiveSettings> = {
   url,
   every: interval,
   ltxEvery: interval,
+  singleArchiver: boolean,
   keep,
   credentials,
 }
@@ -93,6 +94,7 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   }),
   check: rule.object<api.CheckOptions>({
     ...STORE,
+    singleArchiver: boolean,
     node: rule.where('letters, digits, dots and dashes', (it) => /^\w[\w.-]*$/.test(it as string)),
     signal,
   }),

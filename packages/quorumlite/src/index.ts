@@ -23,6 +23,7 @@ export type {
   StoreOptions,
   VerifyOptions,
   VerifyResult,
+  WriterOptions,
 } from '@quorumlite/archive'
 export {
   type AttachOptions,

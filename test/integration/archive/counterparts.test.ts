@@ -16,8 +16,6 @@ import { fillDatabase } from '../../../bench/src/cluster/large-database.ts'
 import { litestreamRestore, Minio, versionOf } from '../../../bench/src/cluster/minio.ts'
 import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
 import { digest, runShell } from '../../../bench/src/cluster/sample-file.ts'
-import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
-import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { SEED } from '../../support/seed.ts'
 import { temporaryDirectory } from './archived-cluster.ts'
@@ -30,11 +28,6 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
   let minio: Minio
   beforeAll(async () => void (minio = await Minio.start()))
   afterAll(() => minio[Symbol.asyncDispose]())
-
-  testObjectStore(() => {
-    const { credentials } = minio
-    return openStore(minio.url('odd (path)+ä'), { credentials }, new AbortController().signal)
-  })
 
   test('wrong credentials, buckets and endpoints are told apart', async () => {
     const { credentials } = minio

@@ -28,13 +28,24 @@ export interface StoreOptions {
   /**
    * For `s3:`. A function is called before each request, so it can renew temporary credentials, and
    * should cache them. The providers of the AWS SDK fit. Default: `AWS_ACCESS_KEY_ID`,
-   * `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`.
+   * `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`; without them, the profile (`AWS_PROFILE`), or the
+   * role of the pod, container or instance.
    */
   readonly credentials?: S3Credentials | (() => S3Credentials | Promise<S3Credentials>) | undefined
-  /** Sends the requests to S3, for example through a proxy. Default: the global function. */
+  /** Sends the requests to S3. The default honours `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
   /** For tests. */
   readonly clock?: Clock | undefined
+}
+
+export interface WriterOptions {
+  /**
+   * States that nothing else writes to this URL meanwhile: no second archiver, and no backup. The nodes
+   * of one cluster count as one archiver. A store without conditional writes and a directory without
+   * hard links are refused without it, because they cannot keep two writers from overwriting parts of
+   * the log. Other stores keep that protection. Default: false.
+   */
+  readonly singleArchiver?: boolean | undefined
 }
 
 export interface ProgressOptions {
@@ -43,7 +54,7 @@ export interface ProgressOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface ArchiverOptions extends StoreOptions {
+export interface ArchiverOptions extends StoreOptions, WriterOptions {
   /**
    * `s3://BUCKET/PATH`, `file:///PATH` or a path. For another store than AWS, add
    * `?endpoint=https://HOST` or set `AWS_ENDPOINT_URL`; likewise `region` or `AWS_REGION`.
@@ -81,7 +92,7 @@ export interface BackupOptions extends StoreOptions, ProgressOptions {
   readonly timeoutMs?: number | undefined
 }
 
-export interface CheckOptions extends StoreOptions {
+export interface CheckOptions extends StoreOptions, WriterOptions {
   /** A name that only this node has, of letters, digits, dots and dashes: see `sharedWith` of the archiver. */
   readonly node?: string | undefined
   readonly signal?: AbortSignal | undefined

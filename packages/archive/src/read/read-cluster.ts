@@ -32,7 +32,11 @@ export async function readCluster(
   }
   try {
     const { state, databases } = await new Restorer(reader, target).run(selectAll, (state) =>
-      describeAll(reader, state, new DirectoryStore(scratch.path, options.signal)),
+      describeAll(
+        reader,
+        state,
+        new DirectoryStore(scratch.path, options.signal, { singleArchiver: true }),
+      ),
     )
     // A detour must lead to this position, even if the archive has grown.
     const restorer = new Restorer(reader, { index: state.moment.index })

@@ -7,8 +7,15 @@ import { promisify } from 'node:util'
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
+import type { WriterOptions } from '../api/options.ts'
 import { checkSignal } from '../waiting.ts'
-import type { ByteRange, CreateOptions, ObjectBody, ObjectStore } from './object-store.ts'
+import {
+  needsSingleArchiver,
+  type ByteRange,
+  type CreateOptions,
+  type ObjectBody,
+  type ObjectStore,
+} from './object-store.ts'
 
 /** Has objects while they are written. */
 const PARTIAL_FOLDER = '.partial'
@@ -16,17 +23,34 @@ const PARTIAL_FOLDER = '.partial'
 const PARTIAL_AGE_MS_MAX = 24 * 3_600_000
 const READ_BYTES = 512 << 10
 const REFUSALS: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'ENOTSUP'])
+/** File systems such as FAT, SMB and those in user space answer so to a call that they lack. */
+const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL'])
+/** They have further answers for a link. */
+const NO_LINKS: ReadonlySet<unknown> = new Set([
+  ...UNSUPPORTED,
+  'EACCES',
+  'EISDIR',
+  'EMLINK',
+  'EXDEV',
+])
 
-/** Objects as files. An object is synced under another name and then linked, which fails if it exists, also on NFS. */
+/**
+ * Objects as files. An object is synced under another name and then linked, which fails if it exists,
+ * also on NFS. Without hard links, it is renamed if its name is free.
+ */
 export class DirectoryStore implements ObjectStore {
   readonly kind = 'directory'
   /** A mount that hangs must not occupy libuv's thread pool, which the log of a node needs. */
   readonly concurrency = 1
   readonly #root: string
   readonly #signal: AbortSignal
+  readonly #isSingleArchiver: boolean
   #hasSwept = false
+  /** Renames take turns, so that at least the calls of this store cannot overwrite each other. */
+  #lastRename: Promise<unknown> = Promise.resolve()
 
-  constructor(root: string, signal: AbortSignal) {
+  constructor(root: string, signal: AbortSignal, options: WriterOptions) {
+    this.#isSingleArchiver = options.singleArchiver ?? false
     this.#root = root
     this.#signal = signal
   }
@@ -44,18 +68,18 @@ export class DirectoryStore implements ObjectStore {
       const file = await withFolder(partial, () => fs.open(partial, 'wx', 0o600))
       try {
         await fs.writeFile(file, body, { signal: this.#signal })
-        if (timeMs !== undefined) await file.utimes(new Date(timeMs), new Date(timeMs))
+        // Only Litestream reads this time.
+        if (timeMs !== undefined)
+          await file.utimes(new Date(timeMs), new Date(timeMs)).catch(unlessUnsupported)
         await promisify(fsync)(file.fd)
       } finally {
         await file.close()
       }
-      const publish = replace ? fs.rename : fs.link
-      const isNew = await withFolder(path, () => publish(partial, path)).then(
-        () => true,
-        unless('EEXIST', false),
+      const isNew = await withFolder(path, () =>
+        replace ? fs.rename(partial, path).then(() => true) : this.#publish(partial, path),
       )
       // Also if it exists: its writer may have been killed before this step.
-      await syncDirectory(dirname(path))
+      await syncFolder(dirname(path))
       await this.#sweep()
       return isNew
     } catch (cause) {
@@ -93,7 +117,11 @@ export class DirectoryStore implements ObjectStore {
     try {
       // The log of a month has millions of files, of which few are wanted.
       for await (const entry of await fs.opendir(join(this.#root, folder), { bufferSize: 4096 })) {
-        const name = entry.isDirectory() ? `${entry.name}/` : entry.name
+        // A folder that was moved to another disk may have left a symbolic link.
+        const target = entry.isSymbolicLink()
+          ? await fs.stat(join(this.#root, folder, entry.name)).catch(unless('ENOENT', entry))
+          : entry
+        const name = target.isDirectory() ? `${entry.name}/` : entry.name
         if (name > after && entry.name !== PARTIAL_FOLDER) names.push(name)
       }
     } catch (cause) {
@@ -111,11 +139,35 @@ export class DirectoryStore implements ObjectStore {
         .catch((cause: unknown) => Promise.reject(this.#toError('delete', key, cause)))
     }
     for (const folder of new Set(keys.map((key) => dirname(key)))) {
-      await syncDirectory(join(this.#root, folder))
+      await syncFolder(join(this.#root, folder))
         .catch(unless('ENOENT', undefined))
         .catch((cause: unknown) => Promise.reject(this.#toError('sync', folder, cause)))
       await this.#removeIfEmpty(folder)
     }
+  }
+
+  /** Gives the file its name, unless that is taken. */
+  async #publish(partial: string, path: string): Promise<boolean> {
+    try {
+      await fs.link(partial, path)
+      return true
+    } catch (cause) {
+      if (codeOf(cause) === 'EEXIST') return false
+      if (!NO_LINKS.has(codeOf(cause))) throw cause
+      if (!this.#isSingleArchiver) {
+        // A missing right has some of the same codes.
+        await fs.access(dirname(path), fs.constants.W_OK)
+        const message = `${this.urlOf('')} is on a file system without hard links (${codeOf(cause)})`
+        throw needsSingleArchiver(message, cause)
+      }
+    }
+    const renamed = this.#lastRename.then(async () => {
+      if (await fs.lstat(path).catch(unless('ENOENT', undefined))) return false
+      await fs.rename(partial, path)
+      return true
+    })
+    this.#lastRename = renamed.catch(() => undefined)
+    return renamed
   }
 
   async #removeIfEmpty(folder: string): Promise<void> {
@@ -145,7 +197,7 @@ export class DirectoryStore implements ObjectStore {
     const isRefusal = REFUSALS.has(codeOf(cause))
     const message = `cannot ${verb} ${this.urlOf(key)}: ${(cause as Error).message}`
     const hint = isRefusal
-      ? 'Name a directory that this user may read and write, on a file system with hard links.'
+      ? 'Name a directory that this user may read and write.'
       : 'Check the disk of the directory, and its free space.'
     const code = isRefusal ? 'ARCHIVE_REFUSED' : 'ARCHIVE_UNAVAILABLE'
     return new QuorumliteError(code, message, { cause, hint })
@@ -161,8 +213,17 @@ async function withFolder<Result>(path: string, create: () => Promise<Result>): 
   }
   const first = await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 })
   for (let made = dirname(path); first && made.length >= first.length; made = dirname(made))
-    await syncDirectory(dirname(made))
+    await syncFolder(dirname(made))
   return create()
+}
+
+/** Some network file systems cannot sync a folder. Their server then decides when a name is durable. */
+function syncFolder(path: string): Promise<void> {
+  return syncDirectory(path).catch(unlessUnsupported)
+}
+
+function unlessUnsupported(cause: unknown): void {
+  if (!UNSUPPORTED.has(codeOf(cause))) throw cause
 }
 
 function unless<Result>(code: string, result: Result): (cause: unknown) => Result {

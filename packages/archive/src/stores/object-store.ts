@@ -1,3 +1,4 @@
+import { QuorumliteError } from '@quorumlite/wire'
 import { collect } from '../waiting.ts'
 
 export type ObjectBody = Uint8Array | AsyncIterable<Uint8Array>
@@ -33,6 +34,10 @@ export interface ObjectStore {
    * The object appears completely or not at all, and is durable then. Resolves with false if it
    * exists, which may be due to an earlier attempt of this call. A stream is read to its end, and its
    * errors pass through.
+   *
+   * A store without conditional writes or hard links refuses this, unless it was opened with
+   * `singleArchiver`. It then looks for the object before it writes, so that of two processes that
+   * create a key at the same moment both may succeed, and either content may remain.
    */
   create(key: string, body: ObjectBody, options?: CreateOptions): Promise<boolean>
   /** A range ends early where the object does. @throws ArchiveError ARCHIVE_DAMAGED if it is missing */
@@ -49,4 +54,11 @@ export async function readBytes(
   range?: ByteRange,
 ): Promise<Buffer> {
   return Buffer.concat(await collect(store.read(key, range)))
+}
+
+/** The error of a store that cannot create an object only if its key is free. */
+export function needsSingleArchiver(message: string, cause?: unknown): QuorumliteError {
+  const hint =
+    'Two archivers could overwrite parts of the log there. If nothing else writes to this URL, set the option `singleArchiver` (--single-archiver). A backup needs no option.'
+  return new QuorumliteError('ARCHIVE_REFUSED', message, { hint, ...(!!cause && { cause }) })
 }

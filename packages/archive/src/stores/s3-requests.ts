@@ -6,15 +6,23 @@ import { QuorumliteError } from '@quorumlite/wire'
 import aws4 from 'aws4'
 import type { S3Credentials, StoreOptions } from '../api/options.ts'
 import { checkSignal, pause, Scope } from '../waiting.ts'
-
-export interface Bucket {
-  readonly name: string
-  readonly region: string
-  /** Undefined: AWS. */
-  readonly endpoint: URL | undefined
-  /** The name is in the path, not in the host. */
-  readonly isPathStyle: boolean
-}
+import {
+  CREDENTIALS_HINT,
+  defaultCredentials,
+  forgetDefaultCredentials,
+  hasKeysInEnvironment,
+  readProfile,
+} from './aws-environment.ts'
+import { describeProxy, proxyFetch } from './proxy-fetch.ts'
+import {
+  connectionError,
+  errorCodeOf,
+  EXPIRED_CODES,
+  foreignResponseError,
+  responseError,
+} from './s3-errors.ts'
+import { elementsOf, textsOf } from './s3-xml.ts'
+import { parseEndpoint, type Bucket } from './store-location.ts'
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
@@ -25,6 +33,8 @@ export interface S3Request {
   readonly body?: Uint8Array
   /** Error codes of S3 that are results. */
   readonly expected?: readonly string[]
+  /** The element that the XML of a success has to have. */
+  readonly root?: string
 }
 
 export interface S3Response {
@@ -34,22 +44,31 @@ export interface S3Response {
   readonly text: string
 }
 
+interface Exchange {
+  readonly request: S3Request
+  readonly response: Response
+  /** The region for which the request was signed. */
+  readonly region: string
+}
+
+/** With these codes, stores reject a header or parameter that they do not know. */
+export const UNSUPPORTED_CODES: readonly string[] = [
+  'NotImplemented',
+  'InvalidArgument',
+  'InvalidRequest',
+]
+
 const ATTEMPTS = 5
 const FIRST_PAUSE_MS = 50
 /** For a response, and for each chunk of its body. */
 const TIMEOUT_MS = 10_000
 /** An upload gets more time: enough for 64 KB/s. */
 const UPLOAD_BYTES_PER_MS = 64
-/** S3 sends them with a status below 500. */
-const TRANSIENT_CODES: ReadonlySet<string> = new Set([
-  'BadDigest',
-  'ConditionalRequestConflict',
-  'IncompleteBody',
-  'InternalError',
-  'OperationAborted',
-  'RequestTimeout',
-  'SlowDown',
-])
+const WEB_PAGE = /^\s*(<\?xml[^>]*>\s*)?<(!doctype|html|head|body|h1|!--)/i
+const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/
+
+/** The errors after which the same request is signed differently: for another region, or with new credentials. */
+const outdatedSignatures = new WeakSet<object>()
 
 export class S3Requests {
   readonly #bucket: Bucket
@@ -57,13 +76,16 @@ export class S3Requests {
   readonly #clock: Clock
   readonly #signal: AbortSignal
   #region: string
+  #endpoint: URL | undefined
+  #profile: Promise<void> | undefined
 
   constructor(bucket: Bucket, options: StoreOptions, clock: Clock, signal: AbortSignal) {
     this.#bucket = bucket
     this.#options = options
     this.#clock = clock
     this.#signal = signal
-    this.#region = bucket.region
+    this.#region = bucket.region ?? 'us-east-1'
+    this.#endpoint = bucket.endpoint
   }
 
   /** For a request with a short response. */
@@ -71,50 +93,96 @@ export class S3Requests {
     for (let attempt = 1; ; attempt++) {
       try {
         using scope = new Scope(this.#signal)
-        const response = await this.#fetch(request, scope)
+        const exchange = await this.#fetch(request, scope)
+        const { response } = exchange
         const text = await this.#await(request, scope, TIMEOUT_MS, response.text())
-        return { code: this.#check(request, response, text), headers: response.headers, text }
+        return { code: this.#check(exchange, text), headers: response.headers, text }
       } catch (error) {
         await this.#pauseOrThrow(error, attempt)
       }
     }
   }
 
-  /** Yields the bytes from `offset` to before `end`, and continues after a broken connection. Returns false if the object is missing. */
+  /**
+   * Yields the bytes from `offset` to before `end`, whatever range the store sends, and continues after
+   * a broken connection. Returns false if the object is missing.
+   */
   async *download(key: string, offset: number, end: number): AsyncGenerator<Uint8Array, boolean> {
-    for (let attempt = 1; offset < end; attempt++) {
+    let version: string | null = null
+    let isReplaced = false
+    for (let attempt = 1; offset < end && !isReplaced; attempt++) {
       const isWhole = offset === 0 && end === Infinity
       const range = `bytes=${offset}-${end === Infinity ? '' : end - 1}`
       const expected = ['NoSuchKey', 'InvalidRange']
       const request: S3Request = { method: 'GET', key, headers: isWhole ? {} : { range }, expected }
       try {
         using scope = new Scope(this.#signal)
-        const response = await this.#fetch(request, scope)
+        const exchange = await this.#fetch(request, scope)
+        const { response } = exchange
         if (!response.ok) {
           const text = await this.#await(request, scope, TIMEOUT_MS, response.text())
-          return this.#check(request, response, text) !== 'NoSuchKey'
+          return this.#check(exchange, text) !== 'NoSuchKey'
         }
-        const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader()
-        while (reader) {
-          const { done, value } = await this.#await(request, scope, TIMEOUT_MS, reader.read())
-          if (done) break
-          offset += value.length
+        const tag = response.headers.get('etag')
+        isReplaced = !!version && !!tag && tag !== version
+        if (isReplaced) break
+        const sent = sentRangeOf(response, offset)
+        if (sent.start > offset) throw foreignResponseError(this.describe(request), 'another range')
+        const before = offset
+        let position = sent.start
+        for await (const chunk of this.#chunks(exchange, scope)) {
+          const wanted = chunk.subarray(offset - position, end - position)
+          position += chunk.length
+          if (wanted.length > 0) {
+          offset += wanted.length
           attempt = 1
-          yield value
+          version = tag
+          yield wanted
+          }
+          if (position > end) break
         }
-        break
+        // Some stores limit the length of a range.
+        if (offset >= Math.min(end, sent.objectBytes ?? 0)) break
+        if (offset === before) throw foreignResponseError(this.describe(request), 'an empty range')
       } catch (error) {
         await this.#pauseOrThrow(error, attempt)
       }
     }
-    return true
+    if (!isReplaced) return true
+    const message = `${this.describe({ method: 'GET', key })} has failed: the object was replaced while it was read`
+    throw new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint: 'Try again.' })
   }
 
-  async #fetch(request: S3Request, scope: Scope): Promise<Response> {
+  /** Names a request in a message. */
+  describe({ method, key, query }: S3Request): string {
+    const prefix = query?.['prefix']
+    const what = `${prefix === undefined ? method : 'LIST'} s3://${this.#bucket.name}/${prefix ?? key}`
+    return this.#endpoint ? `${what} at ${this.#endpoint.origin}` : what
+  }
+
+  async *#chunks(exchange: Exchange, scope: Scope): AsyncGenerator<Uint8Array> {
+    const { request, response } = exchange
+    const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader()
+    for (let isFirst = response.status !== 206; reader; isFirst = false) {
+      const { done, value } = await this.#await(request, scope, TIMEOUT_MS, reader.read())
+      if (done) return
+      // No object of the archive begins like these. Taken for the object, they would pass for damage.
+      const head = isFirst ? Buffer.from(value.subarray(0, 1024)).toString() : ''
+      if (WEB_PAGE.test(head) || ERROR_DOCUMENT.test(head))
+        this.#check({ ...exchange, request: { ...request, expected: [] } }, head)
+      yield value
+    }
+  }
+
+  async #fetch(request: S3Request, scope: Scope): Promise<Exchange> {
     checkSignal(this.#signal)
     const { method, key, query = {}, body } = request
-    const { name, endpoint, isPathStyle } = this.#bucket
-    const base = endpoint ?? new URL(`https://s3.${this.#region}.amazonaws.com`)
+    const { name, forcePathStyle } = this.#bucket
+    const pending = this.#credentials()
+    const credentials = await this.#await(request, scope, TIMEOUT_MS, pending, 'credentials')
+    const [base, region] = [this.#base(), this.#region]
+    // The certificates of AWS do not cover names with dots, and host names have no capitals.
+    const isPathStyle = forcePathStyle ?? (!!this.#endpoint || /[^a-z\d-]/.test(name))
     const host = isPathStyle ? base.host : `${name}.${base.host}`
     const parameters = Object.entries(query).map((pair) => pair.map(escape).join('='))
     const path =
@@ -128,10 +196,9 @@ export class S3Requests {
       // The store verifies it. Buckets with Object Lock demand it.
       ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }),
     }
-    const credentials = await this.#await(request, scope, TIMEOUT_MS, this.#credentials())
-    const unsigned = { service: 's3', region: this.#region, method, host, path, headers }
+    const unsigned = { service: 's3', region, method, host, path, headers }
     const { Host: _, ...signed } = aws4.sign(unsigned, credentials).headers!
-    const response = (this.#options.fetch ?? fetch)(`${base.protocol}//${host}${path}`, {
+    const sent = (this.#options.fetch ?? proxyFetch)(`${base.protocol}//${host}${path}`, {
       method,
       headers: signed as Record<string, string>,
       body: body ?? null,
@@ -139,17 +206,29 @@ export class S3Requests {
       signal: scope.signal,
     })
     const timeoutMs = TIMEOUT_MS + (body?.length ?? 0) / UPLOAD_BYTES_PER_MS
-    return this.#await(request, scope, timeoutMs, response)
+    return { request, region, response: await this.#await(request, scope, timeoutMs, sent) }
+  }
+
+  #base(): URL {
+    const domain = this.#region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
+    return this.#endpoint ?? new URL(`https://s3.${this.#region}.${domain}`)
   }
 
   async #credentials(): Promise<aws4.Credentials> {
-    const { credentials = fromEnvironment } = this.#options
+    const { credentials } = this.#options
     let given: S3Credentials | undefined
-    try {
-      given = typeof credentials === 'function' ? await credentials() : credentials
-    } catch (cause) {
-      const message = `the function for the credentials of the archive has failed: ${String(cause)}`
-      throw new QuorumliteError('ARCHIVE_REFUSED', message, { cause })
+    if (credentials === undefined) {
+      if (!hasKeysInEnvironment()) await (this.#profile ??= this.#applyProfile())
+      given = await defaultCredentials(this.#region)
+    } else {
+      try {
+        given = typeof credentials === 'function' ? await credentials() : credentials
+      } catch (cause) {
+        const message = `the function for the credentials of the archive has failed: ${String(cause)}`
+        const hint =
+          'Check the function that is given as `credentials`, and the service that it asks.'
+        throw new QuorumliteError('ARCHIVE_REFUSED', message, { cause, hint })
+      }
     }
     const [accessKeyId, secretAccessKey, sessionToken] = [
       given?.accessKeyId,
@@ -159,10 +238,22 @@ export class S3Requests {
     // The error of fetch for an invalid header would repeat it.
     if (!accessKeyId || !secretAccessKey || /[^ -~]/.test(accessKeyId + sessionToken)) {
       const message = `there are no valid credentials for s3://${this.#bucket.name}`
-      const hint = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the option `credentials`.'
-      throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+      throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint: CREDENTIALS_HINT })
     }
     return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
+  }
+
+  /** The profile fills in what the URL and the environment leave open. */
+  async #applyProfile(): Promise<void> {
+    const { endpoint, region } = await readProfile()
+    if (!this.#bucket.region && isRegion(region)) this.#region = region
+    if (this.#endpoint || !endpoint) return
+    const parsed = parseEndpoint(endpoint)
+    if (typeof parsed === 'string') {
+      const hint = 'Correct endpoint_url in the config file, or add ?endpoint= to the URL.'
+      throw new QuorumliteError('ARCHIVE_REFUSED', `the AWS profile ${parsed}`, { hint })
+    }
+    this.#endpoint = parsed
   }
 
   /** Waits for a step of a request. Its scope then ends the request. */
@@ -171,6 +262,7 @@ export class S3Requests {
     { signal }: Scope,
     timeoutMs: number,
     step: Promise<Result>,
+    awaited = 'response',
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
@@ -180,14 +272,12 @@ export class S3Requests {
       const fail = (cause: unknown): void => {
         end()
         if (cause instanceof QuorumliteError) return reject(cause)
-        // fetch says only "fetch failed".
-        const inner = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException
-        const message = `${this.#describe(request)} has failed: ${inner.message?.trim() || inner.code}`
-        reject(new QuorumliteError('ARCHIVE_UNAVAILABLE', message))
+        const proxy = this.#options.fetch ? undefined : describeProxy(this.#base().href)
+        reject(connectionError(this.describe(request), cause, proxy))
       }
       const abort = (): void => fail(new Error('aborted'))
       const timer = this.#clock.setTimer(timeoutMs, () =>
-        fail(new Error(`no response within ${Math.round(timeoutMs)} ms`)),
+        fail(new Error(`no ${awaited} within ${Math.round(timeoutMs)} ms`)),
       )
       signal.addEventListener('abort', abort)
       if (signal.aborted) abort()
@@ -198,56 +288,54 @@ export class S3Requests {
     })
   }
 
-  /** Returns an expected code. The message of the store is left out, as some repeat the access key in it. */
-  #check(request: S3Request, { ok, status, headers }: Response, text: string): string | undefined {
-    // The completion of a multipart upload can fail after its status 200.
-    if (ok && !text.includes('<Error>')) return undefined
-    const code = elementsOf(text, 'Code')[0] ?? (status === 412 ? 'PreconditionFailed' : '')
+  /** Returns an expected code, or undefined for a success. */
+  #check({ request, response, region }: Exchange, text: string): string | undefined {
+    const what = this.describe(request)
+    // The completion of a multipart upload can fail after its status 200, and some gateways do so for any request.
+    if (response.ok && !ERROR_DOCUMENT.test(text)) {
+      if (WEB_PAGE.test(text)) throw foreignResponseError(what, 'a web page')
+      const { root } = request
+      const isComplete = root ? elementsOf(text, root).length > 0 : /^\s*(<|OK\s*$|$)/.test(text)
+      if (!isComplete) throw foreignResponseError(what, 'an unknown or incomplete document')
+      return undefined
+    }
+    const code = errorCodeOf(response.status, text)
     if (request.expected?.includes(code)) return code
-    const region = headers.get('x-amz-bucket-region') ?? elementsOf(text, 'Region')[0]
-    const hasMoved = !!region && /^[\w-]+$/.test(region) && region !== this.#region
-    if (hasMoved) this.#region = region
-    const isTransient =
-      hasMoved || TRANSIENT_CODES.has(code) || [408, 429].includes(status) || status >= 500
-    const message = `${this.#describe(request)} was answered with ${status} ${code}`.trim()
-    const isRefusal = !isTransient || status === 501
-    throw new QuorumliteError(isRefusal ? 'ARCHIVE_REFUSED' : 'ARCHIVE_UNAVAILABLE', message)
+    const error = responseError(what, response, code)
+    const named = response.headers.get('x-amz-bucket-region') ?? textsOf(text, 'Region')[0]
+    if (isRegion(named) && named !== region) {
+      this.#region = named
+      outdatedSignatures.add(error)
+    } else if (EXPIRED_CODES.includes(code)) {
+      forgetDefaultCredentials()
+      outdatedSignatures.add(error)
+    }
+    throw error
   }
 
   async #pauseOrThrow(error: unknown, attempt: number): Promise<void> {
     checkSignal(this.#signal)
-    if (attempt >= ATTEMPTS || (error as QuorumliteError).code !== 'ARCHIVE_UNAVAILABLE')
+    const isTransient = (error as QuorumliteError).code === 'ARCHIVE_UNAVAILABLE'
+    if (attempt >= ATTEMPTS || !(isTransient || outdatedSignatures.has(error as object)))
       throw error
     await pause(FIRST_PAUSE_MS * 2 ** (attempt - 1), this.#clock, this.#signal)
   }
-
-  #describe({ method, key, query }: S3Request): string {
-    const { name, endpoint } = this.#bucket
-    const what = `${query?.['list-type'] ? 'LIST' : method} s3://${name}/${query?.['prefix'] ?? key}`
-    return endpoint ? `${what} at ${endpoint.origin}` : what
-  }
 }
 
-/** The texts of the elements with this name. The responses of S3 have no attributes or CDATA in them. */
-export function elementsOf(xml: string, name: string): string[] {
-  return [...xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g'))].map(([, text]) =>
-    text!.replaceAll(/&(#?\w+);/g, (all, entity: string) =>
-      entity.startsWith('#')
-        ? String.fromCodePoint(Number(`0${entity.slice(1)}`))
-        : (ENTITIES[entity] ?? all),
-    ),
-  )
-}
-
-const ENTITIES: Record<string, string> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
-
-function fromEnvironment(): S3Credentials {
-  const { AWS_ACCESS_KEY_ID = '', AWS_SECRET_ACCESS_KEY = '', AWS_SESSION_TOKEN } = process.env
+/** Where the body of a response begins in its object. A store that ignores ranges sends all of it, with status 200. */
+function sentRangeOf(
+  { status, headers }: Response,
+  asked: number,
+): { readonly start: number; readonly objectBytes: number | undefined } {
+  const [, start, total] = /^bytes (\d+)-\d+\/(\d+)?/.exec(headers.get('content-range') ?? '') ?? []
   return {
-    accessKeyId: AWS_ACCESS_KEY_ID,
-    secretAccessKey: AWS_SECRET_ACCESS_KEY,
-    sessionToken: AWS_SESSION_TOKEN,
+    start: Number(start ?? (status === 206 ? asked : 0)),
+    objectBytes: total === undefined ? undefined : Number(total),
   }
+}
+
+function isRegion(text: string | undefined): text is string {
+  return /^[\w-]+$/.test(text ?? '')
 }
 
 /** RFC 3986, as the signature demands. */

@@ -1,9 +1,22 @@
 import { isUint8Array } from 'node:util/types'
 import { QuorumliteError } from '@quorumlite/wire'
-import { damaged } from '../api/archive-error.ts'
+import { damaged, isDamage } from '../api/archive-error.ts'
+import type { WriterOptions } from '../api/options.ts'
 import { collect, mapAhead } from '../waiting.ts'
-import type { ByteRange, CreateOptions, ObjectBody, ObjectStore } from './object-store.ts'
-import { elementsOf, type S3Requests } from './s3-requests.ts'
+import {
+  needsSingleArchiver,
+  readBytes,
+  type ByteRange,
+  type CreateOptions,
+  type ObjectBody,
+  type ObjectStore,
+} from './object-store.ts'
+import { S3Listing } from './s3-listing.ts'
+import { UNSUPPORTED_CODES, type S3Request, type S3Requests } from './s3-requests.ts'
+import { textsOf } from './s3-xml.ts'
+import type { BucketLocation } from './store-location.ts'
+
+type Headers = Readonly<Record<string, string>>
 
 const PART_BYTES_MIN = 8 << 20
 /** S3 allows 10,000. The size of a stream is an estimate. */
@@ -11,31 +24,47 @@ const PARTS_PLANNED_MAX = 9_000
 const PARTS_IN_FLIGHT = 3
 const ONLY_IF_NEW = { 'if-none-match': '*' }
 const EXISTS = 'PreconditionFailed'
+/** Has the empty objects with which a writer checks the store. Its name has every kind of character that keys have. */
+const PROBE_FOLDER = 'nodes/Check_1.0-a~1/'
+const PROBES = 3
+/** More than the usual page of 1,000 keys. */
+const PAGE_PROBES = 1_001
+/** The upload that was tried longest ago is forgotten first. A segment is tried again every few seconds. */
+const UNSETTLED_MAX = 32
 
-/** Objects in a bucket of S3, or of a store with its API and conditional writes. */
+/** Objects in a bucket of S3, or of a store with its API. The first `create` checks what the store can do. */
 export class S3Store implements ObjectStore {
   readonly kind = 's3'
   readonly concurrency = 8
   readonly #requests: S3Requests
-  readonly #url: URL
-  /** Empty, or ends with a slash. */
+  readonly #listing: S3Listing
+  readonly #location: BucketLocation
   readonly #prefix: string
+  readonly #isSingleArchiver: boolean
+  /** Resolves with whether the store has conditional writes. */
+  #checked: Promise<boolean> | undefined
+  /** Without conditional writes: the uploads that are under way or have failed, and so may still arrive. */
+  readonly #unsettled = new Map<string, S3Request>()
 
-  constructor(url: URL, requests: S3Requests) {
+  constructor(location: BucketLocation, requests: S3Requests, options: WriterOptions) {
     this.#requests = requests
-    this.#url = url
-    this.#prefix = decodeURIComponent(url.pathname).replaceAll(/^\/+|\/+$/g, '')
-    if (this.#prefix) this.#prefix += '/'
+    this.#location = location
+    this.#prefix = location.prefix
+    this.#listing = new S3Listing(requests, this.#prefix, this.#prefix + PROBE_FOLDER)
+    this.#isSingleArchiver = options.singleArchiver ?? false
   }
 
   urlOf(key: string): string {
-    return `s3://${this.#url.host}/${this.#prefix}${key}`.replace(/\/$/, '') + this.#url.search
+    const { bucket, search } = this.#location
+    const path = (this.#prefix + key).replaceAll(/[%#?]/g, (char) => encodeURIComponent(char))
+    return `s3://${bucket.name}/${path}`.replace(/\/$/, '') + search
   }
 
-  async create(key: string, body: ObjectBody, options: CreateOptions = {}): Promise<boolean> {
-    const { timeMs, bytesMax = 0, replace } = options
-    const condition = replace ? {} : ONLY_IF_NEW
-    const metadata =
+  async create(name: string, body: ObjectBody, options: CreateOptions = {}): Promise<boolean> {
+    const { timeMs, bytesMax = 0, replace = false } = options
+    const isConditional = !replace && (await this.#check())
+    const condition = isConditional ? ONLY_IF_NEW : {}
+    const metadata: Headers =
       timeMs === undefined
         ? {}
         : { 'x-amz-meta-litestream-timestamp': new Date(timeMs).toISOString() }
@@ -44,17 +73,12 @@ export class S3Store implements ObjectStore {
       const parts = toParts(body, partBytes)
       const first = (await parts.next()).value!
       if (first.length === partBytes)
-        return this.#createInParts(key, first, parts, metadata, condition)
+        return this.#createInParts(name, nonEmpty(first, parts), { metadata, condition, replace })
       body = first
     }
-    const { code } = await this.#requests.send({
-      method: 'PUT',
-      key: this.#prefix + key,
-      headers: { ...condition, ...metadata },
-      body,
-      expected: [EXISTS],
-    })
-    return code === undefined
+    const request = this.#put(name, { ...condition, ...metadata }, body)
+    if (!isConditional && !replace) return this.#createUnconditionally(name, request)
+    return (await this.#requests.send(request)).code === undefined
   }
 
   async *read(key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
@@ -63,40 +87,112 @@ export class S3Store implements ObjectStore {
     if (!exists) throw damaged(key, 'is missing')
   }
 
-  async *list(folder: string, after = ''): AsyncGenerator<string> {
-    const prefix = this.#prefix + folder
-    let from: Record<string, string> = after ? { 'start-after': prefix + after } : {}
-    for (;;) {
-      const query = { 'list-type': '2', delimiter: '/', prefix, ...from }
-      const { text } = await this.#requests.send({ method: 'GET', key: '', query })
-      if (!text.includes('</ListBucketResult>')) throw this.#notS3('a listing')
-      const keys = [...elementsOf(text, 'Key'), ...elementsOf(text, 'Prefix')]
-      const names = keys.map((key) => key.slice(prefix.length))
-      yield* names.filter((name) => name > after).toSorted()
-      const [token] = elementsOf(text, 'NextContinuationToken')
-      if (!token) return
-      from = { 'continuation-token': token }
-    }
+  list(folder: string, after = ''): AsyncGenerator<string> {
+    return this.#listing.names(this.#prefix + folder, after)
   }
 
+  /** Each key has its own request, so that no failure hides in the response to a bulk delete. */
   async delete(keys: readonly string[]): Promise<void> {
     const remove = (key: string): Promise<unknown> =>
       this.#requests.send({ method: 'DELETE', key: this.#prefix + key, expected: ['NoSuchKey'] })
     await collect(mapAhead(keys, this.concurrency, remove))
   }
 
+  #put(name: string, headers: Headers, body: Uint8Array = new Uint8Array(0)): S3Request {
+    const expected = 'if-none-match' in headers ? [EXISTS] : []
+    return { method: 'PUT', key: this.#prefix + name, headers, body, expected }
+  }
+
+  #check(): Promise<boolean> {
+    this.#checked ??= this.#probe().catch((error: unknown) => {
+      this.#checked = undefined
+      throw error
+    })
+    return this.#checked
+  }
+
+  /** Resolves with whether the store has conditional writes. It deletes nothing, as the credentials may lack that right. */
+  async #probe(): Promise<boolean> {
+    const name = PROBE_FOLDER + probeName(0)
+    const request = { ...this.#put(name, ONLY_IF_NEW), expected: [EXISTS, ...UNSUPPORTED_CODES] }
+    const code =
+      (await this.#requests.send(request)).code ?? (await this.#requests.send(request)).code
+    const isConditional = code === EXISTS
+    // If this fails too, the header was not the cause.
+    if (code && !isConditional) await this.#requests.send(this.#put(name, {}))
+    if (!isConditional && !this.#isSingleArchiver) {
+      const how = code
+        ? `answers If-None-Match with ${code}`
+        : 'overwrites objects in spite of If-None-Match'
+      throw needsSingleArchiver(`${this.urlOf('')} has no conditional writes: it ${how}`)
+    }
+    const condition = isConditional ? ONLY_IF_NEW : {}
+    await this.#probeListing(PROBES, condition)
+    // Such a store has to show now that it can list more than a page, and not when the log has grown that long.
+    if (!this.#listing.canSeek) await this.#probeListing(PAGE_PROBES, condition)
+    return isConditional
+  }
+
+  /** Checks that the store lists this many objects at once under the names that they were given. */
+  async #probeListing(count: number, condition: Headers): Promise<void> {
+    const names = Array.from({ length: count }, (_, i) => probeName(i))
+    const unlisted = async (from: number): Promise<string[]> => {
+      const listing = this.#listing.names(this.#prefix + PROBE_FOLDER, names[from - 1] ?? '', true)
+      const listed = new Set(await collect(listing))
+      return names.slice(from).filter((name) => !listed.has(name))
+    }
+    let missing = await unlisted(0)
+    if (missing.length > 0) {
+      const put = (name: string): Promise<unknown> =>
+        this.#requests.send(this.#put(PROBE_FOLDER + name, condition))
+      // Backwards, so that a store which lists in the order of creation is noticed.
+      await collect(mapAhead(missing.toReversed(), this.concurrency, put))
+      missing = await unlisted(0)
+    }
+    if (missing.length === 0) missing = await unlisted(1)
+    if (missing.length === 0) return
+    const message = `${this.urlOf('')} does not list ${missing.length} of ${count} objects that it has accepted: it cuts listings off, delays them, or changes keys`
+    throw new QuorumliteError('ARCHIVE_REFUSED', message, {
+      hint: "A restore needs complete listings. Try a path of letters, digits and single slashes in the archive's URL. Otherwise update the store, or use another one.",
+    })
+  }
+
+  /**
+   * An earlier upload of this key may arrive at any time, and would then replace a different content. So
+   * that upload is repeated instead, and the caller is told that the object exists.
+   */
+  async #createUnconditionally(name: string, request: S3Request): Promise<boolean> {
+    const first = this.#unsettled.get(name) ?? request
+    this.#unsettled.delete(name)
+    this.#unsettled.set(name, first)
+    if (this.#unsettled.size > UNSETTLED_MAX) this.#unsettled.delete(this.#unsettled.keys().next().value!)
+    const exists = await this.#exists(name)
+    if (!exists) await this.#requests.send(first)
+    this.#unsettled.delete(name)
+    return !exists && first === request
+  }
+
+  #exists(name: string): Promise<boolean> {
+    return readBytes(this, name, { offset: 0, length: 1 }).then(
+      () => true,
+      (error: unknown) => (isDamage(error) ? false : Promise.reject(error)),
+    )
+  }
+
   async #createInParts(
     name: string,
-    first: Buffer,
-    rest: AsyncIterable<Buffer>,
-    headers: Record<string, string>,
-    condition: Record<string, string>,
+    bodies: AsyncIterable<Buffer>,
+    how: { readonly metadata: Headers; readonly condition: Headers; readonly replace: boolean },
   ): Promise<boolean> {
     const key = this.#prefix + name
-    const query = { uploads: '' }
-    const begun = await this.#requests.send({ method: 'POST', key, query, headers })
-    const [uploadId] = elementsOf(begun.text, 'UploadId')
-    if (!uploadId) throw this.#notS3('the start of an upload')
+    const { text } = await this.#requests.send({
+      method: 'POST',
+      key,
+      query: { uploads: '' },
+      headers: how.metadata,
+      root: 'UploadId',
+    })
+    const uploadId = textsOf(text, 'UploadId')[0]!
     let isComplete = false
     try {
       let count = 0
@@ -107,30 +203,38 @@ export class S3Store implements ObjectStore {
         const tag = part.headers.get('etag')
         return `<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`
       }
-      const parts = await collect(mapAhead(nonEmpty(first, rest), PARTS_IN_FLIGHT, upload))
-      const { code, text } = await this.#requests.send({
-        method: 'POST',
-        key,
-        query: { uploadId },
-        headers: { ...condition, 'content-type': 'application/xml' },
-        body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
-        expected: [EXISTS, 'NoSuchUpload'],
-      })
-      isComplete = code === undefined && text.includes('</CompleteMultipartUploadResult>')
-      // An earlier attempt may have completed it. This throws if not.
-      if (!isComplete) await collect(this.read(name, { offset: 0, length: 1 }))
-      return isComplete
+      const parts = await collect(mapAhead(bodies, PARTS_IN_FLIGHT, upload))
+      // Some stores have conditions for PUT, but ignore or reject them here. Only LTX files are uploaded
+      // in parts, and two of the same name lead to the same state, so a race does no harm. Nor
+      // does a failure of this request: AWS answers 403 for a missing key under some policies.
+      if (!how.replace && (await this.#exists(name).catch(() => false))) return false
+      const complete = (condition: Headers, expected: readonly string[]) =>
+        this.#requests.send({
+          method: 'POST',
+          key,
+          query: { uploadId },
+          headers: { ...condition, 'content-type': 'application/xml' },
+          body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
+          expected: ['NoSuchUpload', ...expected],
+          root: 'CompleteMultipartUploadResult',
+        })
+      let { code } = await complete(how.condition, [EXISTS, ...UNSUPPORTED_CODES])
+      if (code && UNSUPPORTED_CODES.includes(code)) ({ code } = await complete({}, []))
+      isComplete = code === undefined
+      // An earlier attempt may have completed it. After a replacement, the old object would pass for that.
+      if (isComplete || (!how.replace && (await this.#exists(name)))) return isComplete
+      const message = `the upload of ${this.urlOf(name)} was not confirmed: its completion was answered with ${code}`
+      throw new QuorumliteError('ARCHIVE_UNAVAILABLE', message)
     } finally {
       // The credentials may lack this right. A lifecycle rule of the bucket then deletes the parts.
       if (!isComplete)
         await this.#requests.send({ method: 'DELETE', key, query: { uploadId } }).catch(() => {})
     }
   }
+}
 
-  #notS3(what: string): QuorumliteError {
-    const message = `the response of ${this.urlOf('')} to ${what} is not that of an S3 store`
-    return new QuorumliteError('ARCHIVE_REFUSED', message)
-  }
+function probeName(number: number): string {
+  return String(number).padStart(4, '0')
 }
 
 /** All but the last part have exactly this size, as R2 demands. The last one is shorter, and may be empty. */

@@ -34,7 +34,7 @@ export async function backup(
   const { clock = systemClock, readFrom, timeoutMs, onProgress } = options
   using scope = new Scope(options.signal)
   const { signal } = scope
-  const store = openStore(url, options, signal)
+  const store = openStore(url, { ...options, singleArchiver: true }, signal)
   // A stale backup leaves a gap in the log, which is not needed while the cluster has a leader.
   const stale = !!options.stale && (readFrom !== undefined || !(await hasLeader(client, signal)))
   const source: PageStreamOptions = {

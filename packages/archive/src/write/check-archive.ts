@@ -14,7 +14,8 @@ const NODES_FOLDER = 'nodes/'
 
 /**
  * Checks that an archiver could write to `url`: that it may create, read and list objects, and that
- * the store refuses to overwrite one. It needs no cluster, and deletes nothing.
+ * the store lists them completely and, except with `singleArchiver`, refuses to overwrite one.
+ * It needs no cluster, and deletes nothing.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT
  */
@@ -26,13 +27,9 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
   if (options.node) await store.create(NODES_FOLDER + options.node, new Uint8Array(0))
 }
 
+/** A store checks its own properties when it first creates an object. */
 export async function checkStore(store: ObjectStore): Promise<void> {
-  if ((await store.create(README_KEY, README)) && (await store.create(README_KEY, README))) {
-    const message = `${store.urlOf('')} overwrites objects in spite of If-None-Match`
-    const hint =
-      'Use a store with conditional writes, such as S3, R2 or MinIO. Without them, two archivers could destroy the log.'
-    throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
-  }
+  await store.create(README_KEY, README)
   await readBytes(store, README_KEY)
   await collect(store.list(NODES_FOLDER))
 }

@@ -19,6 +19,8 @@ export interface LeaderArchiverOptions {
 
 const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
+/** A leader that was replaced notices that within 2 s, and its archiver then uploads for 3 s more. */
+const HANDOVER_MS = 6_000
 
 /** Resolves after `signal` has aborted. @throws as `connect` and `runArchiver` */
 export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise<void> {
@@ -60,6 +62,7 @@ async function checkStore(
   while (!signal.aborted) {
     const check = await checkArchive(archive.url, {
       credentials: archive.credentials,
+      singleArchiver: archive.singleArchiver,
       node: name,
       signal,
     }).then(
@@ -95,6 +98,8 @@ async function archiveWhileLeading(
     signal.addEventListener('abort', end)
     void waitFor(false, term.signal).then(end)
     try {
+      // The store may be unable to keep the archivers of two leaders apart.
+      if (archive.singleArchiver && client.members.length > 1) await wait(HANDOVER_MS, term.signal)
       await runReportingArchiver(client, { ...archive, sharedWith, signal: term.signal }, nodeId)
     } catch (error) {
       // The URL is wrong, which the check has reported.

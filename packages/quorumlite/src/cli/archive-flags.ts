@@ -7,12 +7,15 @@ import { integer } from './parsers.ts'
 import { describeProgress } from './size.ts'
 
 export const URL_HELP = `URL is s3://BUCKET/PATH, file:///PATH or a path. For another store than AWS,
-add ?endpoint=https://HOST. Credentials come from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
-AWS_SESSION_TOKEN.`
+add ?endpoint=https://HOST. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from
+AWS_PROFILE, or from the role of the pod, container or instance. HTTPS_PROXY is honoured. See
+docs/archive-stores.md.`
 
 export const EVERY_HELP = 'how often new commits are uploaded (default: 1s)'
 export const LTX_EVERY_HELP = 'how often changed databases get a file for Litestream (default: 1m)'
 export const KEEP_HELP = 'how far back any state can be restored, or forever (default: 30d)'
+export const SINGLE_ARCHIVER_HELP =
+  'states that nothing else writes to the URL; needed for a store without conditional writes or hard links'
 
 /** The archive checks the unit and the range. */
 export function archiveDuration(text: string): string {

@@ -13,7 +13,13 @@ import {
   startNodeArchiver,
 } from '../../../archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
-import { archiveDuration, EVERY_HELP, KEEP_HELP, LTX_EVERY_HELP } from '../../archive-flags.ts'
+import {
+  archiveDuration,
+  EVERY_HELP,
+  KEEP_HELP,
+  LTX_EVERY_HELP,
+  SINGLE_ARCHIVER_HELP,
+} from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
@@ -208,6 +214,7 @@ once. The exit code is 1 if the node has failed.`)
     .option('--archive-every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--archive-keep <DURATION>', KEEP_HELP, archiveDuration)
+    .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .optionsGroup('HTTP gateway (docs/http.md):')
     .option(
       '--http <ADDRESS>',
@@ -222,9 +229,10 @@ function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
     archiveEvery: every,
     archiveLtxEvery: ltxEvery,
     archiveKeep: keep,
+    singleArchiver,
   } = options
-  if (url !== undefined) return { url, every, ltxEvery, keep }
-  if ((every ?? ltxEvery ?? keep) === undefined) return undefined
+  if (url !== undefined) return { url, every, ltxEvery, keep, singleArchiver }
+  if ((every ?? ltxEvery ?? keep ?? singleArchiver) === undefined) return undefined
   throw usage('the options of the archive need --archive URL')
 }
 

@@ -11,6 +11,7 @@ import {
   KEEP_HELP,
   LTX_EVERY_HELP,
   showProgress,
+  SINGLE_ARCHIVER_HELP,
   URL_HELP,
 } from '../../archive-flags.ts'
 import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
@@ -112,18 +113,19 @@ store refuses it at the start, or if the cluster does not accept it any more, as
     .option('--every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--keep <DURATION>', KEEP_HELP, archiveDuration)
+    .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .action(async (url, options) => {
-      const { every, ltxEvery, keep } = options
+      const { every, ltxEvery, keep, singleArchiver } = options
       const { signal } = io
       checkArchiveOptions({ url, every, ltxEvery, keep })
       const settings = { ...connectOptions(options), waitForMajority: true, signal }
       // A store that is down may come back, unlike one that refuses the credentials.
-      await checkArchive(url, { signal }).catch((error: unknown) => {
+      await checkArchive(url, { singleArchiver, signal }).catch((error: unknown) => {
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })
       await using client = await connect(settings)
       const onStatus = logChanges(isJson(), io)
-      await runArchiver(client, { url, every, ltxEvery, keep, signal, onStatus })
+      await runArchiver(client, { url, every, ltxEvery, keep, singleArchiver, signal, onStatus })
     })
 }
 

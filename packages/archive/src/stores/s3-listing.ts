@@ -1,0 +1,233 @@
+// Lists a folder of a bucket completely and in order, or fails. A restore that took a part of a listing
+// for all of it would return an older state without an error. Readers may have no right to write, so
+// each listing has to prove its end by reading alone:
+//
+// - A page that names a next page is followed by that.
+// - Any other page is followed by a request for the keys after the greatest one so far. The listing
+//   ends when there are none, whatever the page said about itself.
+// - Some stores cannot be asked that, because they ignore both `start-after` and `marker`, or do not
+//   sort. Their last page counts only if they have been seen to send a longer one, or to mark one of
+//   that length as truncated.
+
+import { unescape } from 'node:querystring'
+import { QuorumliteError } from '@quorumlite/wire'
+import { foreignResponseError } from './s3-errors.ts'
+import { UNSUPPORTED_CODES, type S3Requests } from './s3-requests.ts'
+import { elementsOf, textsOf } from './s3-xml.ts'
+
+type Query = Readonly<Record<string, string>>
+
+interface Page {
+  /** Objects and folders, ascending. */
+  readonly keys: readonly string[]
+  /** Whether the store has sent the objects in that order. */
+  readonly isSorted: boolean
+  readonly isTruncated: boolean
+  /** The query for the next page, if the store has named one. */
+  readonly next: Query | undefined
+  /** Whether the page answers a request for the keys after a given one. */
+  readonly isAfterKey: boolean
+  /** When the page was sent and when its last object was written, by the clock of the store. NaN if it does not say. */
+  readonly sentMs: number
+  readonly lastWrittenMs: number
+}
+
+/** The parameter by which a store continues after a key: that of the second version of the API, of the first, or none. */
+type Cursor = 'start-after' | 'marker' | undefined
+
+const VERSION_2: Query = { 'list-type': '2' }
+/** Names are held back until the listing ends or has this many, so that a store which does not sort is noticed first. */
+const HELD_NAMES_MAX = 5_000
+/** S3 may send empty pages while it skips deleted objects. */
+const IDLE_PAGES_MAX = 1_000
+/** The header `Date` has whole seconds. */
+const DATE_PRECISION_MS = 1_000
+
+export class S3Listing {
+  readonly #requests: S3Requests
+  readonly #longListings: readonly Query[]
+  #version = VERSION_2
+  #cursor: Cursor = 'start-after'
+  /** The store is known not to cut a listing off silently at this many keys, or fewer. */
+  #trustedLength = 0
+
+  /** `root` is the prefix of the archive, and `probes` that of the objects with which writers check the store. */
+  constructor(requests: S3Requests, root: string, probes: string) {
+    this.#requests = requests
+    this.#longListings = [{ prefix: root }, { prefix: probes }]
+  }
+
+  /** False once the store has shown that it cannot continue a sorted listing after a given key. */
+  get canSeek(): boolean {
+    return this.#cursor !== undefined
+  }
+
+  /**
+   * As `ObjectStore.list`. With `isProbe`, the caller knows which names to expect, and the length of
+   * the last page needs no proof.
+   */
+  async *names(prefix: string, after: string, isProbe = false): AsyncGenerator<string> {
+    const start = after && prefix + after
+    const held = new Set<string>()
+    let last = after
+    let hasYielded = false
+    function* release(): Generator<string> {
+      // A store that ignores the delimiter sends all objects below a folder.
+      const names = [...held].map((key) => /^[^/]*\/?/.exec(key.slice(prefix.length))![0])
+      held.clear()
+      for (const name of names.toSorted()) if (name > last) yield (last = name)
+    }
+    let greatest = start
+    const expectsOrder = this.canSeek
+    for await (const { keys, isSorted } of this.#pages(prefix, start, isProbe)) {
+      const isInOrder = keys.every((key) => key >= greatest || key <= start || held.has(key))
+      if (!isSorted || !isInOrder) {
+        if (hasYielded)
+          throw this.#refusal(prefix, 'sends the pages of a long listing out of order')
+        if (expectsOrder) {
+ // What it has skipped for `start` is unknown, so the listing begins again.
+          this.#cursor = undefined
+          return yield* this.names(prefix, after, isProbe)
+        }
+      }
+      for (const key of keys) if (key > start) held.add(key)
+      if (keys.length > 0 && keys.at(-1)! > greatest) greatest = keys.at(-1)!
+      if (held.size < HELD_NAMES_MAX || !this.canSeek) continue
+      hasYielded = true
+      yield* release()
+    }
+    yield* release()
+  }
+
+  /** The pages that have all keys after `start`. They may overlap, and have earlier keys too. */
+  async *#pages(prefix: string, start: string, isProbe: boolean): AsyncGenerator<Page> {
+    const folder = { prefix, delimiter: '/' }
+    let page = (start && (await this.#pageAfter(folder, start))) || (await this.#firstPage(folder))
+    const beganMs = page.sentMs
+    const followed = new Set<string>()
+    let [greatest, previous, idlePages] = [start, '', 0]
+    for (;;) {
+      yield page
+      const { keys, isTruncated, next } = page
+      const last = keys.at(-1) ?? previous
+      idlePages = last === previous ? idlePages + 1 : 0
+      if (idlePages > IDLE_PAGES_MAX) throw this.#refusal(prefix, 'sends pages without end')
+      const hasAdvanced = last > greatest
+      previous = last
+      if (hasAdvanced) greatest = last
+      if (next && !followed.has(JSON.stringify(next))) {
+        followed.add(JSON.stringify(next))
+        page = await this.#request({ ...folder, ...next })
+        continue
+      }
+      // An archiver may add objects faster than they are listed. This page reaches beyond the start of the listing.
+      const isPresent = page.lastWrittenMs > beganMs + DATE_PRECISION_MS
+      if (isPresent && !isTruncated && this.canSeek) return
+      // A page that has only repeated known keys is also followed, unless it answered that very question.
+      const mayHaveMore = hasAdvanced || (!page.isAfterKey && greatest !== '')
+      const following = mayHaveMore && (await this.#pageAfter(folder, greatest))
+      if (following) page = following
+      else if (isTruncated) throw this.#refusal(prefix, 'cuts a listing off and cannot continue it')
+      else return isProbe ? undefined : await this.#checkLength(prefix, keys.length)
+    }
+  }
+
+  async #firstPage(folder: Query): Promise<Page> {
+    const page = await this.#request({ ...folder, ...this.#version }, UNSUPPORTED_CODES)
+    if (page) return page
+    this.#version = {}
+    if (this.#cursor === 'start-after') this.#cursor = 'marker'
+    return this.#request(folder)
+  }
+
+  /** Undefined if the store cannot be asked for the keys after this one. */
+  async #pageAfter(folder: Query, key: string): Promise<Page | undefined> {
+    for (let cursor = this.#cursor; cursor; cursor = this.#cursor) {
+      // AWS rejects a request that mixes the versions.
+      const from = cursor === 'marker' ? { marker: key } : { ...VERSION_2, 'start-after': key }
+      const page = await this.#request({ ...folder, ...from }, UNSUPPORTED_CODES)
+      // Some stores repeat the key itself, above all that of a folder.
+      if (page?.keys.every((each) => each >= key)) return { ...page, isAfterKey: true }
+      if (this.#cursor === cursor) this.#cursor = cursor === 'marker' ? undefined : 'marker'
+    }
+    return undefined
+  }
+
+  async #checkLength(prefix: string, length: number): Promise<void> {
+    for (const query of this.#longListings)
+      if (length > this.#trustedLength)
+        await this.#request({ ...query, ...this.#version }, UNSUPPORTED_CODES)
+    if (length <= this.#trustedLength) return
+    const problem = `may have cut a listing off after ${length} keys, and cannot be asked for the rest`
+    throw this.#refusal(prefix, problem)
+  }
+
+  #request(query: Query): Promise<Page>
+  /** Undefined if the store answers with one of these codes. */
+  #request(query: Query, expected: readonly string[]): Promise<Page | undefined>
+  async #request(query: Query, expected: readonly string[] = []): Promise<Page | undefined> {
+    const request = { method: 'GET', key: '', query, expected, root: 'ListBucketResult' } as const
+    const { code, text, headers } = await this.#requests.send(request)
+    if (code) return undefined
+    const prefix = query['prefix']!
+    const page = parsePage(text, prefix, Date.parse(headers.get('date') ?? ''))
+    if (page.keys.includes(''))
+      throw foreignResponseError(this.#requests.describe(request), 'an entry without a key')
+    if (!page.keys.every((key) => key.startsWith(prefix)))
+      throw this.#refusal(prefix, 'lists keys that are not in this folder, or changes their names')
+    const length = page.keys.length - (page.isTruncated ? 0 : 1)
+    this.#trustedLength = Math.max(this.#trustedLength, length)
+    return page
+  }
+
+  #refusal(prefix: string, problem: string): QuorumliteError {
+    const what = this.#requests.describe({ method: 'GET', key: '', query: { prefix } })
+    return new QuorumliteError('ARCHIVE_REFUSED', `${what} has failed: the store ${problem}`, {
+      hint: 'A restore needs complete listings. Update the store, or use another one. To restore from this one, copy the archive to a directory with the tools of the store.',
+    })
+  }
+}
+
+function parsePage(xml: string, prefix: string, sentMs: number): Page {
+  const isEncoded = textsOf(xml, 'EncodingType')[0] === 'url'
+  const keysIn = (entry: string, name: string): string[] => {
+    const texts = textsOf(entry, name)
+    return texts.length > 0 ? texts.map((text) => decodeKey(text, prefix, isEncoded)) : ['']
+  }
+  const contents = elementsOf(xml, 'Contents')
+  const objects = contents.flatMap((entry) => keysIn(entry, 'Key'))
+  const folders = elementsOf(xml, 'CommonPrefixes')
+    .filter((entry) => entry.trim())
+    .flatMap((entry) => keysIn(entry, 'Prefix'))
+    .map((key) => (!key || key.endsWith('/') ? key : `${key}/`))
+  const keys = [...new Set([...objects, ...folders])].toSorted()
+  const [token] = textsOf(xml, 'NextContinuationToken')
+  const [marker] = textsOf(xml, 'NextMarker')
+  const flag = textsOf(xml, 'IsTruncated')[0]?.trim().toLowerCase()
+  const next = token
+    ? { ...VERSION_2, 'continuation-token': token }
+    : marker && flag !== 'false'
+      ? { marker: decodeKey(marker, prefix, isEncoded) }
+      : undefined
+  return {
+    keys,
+    isSorted: [objects, folders].every((all) => all.every((key, i) => key >= (all[i - 1] ?? ''))),
+    isTruncated: flag ? flag !== 'false' : !!next,
+    next,
+    isAfterKey: false,
+    sentMs,
+    lastWrittenMs: Date.parse(textsOf(contents.at(-1) ?? '', 'LastModified')[0] ?? ''),
+  }
+}
+
+/**
+ * Some stores encode keys like URLs without being asked, and not all of them say so. The names that the
+ * archive gives have no '%' or '+', so only the prefix tells which reading is right.
+ */
+function decodeKey(text: string, prefix: string, isEncoded: boolean): string {
+  const decoded = [text, text.replaceAll('+', ' ')].map((each) => unescape(each))
+  const isRaw = !isEncoded && text.startsWith(prefix)
+  if (isRaw)
+    return prefix + text.slice(prefix.length).replaceAll(/%(7E|2F)/gi, (it) => unescape(it))
+  return decoded.find((key) => key.startsWith(prefix)) ?? text
+}

@@ -1,0 +1,119 @@
+// Reads the URL of an archive. A URL with a part that would be ignored is refused, since the backups
+// would then go to another place than its author believes. The texts for a wrong URL complete "the URL
+// of the archive …", and never repeat it, as it may have credentials.
+
+import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+export interface Bucket {
+  readonly name: string
+  /** Undefined: that of the profile, or else us-east-1. */
+  readonly region: string | undefined
+  /** Undefined: that of the profile, or else AWS. */
+  readonly endpoint: URL | undefined
+  /** Whether the name is in the path of a request, and not in its host. Undefined: as the endpoint suggests. */
+  readonly forcePathStyle: boolean | undefined
+}
+
+export interface BucketLocation {
+  readonly bucket: Bucket
+  /** The path of the archive in the bucket. It is empty, or ends with a slash. */
+  readonly prefix: string
+  /** The parameters of the URL, with their `?`. */
+  readonly search: string
+}
+
+type Location = { readonly path: string } | BucketLocation
+
+const FORMS = 'must be s3://BUCKET/PATH, file:///PATH or a path'
+/** The same as in Litestream's URLs. */
+const PARAMETERS = ['endpoint', 'region', 'forcePathStyle']
+const HAS_PARAMETER = new RegExp(`[?&](${PARAMETERS.join('|')})=`)
+const NO_CREDENTIALS = 'must not have credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
+const CONTROL_CHARACTER = /\p{Cc}/u
+
+/** Returns a text if the URL is wrong. */
+export function locate(text: string): Location | string {
+  if (typeof text !== 'string' || text === '') return FORMS
+  if (text !== text.trim() || CONTROL_CHARACTER.test(text))
+    return 'must not begin or end with a space, or have a line break or tab'
+  // One letter is a drive of Windows.
+  if (!/^[a-z][a-z\d+.-]+:/i.test(text)) return locatePath(text)
+  if (text.includes('#'))
+    return "must not have a '#', after which everything would be ignored: write %23 for one in a path"
+  try {
+    if (/^file:/i.test(text)) return locateFile(text)
+    return /^s3:\/\//i.test(text) ? locateBucket(text) : FORMS
+  } catch {
+    return /%(?![\da-f]{2})/i.test(text) ? "must have %25 for a '%'" : FORMS
+  }
+}
+
+/** Returns a text if it is wrong. Without a protocol, it has TLS. */
+export function parseEndpoint(text: string): URL | string {
+  const address = text.includes('://') ? text : `https://${text}`
+  if (/^[^/]*\/\/[^/]*@/.test(address)) return NO_CREDENTIALS
+  const hasForm = /^https?:\/\/[^\s/?#\\]*[^\s/?#\\:](\/[^\s?#\\]*)?$/i.test(address)
+  if (hasForm && URL.canParse(address)) return new URL(address)
+  return "needs an endpoint like https://HOST:PORT, without '?' and '#'"
+}
+
+function locatePath(text: string): Location | string {
+  const isDrive = process.platform === 'win32' && /^[a-z]:/i.test(text)
+  const isMistyped = /^(s3|file);?\/\//i.test(text) || (!isDrive && /^[a-z]:\/|:\/\//i.test(text))
+  if (isMistyped || HAS_PARAMETER.test(text))
+    return `${FORMS}, and looks like a mistyped URL: name a directory of such a name as file:///PATH`
+  if (/^~([/\\]|$)/.test(text)) return "must not begin with '~', which only a shell expands"
+  return { path: resolve(text) }
+}
+
+function locateFile(text: string): Location | string {
+  if (text.includes('?'))
+    return "must have no parameters after file: (write %3F for a '?' in a path)"
+  // URL would read file:backup as /backup.
+  if (/^file:[^/]/i.test(text)) return locatePath(decodeURIComponent(text.slice('file:'.length)))
+  if (/^file:\/{0,2}$/i.test(text)) return FORMS
+  const path = fileURLToPath(text)
+  return CONTROL_CHARACTER.test(path) ? FORMS : { path: resolve(path) }
+}
+
+function locateBucket(text: string): Location | string {
+  // URL would resolve the dots in the path.
+  const [, name = '', path = '', query] = /^s3:\/\/([^/?]*)([^?]*)(?:\?(.*))?$/i.exec(text)!
+  if (name.includes('@')) return NO_CREDENTIALS
+  if (name.includes(':'))
+    return 'must have a bucket after s3://, without a port: name the server with ?endpoint=https://HOST:PORT'
+  if (!/^\w[\w.-]*$/.test(name)) return FORMS
+  const folder = decodeURIComponent(path).replaceAll(/^\/+|\/+$/g, '')
+  if (/(^|\/)\.\.?(\/|$)/.test(folder) || CONTROL_CHARACTER.test(folder))
+    return "must not have '.', '..' or a control character in its path"
+  if (HAS_PARAMETER.test(folder)) return "must have a '?' before its first parameter"
+  const bucket = readParameters(name, query)
+  if (typeof bucket === 'string') return bucket
+  return { bucket, prefix: folder && `${folder}/`, search: new URL(text).search }
+}
+
+function readParameters(name: string, query: string | undefined): Bucket | string {
+  const { env } = process
+  const parameters = new URLSearchParams(query)
+  if ([...parameters.keys()].some((each) => !PARAMETERS.includes(each)))
+    return `may have only the parameters ${PARAMETERS.join(', ')}`
+  for (const each of PARAMETERS) {
+    if (parameters.getAll(each).length > 1) return `must not have the parameter ${each} twice`
+    if (parameters.get(each) === '') return `must have a value for the parameter ${each}`
+  }
+  if (query?.split('&').includes('')) return "must have a parameter after each '?' and '&'"
+  const given = parameters.get('endpoint') || env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
+  const endpoint = given ? parseEndpoint(given) : undefined
+  if (typeof endpoint === 'string')
+    return parameters.has('endpoint') ? endpoint : `${endpoint} (it is taken from AWS_ENDPOINT_URL)`
+  const region =
+    parameters.get('region') || env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || undefined
+  if (region && !/^[\w-]+$/.test(region)) return 'needs a region like eu-west-1'
+  const style = parameters.get('forcePathStyle')
+  if (style && style !== 'true' && style !== 'false')
+    return 'must have true or false as forcePathStyle'
+  if (style === 'false' && endpoint && !URL.canParse(`http://${name}.${endpoint.host}`))
+    return 'needs a host name as its endpoint for forcePathStyle=false, not an IP address'
+  return { name, region, endpoint, forcePathStyle: style ? style === 'true' : undefined }
+}

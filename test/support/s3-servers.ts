@@ -1,0 +1,88 @@
+// Real S3 servers on loopback, each with one empty bucket. The programs are taken from PATH:
+// micromamba create -p DIR -c conda-forge minio-server seaweedfs rclone
+
+import { spawn, spawnSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { S3Credentials } from '@quorumlite/archive'
+import aws4 from 'aws4'
+import { freeAddresses } from 'quorumlite'
+import { vi } from 'vitest'
+import { endWithUs, makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
+
+export interface S3Server extends AsyncDisposable {
+  readonly credentials: S3Credentials
+  url(path: string): string
+}
+
+const credentials = { accessKeyId: 'quorumlite', secretAccessKey: randomUUID() }
+
+export function isInstalled(program: 'weed' | 'rclone'): boolean {
+  return spawnSync(program, ['version']).status === 0
+}
+
+export async function startRclone(): Promise<S3Server> {
+  const directory = makeDirectory('rclone')
+  const [address] = await freeAddresses(1)
+  const key = `${credentials.accessKeyId},${credentials.secretAccessKey}`
+  mkdirSync(join(directory, 'buckets'))
+  const args = ['serve', 's3', 'buckets', '--addr', address!, '--auth-key', key]
+  return start('rclone', args, directory, address!)
+}
+
+export async function startSeaweed(): Promise<S3Server> {
+  const directory = makeDirectory('seaweed')
+  const addresses = await freeAddresses(8)
+  const ports = ['s3', 'master', 'volume', 'filer']
+    .flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`])
+    .map((flag, i) => `${flag}=${addresses[i]!.split(':')[1]}`)
+  const keys = { accessKey: credentials.accessKeyId, secretKey: credentials.secretAccessKey }
+  const identities = [{ name: 'test', credentials: [keys], actions: ['Admin'] }]
+  writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }))
+  const args = [
+    ['-logtostderr', 'server', '-dir=.', '-s3', '-s3.config=s3.json', '-s3.port.iceberg=0'],
+    ['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-s3.ip.bind=127.0.0.1', '-master.telemetry=false'],
+    ['-filer.localSocket=filer.sock', '-s3.localSocket=s3.sock', '-master.peers=none'],
+    ['-master.volumeSizeLimitMB=64', '-volume.max=32', '-volume.minFreeSpace=0'],
+  ]
+  return start('weed', [...args.flat(), ...ports], directory, addresses[0]!)
+}
+
+async function start(
+  program: string,
+  args: readonly string[],
+  directory: string,
+  address: string,
+): Promise<S3Server> {
+  const env = { PATH: process.env['PATH'], HOME: directory, TMPDIR: directory }
+  const child = spawn(program, args, { cwd: directory, env, stdio: 'ignore' })
+  endWithUs(child)
+  const stop = async (): Promise<void> => {
+    if (child.kill('SIGKILL')) await once(child, 'exit')
+    removeDirectory(directory)
+  }
+  const put = async (path: string, body: string): Promise<void> => {
+    const request = { service: 's3', region: 'us-east-1', method: 'PUT', host: address, path, body }
+    const headers = aws4.sign(request, credentials).headers as Record<string, string>
+    const init = { method: 'PUT', headers, body, signal: AbortSignal.timeout(20_000) }
+    const response = await fetch(`http://${address}${path}`, init)
+    const text = await response.text()
+    // 409: an earlier attempt has created the bucket.
+    if (!response.ok && response.status !== 409) throw new Error(`${program}: ${text}`)
+  }
+  try {
+    await vi.waitFor(() => put('/bucket', ''), { timeout: 120_000, interval: 100 })
+    // SeaweedFS answers before it has a volume for objects.
+    await vi.waitFor(() => put('/bucket/ready', 'yes'), { timeout: 120_000, interval: 100 })
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  return {
+    credentials,
+    url: (path) => `s3://bucket/${path}?endpoint=http://${address}`,
+    [Symbol.asyncDispose]: stop,
+  }
+}
