@@ -1,14 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, promises, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { inspect } from 'node:util'
 import { checkArchive, checkArchiveOptions, parseRestorePoint } from '@quorumlite/archive'
 import { createVirtualClock } from '@quorumlite/testing'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { readBytes } from '../../../packages/archive/src/stores/object-store.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import { collect } from '../../../packages/archive/src/waiting.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { FakeS3, S3_FAULTS } from '../../support/fake-s3.ts'
 
@@ -23,6 +25,35 @@ describe('a directory', () => {
     writeFileSync(join(directory, 'file'), '')
     const check = checkArchive(join(directory, 'file', 'archive'))
     await expect(check).rejects.toMatchObject({ code: 'ARCHIVE_REFUSED' })
+  })
+test('lists a link to a folder as a folder', async () => {
+    const store = openStore(join(directory, 'linked'), {}, signal)
+    await store.create('a/x', Buffer.from('x'))
+    symlinkSync('a', join(directory, 'linked', 'b'))
+    expect(await collect(store.list(''))).toEqual(['a/', 'b/'])
+  })
+})
+
+describe('a directory without hard links', () => {
+  const path = join(directory, 'fat')
+  beforeEach(() => {
+    const error = Object.assign(new Error('not permitted'), { code: 'EPERM', syscall: 'link' })
+    const link = vi.spyOn(promises, 'link').mockRejectedValue(error)
+    syncBuiltinESMExports()
+    return () => {
+      link.mockRestore()
+      syncBuiltinESMExports()
+    }
+  })
+
+  testObjectStore(() => openStore(path, { singleArchiver: true }, signal))
+
+  test('is refused unless there is a single archiver', async () => {
+    await expect(checkArchive(path)).rejects.toMatchObject({
+      code: 'ARCHIVE_REFUSED',
+      message: expect.stringContaining('without hard links'),
+      hint: expect.stringContaining('singleArchiver'),
+    })
   })
 })
 
@@ -69,7 +100,7 @@ describe('S3', () => {
       sessionToken: `t${tokens.length}`,
     })
     await checkArchive(s3.url, { fetch, credentials })
-    expect(tokens).toEqual(['t0', 't1', 't2', 't3'])
+    expect(tokens).toEqual(s3.requests.map((_, i) => `t${i}`))
     vi.stubEnv('AWS_ACCESS_KEY_ID', 'KEY')
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'SECRET')
     vi.stubEnv('AWS_SESSION_TOKEN', 'session')

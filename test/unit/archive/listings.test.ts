@@ -1,0 +1,150 @@
+import { checkArchive } from '@quorumlite/archive'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
+import { collect } from '../../../packages/archive/src/waiting.ts'
+import { FakeS3 } from '../../support/fake-s3.ts'
+import { impatientClock } from '../../support/impatient-clock.ts'
+import { withQuirks, type ListingQuirks } from '../../support/quirky-s3.ts'
+
+const { signal } = new AbortController()
+const URL_WITH_PATH = 's3://bucket/a b+ä&%2541?endpoint=http://store.test'
+const PREFIX = 'a b+ä&%41/'
+const REFUSED = { code: 'ARCHIVE_REFUSED' }
+
+const numbered = (count: number, suffix = ''): string[] =>
+  Array.from({ length: count }, (_, i) => `${10_000 + i}${suffix}`)
+
+/** An archive with this many objects in `log/`, and as many folders in `db/`. */
+function storeWith(count: number): FakeS3 {
+  const s3 = new FakeS3()
+  const keys = numbered(count).flatMap((it) => [`log/${it}`, `db/${it}~1/x`, `db/${it}~1/y/z`])
+  for (const key of ['README.txt', ...keys]) s3.objects.set(PREFIX + key, Buffer.alloc(0))
+  return s3
+}
+
+function answering(answer: (query: URLSearchParams) => Response): FakeS3['options'] {
+  return { ...new FakeS3().options, fetch: async (url) => answer(new URL(url).searchParams) }
+}
+
+const page = (xml: string, init?: ResponseInit): Response =>
+  new Response(`<ListBucketResult>${xml}</ListBucketResult>`, init)
+
+test('a reader gets a complete listing or an error, whatever the store does', async () => {
+  const quirks = fc.record<ListingQuirks>({
+    pageKeys: fc.integer({ min: 1, max: 40 }),
+    truncation: fc.constantFrom('token', 'marker', 'flag', 'silent', 'noFlag', 'sameToken'),
+    ignores: fc.subarray(['start-after', 'marker', 'delimiter', 'token']),
+    rejects: fc.subarray(['start-after', 'list-type']),
+    order: fc.constantFrom('sorted', 'sorted', 'reversed', 'hashed', 'shuffledPages'),
+    encoding: fc.constantFrom('none', 'declared', 'undeclared', 'cdata'),
+    repeatsFolders: fc.boolean(),
+  })
+  const property = fc.asyncProperty(quirks, fc.nat(30), fc.nat(30), async (given, count, from) => {
+    // A few keys can be in order by chance. Only a writer can rule that out, with keys of its choice.
+    fc.pre(given.order === 'sorted' || given.pageKeys >= 8)
+    const s3 = storeWith(count)
+    const store = openStore(URL_WITH_PATH, withQuirks(s3, given), signal)
+    const after = String(10_000 + from)
+    const listings = [
+      ['log/', '', numbered(count)],
+      ['db/', '', numbered(count, '~1/')],
+      ['log/', after, numbered(count).slice(from + 1)],
+      ['', '', count ? ['README.txt', 'db/', 'log/'] : ['README.txt']],
+    ] as const
+    const canSeek = given.order === 'sorted' && !given.ignores.includes('marker')
+    for (const [folder, start, expected] of listings) {
+      const names = await collect(store.list(folder, start)).catch((error: unknown) => error)
+      if (Array.isArray(names) || (canSeek && given.pageKeys > 1)) expect(names).toEqual(expected)
+      else expect(names).toMatchObject(REFUSED)
+    }
+    expect(s3.created).toEqual([])
+  })
+  await fc.assert(property, { numRuns: Number(process.env['QUORUMLITE_LISTING_RUNS'] ?? 300) })
+})
+
+const DEAF = ['start-after', 'marker'] as const
+
+test.each<Partial<ListingQuirks>>([
+  { pageKeys: 10, truncation: 'marker', ignores: ['start-after'] },
+  { pageKeys: 10, truncation: 'silent' },
+  { pageKeys: 100, ignores: DEAF },
+  { pageKeys: 100, order: 'hashed', rejects: ['start-after'] },
+  { pageKeys: Infinity, truncation: 'noFlag', ignores: DEAF },
+])('a store with %o works', async (quirks) => {
+  const options = withQuirks(storeWith(250), quirks)
+  await checkArchive(URL_WITH_PATH, options)
+  const store = openStore(URL_WITH_PATH, options, signal)
+  expect(await collect(store.list('log/', '10100'))).toEqual(numbered(250).slice(101))
+})
+
+test.each<Partial<ListingQuirks>>([
+  { truncation: 'silent', ignores: DEAF },
+  { truncation: 'flag', ignores: DEAF },
+  { truncation: 'silent', order: 'reversed' },
+])('a store with %o is refused before its listings are long', async (quirks) => {
+  const s3 = new FakeS3()
+  await expect(checkArchive(s3.url, withQuirks(s3, quirks))).rejects.toMatchObject(REFUSED)
+})
+
+test('a store that changes keys is refused at its first use', async () => {
+  const changes = [
+    (path: string) => path.replaceAll('//', '/'),
+    (path: string) => path.toLowerCase(),
+    (path: string) => path.replaceAll('%2B', '%20'),
+    (path: string) => path.replaceAll('~', '_'),
+  ]
+  for (const change of changes) {
+    const s3 = new FakeS3()
+    const fetch: FakeS3['fetch'] = (address, init) => {
+      const { pathname, search } = new URL(address)
+      return s3.fetch(`http://store.test${change(pathname)}${search}`, init)
+    }
+    const check = checkArchive('s3://bucket/a//b+c?endpoint=store.test', { ...s3.options, fetch })
+    await expect(check).rejects.toThrow(/changes keys/)
+  }
+})
+
+test('a long listing is not read to its end for its first names, and fails if its order breaks', async () => {
+  let pages = 0
+  const options = answering(() => {
+    const names = numbered(1_000).map((name) => `${++pages > 8_000 ? 0 : 10_000 + pages}-${name}`)
+    const contents = names.map((name) => `<Contents><Key>${name}</Key></Contents>`)
+    return page(`${contents.join('')}<NextContinuationToken>${pages}</NextContinuationToken>`)
+  })
+  const listing = openStore(new FakeS3().url, options, signal).list('')[Symbol.asyncIterator]()
+  await listing.next()
+  expect(pages).toBe(5_000)
+  await expect(collect({ [Symbol.asyncIterator]: () => listing })).rejects.toThrow(/out of order/)
+})
+
+test('a listing ends although an archiver adds objects faster than they are listed', async () => {
+  let count = 0
+  const options = answering(() => {
+    const now = new Date(1e12 + ++count * 300)
+    const entry = `<Key>${10_000 + count}</Key><LastModified>${now.toISOString()}</LastModified>`
+    if (count > 100) throw new Error('the listing does not end')
+    return page(`<Contents>${entry}</Contents>`, { headers: { date: now.toUTCString() } })
+  })
+  expect(await collect(openStore(new FakeS3().url, options, signal).list(''))).toHaveLength(4)
+})
+
+let tokens = 0
+
+test.each<[string, () => Response, RegExp]>([
+  ['a web page', () => new Response('<!DOCTYPE html><p>Log in'), /a web page/],
+  ['nothing', () => new Response(''), /incomplete document/],
+  ['half a document', () => new Response('<ListBucketResult><Contents>'), /incomplete document/],
+  ['an error', () => new Response('<Error><Code>AccessDenied</Code></Error>'), /200 AccessDenied/],
+  ['an entry without a key', () => page('<Contents><Name>a/b</Name></Contents>'), /without a key/],
+  ['another folder', () => page('<Contents><Key>A/b</Key></Contents>'), /not in this folder/],
+  ['an empty first part', () => page('<IsTruncated>true</IsTruncated>'), /cannot continue/],
+  [
+    'ever new tokens',
+    () => page(`<NextContinuationToken>${tokens++}</NextContinuationToken>`),
+    /without end/,
+  ],
+])('status 200 with %s is not an empty listing', async (_, answer, message) => {
+  const store = openStore(new FakeS3().url, { ...answering(answer), clock: impatientClock }, signal)
+  await expect(collect(store.list('a/'))).rejects.toThrow(message)
+})
