@@ -74,15 +74,20 @@ export function testObjectStore(open: () => ObjectStore, pageKeys = 50): void {
     }
   })
 
-  test.each([100, (8 << 20) + 5])('replaces an object by a stream of %i bytes, or not at all', async (length) => {
-    const [store, key, bytes] = [open(), `${folder()}x`, randomBytes(length)]
-    expect(await store.create(key, Buffer.from('old'), { replace: true })).toBe(true)
-    const failure = new Error('the source has failed')
-    await expect(store.create(key, inChunks(bytes, failure), { replace: true })).rejects.toBe(failure)
-    expect(String(await readBytes(store, key))).toBe('old')
-    expect(await store.create(key, inChunks(bytes), { replace: true })).toBe(true)
-    expect((await readBytes(store, key)).equals(bytes)).toBe(true)
-  })
+  test.each([100, (8 << 20) + 5])(
+    'replaces an object by a stream of %i bytes, or not at all',
+    async (length) => {
+      const [store, key, bytes] = [open(), `${folder()}x`, randomBytes(length)]
+      expect(await store.create(key, Buffer.from('old'), { replace: true })).toBe(true)
+      const failure = new Error('the source has failed')
+      await expect(store.create(key, inChunks(bytes, failure), { replace: true })).rejects.toBe(
+        failure,
+      )
+      expect(String(await readBytes(store, key))).toBe('old')
+      expect(await store.create(key, inChunks(bytes), { replace: true })).toBe(true)
+      expect((await readBytes(store, key)).equals(bytes)).toBe(true)
+    },
+  )
 
   test.each([100, 8 << 20, (8 << 20) + 5])('stores a stream of %i bytes once', async (length) => {
     const [store, key, bytes] = [open(), `${folder()}large`, randomBytes(length)]

@@ -37,7 +37,10 @@ export function withQuirks(s3: FakeS3, quirks: Partial<ListingQuirks>): FakeS3['
 }
 
 function list(keys: readonly string[], query: URLSearchParams, quirks: ListingQuirks): Response {
-  const { pageKeys, truncation, ignores, order, encoding } = quirks
+  const { pageKeys, ignores, order, encoding } = quirks
+  // The first version of the API has no tokens.
+  const hasToken = /token/i.test(quirks.truncation)
+  const truncation = hasToken && !query.has('list-type') ? 'marker' : quirks.truncation
   if (quirks.rejects.some((name) => query.has(name))) return new Response('', { status: 501 })
   const given = (name: (typeof ignores)[number]): string =>
     (!ignores.includes(name) && query.get(name === 'token' ? 'continuation-token' : name)) || ''
@@ -73,7 +76,9 @@ function list(keys: readonly string[], query: URLSearchParams, quirks: ListingQu
         : `<Contents><Key>${encode(key)}</Key></Contents>`,
     ),
   ]
-  return new Response(`<ListBucketResult xmlns="s3">${elements.filter(Boolean).join('\n')}</ListBucketResult>`)
+  return new Response(
+    `<ListBucketResult xmlns="s3">${elements.filter(Boolean).join('\n')}</ListBucketResult>`,
+  )
 }
 
 function byHash(a: string, b: string): number {

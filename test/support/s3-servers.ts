@@ -45,7 +45,7 @@ export async function startSeaweed(): Promise<S3Server> {
     ['-logtostderr', 'server', '-dir=.', '-s3', '-s3.config=s3.json', '-s3.port.iceberg=0'],
     ['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-s3.ip.bind=127.0.0.1', '-master.telemetry=false'],
     ['-filer.localSocket=filer.sock', '-s3.localSocket=s3.sock', '-master.peers=none'],
-    ['-master.volumeSizeLimitMB=64', '-volume.max=32', '-volume.minFreeSpace=0'],
+    ['-master.volumeSizeLimitMB=1024', '-volume.max=32', '-volume.minFreeSpace=0'],
   ]
   return start('weed', [...args.flat(), ...ports], directory, addresses[0]!)
 }
@@ -56,7 +56,9 @@ async function start(
   directory: string,
   address: string,
 ): Promise<S3Server> {
-  const env = { PATH: process.env['PATH'], HOME: directory, TMPDIR: directory }
+  // A new master of SeaweedFS waits 15 s before it creates a second volume.
+  const oneVolume = { WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' }
+  const env = { PATH: process.env['PATH'], HOME: directory, TMPDIR: directory, ...oneVolume }
   const child = spawn(program, args, { cwd: directory, env, stdio: 'ignore' })
   endWithUs(child)
   const stop = async (): Promise<void> => {
@@ -69,7 +71,7 @@ async function start(
     const init = { method: 'PUT', headers, body, signal: AbortSignal.timeout(20_000) }
     const response = await fetch(`http://${address}${path}`, init)
     const text = await response.text()
-    // 409: an earlier attempt has created the bucket.
+    // An earlier attempt may have created the bucket.
     if (!response.ok && response.status !== 409) throw new Error(`${program}: ${text}`)
   }
   try {

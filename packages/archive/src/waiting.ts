@@ -62,8 +62,8 @@ export class Scope implements Disposable {
 
   constructor(parent: AbortSignal | undefined) {
     this.#parent = parent
-    // Each request in flight listens.
-    setMaxListeners(0, this.signal)
+    // Each request in flight listens. With 0, Node 20 throws when undici reads the limit.
+    setMaxListeners(Infinity, this.signal)
     parent?.addEventListener('abort', this.abort)
     if (parent?.aborted) this.abort()
   }

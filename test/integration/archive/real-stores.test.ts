@@ -28,7 +28,9 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
     }, 1_000)
 
     test.runIf(singleArchiver)('is refused unless there is a single archiver', async () => {
-      await expect(checkArchive(server.url('strict'), { credentials: server.credentials })).rejects.toMatchObject({
+      await expect(
+        checkArchive(server.url('strict'), { credentials: server.credentials }),
+      ).rejects.toMatchObject({
         code: 'ARCHIVE_REFUSED',
         hint: expect.stringContaining('singleArchiver'),
       })
@@ -36,7 +38,10 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
 
     test('takes backups and a continuous archive', async () => {
       const [url, { credentials }] = [server.url('shop'), server]
-      await using node = await open({ dataDir: join(temporaryDirectory(), 'node'), bootstrap: true })
+      await using node = await open({
+        dataDir: join(temporaryDirectory(), 'node'),
+        bootstrap: true,
+      })
       const restored = async (): Promise<unknown> => {
         const archive = await openArchive(url, { credentials })
         await using past = await archive.open('main')

@@ -18,7 +18,9 @@ import { FakeS3 } from '../../support/fake-s3.ts'
 import { impatientClock as clock } from '../../support/impatient-clock.ts'
 import { temporaryDirectory } from './archived-cluster.ts'
 
-const BIN = fileURLToPath(new URL('../../../packages/quorumlite/bin/quorumlite.js', import.meta.url))
+const BIN = fileURLToPath(
+  new URL('../../../packages/quorumlite/bin/quorumlite.js', import.meta.url),
+)
 const IN_AN_HOUR = new Date(Date.now() + 3_600_000).toISOString()
 const { credentials } = new FakeS3().options
 
@@ -142,14 +144,19 @@ async function failureOf(check: Promise<void>): Promise<string> {
 }
 
 describe('credentials', () => {
-  test.each(Object.keys(SOURCES))('of %s are fetched once, and again when they have expired', async (source) => {
-    const { url, tokens } = await startStore()
-    let issued = 0
-    setEnvironment(SOURCES[source]!(await startIssuer(() => (issued++ ? `token-${issued}` : 'expired'))))
-    await checkArchive(url)
-    await checkArchive(url)
-    expect([...tokens]).toEqual(['expired', 'token-2'])
-  })
+  test.each(Object.keys(SOURCES))(
+    'of %s are fetched once, and again when they have expired',
+    async (source) => {
+      const { url, tokens } = await startStore()
+      let issued = 0
+      setEnvironment(
+        SOURCES[source]!(await startIssuer(() => (issued++ ? `token-${issued}` : 'expired'))),
+      )
+      await checkArchive(url)
+      await checkArchive(url)
+      expect([...tokens]).toEqual(['expired', 'token-2'])
+    },
+  )
 
   test('of a profile are used with its endpoint, unless the environment has keys', async () => {
     const { address, url, tokens } = await startStore()
@@ -159,11 +166,18 @@ describe('credentials', () => {
     setEnvironment({ AWS_PROFILE: 'shop' })
     // This keeps a request that ignores the profile from reaching AWS.
     const guarded: FakeS3['fetch'] = (to, init) => {
-      expect([new URL(to).host, JSON.stringify(init.headers)]).toEqual([address, expect.stringContaining('/eu-test-1/')])
+      expect([new URL(to).host, JSON.stringify(init.headers)]).toEqual([
+        address,
+        expect.stringContaining('/eu-test-1/'),
+      ])
       return fetch(to, init)
     }
     await checkArchive('s3://bucket', { fetch: guarded })
-    setEnvironment({ AWS_ACCESS_KEY_ID: 'KEY', AWS_SECRET_ACCESS_KEY: 'S', AWS_SESSION_TOKEN: 'env' })
+    setEnvironment({
+      AWS_ACCESS_KEY_ID: 'KEY',
+      AWS_SECRET_ACCESS_KEY: 'S',
+      AWS_SESSION_TOKEN: 'env',
+    })
     await checkArchive(url)
     expect([...tokens]).toEqual(['file', 'env'])
   })
@@ -178,8 +192,16 @@ describe('credentials', () => {
 
 describe('a proxy', () => {
   test('carries the requests to the store and to STS, except for the hosts in NO_PROXY', async () => {
-    const [store, proxy, issuer] = [await startStore(), await startProxy(), await startIssuer(() => 't')]
-    setEnvironment({ ...SOURCES['a web identity']!(issuer), HTTP_PROXY: proxy.url, NO_PROXY: store.address })
+    const [store, proxy, issuer] = [
+      await startStore(),
+      await startProxy(),
+      await startIssuer(() => 't'),
+    ]
+    setEnvironment({
+      ...SOURCES['a web identity']!(issuer),
+      HTTP_PROXY: proxy.url,
+      NO_PROXY: store.address,
+    })
     await checkArchive(store.url)
     expect([...proxy.hosts]).toEqual([new URL(issuer).host])
     setEnvironment({ NO_PROXY: '' })
@@ -188,7 +210,11 @@ describe('a proxy', () => {
   })
 
   test('is named in errors, without its password', async () => {
-    const [store, proxy, [closed]] = [await startStore(), await startProxy(), await freeAddresses(1)]
+    const [store, proxy, [closed]] = [
+      await startStore(),
+      await startProxy(),
+      await freeAddresses(1),
+    ]
     const failureWith = (variable: string, value: string, protocol: string): Promise<string> => {
       setEnvironment({ [variable]: value })
       const url = store.url.replace('http:', protocol)
@@ -212,7 +238,9 @@ describe('a proxy', () => {
 
 test('an endpoint without TLS is named as the cause', async () => {
   const url = `s3://bucket?endpoint=${(await startStore()).address}`
-  expect(await failureOf(checkArchive(url, { credentials }))).toMatch(/does not speak TLS.*http:\/\//)
+  expect(await failureOf(checkArchive(url, { credentials }))).toMatch(
+    /does not speak TLS.*http:\/\//,
+  )
 })
 
 test('the thread of a node and the command line use a role and a proxy', async () => {
@@ -235,7 +263,9 @@ test('the thread of a node and the command line use a role and a proxy', async (
   expect([[...store.tokens], [...proxy.hosts]]).toEqual([['role'], [store.address]])
 })
 
-test('a private certificate is named as the cause, and accepted through a tunnel once it is trusted', async ({ skip }) => {
+test('a private certificate is named as the cause, and accepted through a tunnel once it is trusted', async ({
+  skip,
+}) => {
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=store'
   const files = '-addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem'
   const { status } = spawnSync('openssl', `${request} ${files}`.split(' '), { cwd: home })

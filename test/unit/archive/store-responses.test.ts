@@ -12,7 +12,10 @@ import { FakeS3 } from '../../support/fake-s3.ts'
 import { impatientClock } from '../../support/impatient-clock.ts'
 
 type Request = RequestInit & { readonly url: string; readonly headers: Record<string, string> }
-type Answer = (request: Request, pass: (changes?: RequestInit) => Promise<Response>) => Response | Promise<Response>
+type Answer = (
+  request: Request,
+  pass: (changes?: RequestInit) => Promise<Response>,
+) => Response | Promise<Response>
 
 const { signal } = new AbortController()
 
@@ -99,7 +102,11 @@ describe('a range', () => {
     ['begins before it', (request) => part(startOf(request) & ~15, 100)],
     ['shortens it', (request) => part(startOf(request), startOf(request) + 7)],
   ])('is read from a store that %s', async (_, answer) => {
-    for (const [offset, length] of [[0, 1], [20, 30], [90, 50]] as const) {
+    for (const [offset, length] of [
+      [0, 1],
+      [20, 30],
+      [90, 50],
+    ] as const) {
       const read = await readBytes(storeWith(answer), 'a', { offset, length })
       expect(read).toEqual(bytes.subarray(offset, offset + length))
     }
@@ -109,7 +116,13 @@ describe('a range', () => {
     const range = { offset: 0, length: 50 }
     const changing = storeWith((it) => part(startOf(it), startOf(it) + 7, { etag: startOf(it) }))
     await expect(readBytes(changing, 'a', range)).rejects.toThrow(/was replaced while it was read/)
-    await expect(readBytes(storeWith(() => part(5, 100)), 'a', range)).rejects.toThrow(/another range/)
+    await expect(
+      readBytes(
+        storeWith(() => part(5, 100)),
+        'a',
+        range,
+      ),
+    ).rejects.toThrow(/another range/)
   })
 })
 
@@ -124,7 +137,9 @@ test.each([
 })
 
 test('a deletion fails if one of its keys does', async () => {
-  const store = storeWith(({ url }, pass) => (url.endsWith('/b') ? failure(403, 'AccessDenied') : pass()))
+  const store = storeWith(({ url }, pass) =>
+    url.endsWith('/b') ? failure(403, 'AccessDenied') : pass(),
+  )
   await expect(store.delete(['a', 'b', 'c'])).rejects.toThrow(/DELETE s3:\/\/bucket\/b .*403/)
 })
 
@@ -153,7 +168,9 @@ test.each([
 test('a wrong clock is named also if the store blames the signature', async () => {
   const date = new Date(Date.now() + 3 * 3_600_000).toUTCString()
   const store = storeWith(() => failure(403, 'SignatureDoesNotMatch', { date }))
-  await expect(readBytes(store, 'a')).rejects.toThrow(/clock of this machine is 1\d\d minutes behind/)
+  await expect(readBytes(store, 'a')).rejects.toThrow(
+    /clock of this machine is 1\d\d minutes behind/,
+  )
 })
 
 test('requests that run at once all follow the bucket to its region', async () => {

@@ -26,7 +26,7 @@ describe('a directory', () => {
     const check = checkArchive(join(directory, 'file', 'archive'))
     await expect(check).rejects.toMatchObject({ code: 'ARCHIVE_REFUSED' })
   })
-test('lists a link to a folder as a folder', async () => {
+  test('lists a link to a folder as a folder', async () => {
     const store = openStore(join(directory, 'linked'), {}, signal)
     await store.create('a/x', Buffer.from('x'))
     symlinkSync('a', join(directory, 'linked', 'b'))
@@ -95,10 +95,8 @@ describe('S3', () => {
       tokens.push(new Headers(init.headers).get('x-amz-security-token'))
       return s3.fetch(url, init)
     }
-    const credentials = async () => ({
-      ...s3.options.credentials,
-      sessionToken: `t${tokens.length}`,
-    })
+    let calls = 0
+    const credentials = async () => ({ ...s3.options.credentials, sessionToken: `t${calls++}` })
     await checkArchive(s3.url, { fetch, credentials })
     expect(tokens).toEqual(s3.requests.map((_, i) => `t${i}`))
     vi.stubEnv('AWS_ACCESS_KEY_ID', 'KEY')

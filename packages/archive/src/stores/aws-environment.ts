@@ -65,7 +65,7 @@ export function forgetDefaultCredentials(): void {
 
 /** The settings for S3 in the current profile. Without them, the keys of another store would be sent to AWS. */
 export async function readProfile(): Promise<Record<'endpoint' | 'region', string | undefined>> {
-  const { getProfileName, parseKnownFiles } = await import('@smithy/core/config')
+  const { getProfileName, parseKnownFiles } = await import('@quorumlite/archive/vendor/aws')
   const sections = await parseKnownFiles({})
   const profile = sections[getProfileName({})] ?? {}
   const services = sections[`services.${profile['services']}`] ?? {}
@@ -76,7 +76,7 @@ export async function readProfile(): Promise<Record<'endpoint' | 'region', strin
 }
 
 async function loadChain(region: string): Promise<Provider> {
-  const { defaultProvider } = await import('@aws-sdk/credential-provider-node')
+  const { defaultProvider } = await import('@quorumlite/archive/vendor/aws')
   // The SDK ignores proxies. It uses this handler for STS and SSO, and not for the local services of an instance or container.
   const requestHandler = { handle: sendForSdk }
   return defaultProvider({ clientConfig: { requestHandler }, parentClientConfig: { region } })

@@ -85,7 +85,7 @@ export class S3Listing {
         if (hasYielded)
           throw this.#refusal(prefix, 'sends the pages of a long listing out of order')
         if (expectsOrder) {
- // What it has skipped for `start` is unknown, so the listing begins again.
+          // What it has skipped for `start` is unknown, so the listing begins again.
           this.#cursor = undefined
           return yield* this.names(prefix, after, isProbe)
         }
@@ -115,7 +115,8 @@ export class S3Listing {
       const hasAdvanced = last > greatest
       previous = last
       if (hasAdvanced) greatest = last
-      if (next && !followed.has(JSON.stringify(next))) {
+      // Unlike a token, a marker is a key: in a store that does not sort, it would skip smaller ones.
+      if (next && (this.canSeek || !next['marker']) && !followed.has(JSON.stringify(next))) {
         followed.add(JSON.stringify(next))
         page = await this.#request({ ...folder, ...next })
         continue
@@ -146,8 +147,11 @@ export class S3Listing {
       // AWS rejects a request that mixes the versions.
       const from = cursor === 'marker' ? { marker: key } : { ...VERSION_2, 'start-after': key }
       const page = await this.#request({ ...folder, ...from }, UNSUPPORTED_CODES)
-      // Some stores repeat the key itself, above all that of a folder.
-      if (page?.keys.every((each) => each >= key)) return { ...page, isAfterKey: true }
+      // Some stores repeat the key itself, above all that of a folder. For the only key of a store, that
+      // looks the same as ignoring the parameter.
+      const mayRepeat = key.endsWith('/') || this.#trustedLength > 0
+      if (page?.keys.every((each) => each > key || (each === key && mayRepeat)))
+        return { ...page, isAfterKey: true }
       if (this.#cursor === cursor) this.#cursor = cursor === 'marker' ? undefined : 'marker'
     }
     return undefined

@@ -134,10 +134,10 @@ export class S3Requests {
           const wanted = chunk.subarray(offset - position, end - position)
           position += chunk.length
           if (wanted.length > 0) {
-          offset += wanted.length
-          attempt = 1
-          version = tag
-          yield wanted
+            offset += wanted.length
+            attempt = 1
+            version = tag
+            yield wanted
           }
           if (position > end) break
         }

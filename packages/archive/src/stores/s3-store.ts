@@ -165,7 +165,8 @@ export class S3Store implements ObjectStore {
     const first = this.#unsettled.get(name) ?? request
     this.#unsettled.delete(name)
     this.#unsettled.set(name, first)
-    if (this.#unsettled.size > UNSETTLED_MAX) this.#unsettled.delete(this.#unsettled.keys().next().value!)
+    if (this.#unsettled.size > UNSETTLED_MAX)
+      this.#unsettled.delete(this.#unsettled.keys().next().value!)
     const exists = await this.#exists(name)
     if (!exists) await this.#requests.send(first)
     this.#unsettled.delete(name)
