@@ -1,6 +1,7 @@
 // The rules for all options, and the defaults of the archiver.
 
 import { isDate } from 'node:util/types'
+import { KEY_SOURCE_RULE } from '@quorumlite/transport'
 import { checkOption, OptionError, rule, type OptionRule, type OptionRules } from '@quorumlite/wire'
 import type * as api from './api/options.ts'
 import { durationMsOf, parseDuration } from './api/parse-time.ts'
@@ -9,7 +10,7 @@ import { locate } from './stores/store-location.ts'
 /** What a node is configured with. */
 export type ArchiveSettings = Pick<
   api.ArchiverOptions,
-  'url' | 'every' | 'ltxEvery' | 'keep' | 'credentials' | 'singleArchiver'
+  'url' | 'every' | 'ltxEvery' | 'keep' | 'credentials' | 'keys' | 'singleArchiver'
 >
 
 export interface Intervals {
@@ -41,6 +42,11 @@ const url: OptionRule = {
     return typeof location === 'string' ? location : undefined
   },
 }
+const keyFile: OptionRule = {
+  ...rule.required(KEY_SOURCE_RULE),
+  expected: '{ file }',
+  accepts: (value) => KEY_SOURCE_RULE.accepts(value) && 'file' in Object(value),
+}
 const at = rule.where("a Date, a log position, or a text such as '10 minutes ago'", (value) => {
   if (isDate(value)) return !Number.isNaN(value.getTime())
   const { index } = Object(value) as { index: number }
@@ -55,8 +61,14 @@ const SETTINGS: OptionRules<ArchiveSettings> = {
   singleArchiver: boolean,
   keep,
   credentials,
+  keys: KEY_SOURCE_RULE,
 }
-const STORE = { credentials, fetch: callback, clock: rule.withMethods('setTimer') }
+const STORE = {
+  credentials,
+  keys: KEY_SOURCE_RULE,
+  fetch: callback,
+  clock: rule.withMethods('setTimer'),
+}
 const PROGRESS = { onProgress: callback, signal }
 const RESTORE = { ...PROGRESS, timeline: text, at }
 const FILE = { ...RESTORE, databaseId: rule.integer(1), replace: boolean }
@@ -72,6 +84,8 @@ type Call =
   | 'readCluster'
   | 'verify'
   | 'prune'
+  | 'decrypt'
+  | 'retireKey'
 
 export const RULES: Readonly<Record<Call, OptionRule>> = {
   open: rule.object<api.StoreOptions>(STORE),
@@ -109,6 +123,12 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     timeline: text,
     signal,
   }),
+  decrypt: rule.object<api.DecryptOptions>({
+    ...STORE,
+    ...PROGRESS,
+    keys: rule.required(KEY_SOURCE_RULE),
+  }),
+  retireKey: rule.object<api.RetireKeyOptions>({ ...STORE, ...PROGRESS, keys: keyFile }),
 }
 
 /** Checks the settings that are the option `name` of another call. Sends nothing. @throws OptionError */

@@ -5,6 +5,7 @@ import type { StoreOptions } from './api/options.ts'
 import { parseDuration } from './api/parse-time.ts'
 import type { ArchivedState } from './api/results.ts'
 import { RULES } from './check-options.ts'
+import { checkKeys } from './encryption/check-keys.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
@@ -19,9 +20,11 @@ import { Scope } from './waiting.ts'
 const YEAR_MS = 365 * 86_400_000
 
 /**
- * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed.
+ * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed, and
+ * that `keys` fits it.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE
+ * @throws QuorumliteError INVALID_ARGUMENT, ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE;
+ * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
  * @example
  * const archive = await openArchive('s3://backups/shop')
  * await archive.restoreFile('main', 'before.db', { at: new Date('2026-11-02T14:05:00Z') })
@@ -47,6 +50,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
 
   await call({}, RULES.list, async (store) => {
     for await (const _ of store.list('')) break
+    await checkKeys(store)
   })
   return {
     url,

@@ -20,7 +20,7 @@ export async function pruneTimeline(
   period: Period,
   isDryRun: boolean,
 ): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
-  const { catalogs, idleMarks } = await layout.listCatalogs()
+  const { catalogs, idleMarks } = await layout.listAuthenticCatalogs()
   if (catalogs.length === 0) return { objects: 0, oldest: undefined }
   const floor = lastOlderThan(catalogs, period)
   // A catalog needs nothing older than its parent does. Two writers may have written two of one

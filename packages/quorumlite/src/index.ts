@@ -5,11 +5,13 @@ export type {
   ArchivedState,
   ArchivedTimeline,
   ArchiveError,
+  ArchiveKeys,
   ArchiveProgress,
   ArchiverOptions,
   ArchiverStatus,
   BackupOptions,
   BackupResult,
+  DecryptOptions,
   Duration,
   Moment,
   PruneOptions,
@@ -19,6 +21,9 @@ export type {
   RestoreFileOptions,
   RestoreIntoOptions,
   RestorePoint,
+  RetiredKey,
+  RetireKeyOptions,
+  RewriteProgress,
   S3Credentials,
   StoreOptions,
   VerifyOptions,
@@ -200,6 +205,12 @@ export {
   type SqlValue,
 } from '@quorumlite/wire'
 export { backup, openArchive, runArchiver } from './archive/archive.ts'
+export {
+  addArchiveKey,
+  decryptArchive,
+  listArchiveKeys,
+  retireArchiveKey,
+} from './archive/archive-encryption.ts'
 export type { Archive } from './archive/archive-api.ts'
 export type { ArchiveOptions } from './archive/node-archiver.ts'
 export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'

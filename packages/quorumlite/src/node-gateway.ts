@@ -44,7 +44,7 @@ export async function serveNodeGateway(
   const server = await serveGateway({
     ...options,
     database: options.database ?? database,
-    archive: options.archive ?? (archive && toGatewayArchive(archive.url, archive.credentials)),
+    archive: options.archive ?? (archive && toGatewayArchive(archive)),
     logger: logger && toGatewayLogger(logger),
     addresses() {
       const { addresses, members, nodeId } = node().info

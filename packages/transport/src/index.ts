@@ -16,9 +16,16 @@ export {
 } from './handshake/handshake.ts'
 export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './handshake/relay.ts'
 export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
-export { isKeyFile, KEY_SOURCE_RULE, type KeySource } from './keys/generated-key.ts'
+export {
+  generateKey,
+  isKeyFile,
+  KEY_SOURCE_RULE,
+  type KeyKind,
+  type KeySource,
+  loadKeys,
+} from './keys/generated-key.ts'
 export { isValidSuccession, signSuccession } from './keys/key-succession.ts'
-export { createPrivateFile } from './keys/private-file.ts'
+export { createPrivateFile, replacePrivateFile } from './keys/private-file.ts'
 export { generateJoinToken, generateToken, loadJoinToken, loadToken } from './keys/token.ts'
 export {
   addSecret,

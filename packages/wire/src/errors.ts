@@ -332,6 +332,18 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Bring the object back, for example from an earlier version in the bucket, or restore a state that the message names.',
   },
+  ARCHIVE_KEYS_MISSING: {
+    retryable: false,
+    hint: 'Name the key file of the archive: the option `keys`, `--keys`, or `--archive-keys` beside `--archive`.',
+  },
+  ARCHIVE_KEY_UNKNOWN: {
+    retryable: false,
+    hint: 'Use the current key file of this archive; `quorumlite archive keys list FILE` shows the ids of its keys. An archiver continues when its file has the key.',
+  },
+  ARCHIVE_NOT_ENCRYPTED: {
+    retryable: false,
+    hint: 'An archive is encrypted from its start: use a new URL for that, and read this one without keys. If this one was encrypted before, somebody has replaced it: do not restore from it.',
+  },
   ARCHIVE_AMBIGUOUS: {
     retryable: false,
     hint: 'Choose one of the timelines (`timeline`, `--timeline`), or name a log position instead of the time. `quorumlite archive list` shows both.',

@@ -50,3 +50,12 @@ export function isDamage(error: unknown): error is ArchiveError {
 export function unlessDamaged(error: unknown): undefined {
   if (!isDamage(error)) throw error
 }
+
+/** Whether a store has reported that an object does not exist. */
+export function isMissing(error: unknown): boolean {
+  return isDamage(error) && error.message === `${error.objects[0]} is missing`
+}
+
+export function unlessMissing(error: unknown): undefined {
+  if (!isMissing(error)) throw error
+}

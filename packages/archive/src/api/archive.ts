@@ -18,7 +18,7 @@ import type {
 /**
  * What an archiver or `backup` has written to a URL. It needs no cluster, and holds no resources.
  * Each call sees the archive as it is then. All can throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED,
- * FORMAT_VERSION and ABORTED.
+ * ARCHIVE_KEY_UNKNOWN, FORMAT_VERSION and ABORTED.
  *
  * @example
  * const archive = await openArchive('s3://backups/shop')

@@ -1,6 +1,6 @@
 import type { ReadFrom } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import type { ArchiveProgress, ArchiverStatus } from './results.ts'
+import type { ArchiveProgress, ArchiverStatus, RewriteProgress } from './results.ts'
 
 /** Milliseconds, or a text such as `'500ms'`, `'1s'`, `'5m'`, `'12h'`, `'30d'` or `'2 weeks'`. */
 export type Duration = number | string
@@ -24,7 +24,18 @@ export interface S3Credentials {
   readonly sessionToken?: string | undefined
 }
 
+/**
+ * The keys of an encrypted archive: a file that `quorumlite archive keys add` has written, or its
+ * content. An archiver reads a file again while it runs, so a new key needs no restart.
+ */
+export type ArchiveKeys = { readonly file: string } | string | Uint8Array
+
 export interface StoreOptions {
+  /**
+   * Encrypts and authenticates the archive: see docs/archive-encryption.md. An archive has keys from
+   * its start or never, and cannot be read without them. Default: it is not encrypted.
+   */
+  readonly keys?: ArchiveKeys | undefined
   /**
    * For `s3:`. A function is called before each request, so it can renew temporary credentials, and
    * should cache them. The providers of the AWS SDK fit. Default: `AWS_ACCESS_KEY_ID`,
@@ -139,4 +150,16 @@ export interface PruneOptions extends TimelineOptions {
   /** Only counts. */
   readonly dryRun?: boolean | undefined
   readonly signal?: AbortSignal | undefined
+}
+
+export interface DecryptOptions extends StoreOptions {
+  readonly keys: ArchiveKeys
+  readonly onProgress?: ((progress: RewriteProgress) => void) | undefined
+  /** Ends the work with ABORTED. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface RetireKeyOptions extends DecryptOptions {
+  /** The file from which the key is removed. */
+  readonly keys: { readonly file: string }
 }

@@ -83,7 +83,7 @@ export interface ArchivedDatabase {
   readonly ranges: readonly RestorableRange[]
   /** Its size at the last round, or when it was created or dropped after that. */
   readonly bytes: number
-  /** For `litestream restore`. Undefined until it has an LTX file, and after its drop. */
+  /** For `litestream restore`. Undefined until it has an LTX file, after its drop, and in an encrypted archive. */
   readonly litestreamUrl: string | undefined
 }
 
@@ -132,6 +132,19 @@ export interface VerifyResult {
   readonly bytes: number
   /** Databases whose latest state was restored and has its checksum. */
   readonly databases: number
+  /** The ids of the keys with which these objects are encrypted, sorted. Empty for a plain archive. */
+  readonly keys: readonly string[]
+}
+
+/** How much was decrypted, or encrypted again. */
+export interface RewriteProgress {
+  readonly objects: number
+  readonly bytes: number
+}
+
+export interface RetiredKey extends RewriteProgress {
+  /** The file that has the key now. Delete it when no copy of the archive needs the key any more. */
+  readonly retiredFile: string
 }
 
 export interface PruneResult {

@@ -1,4 +1,4 @@
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { DATABASE_PAGES_MAX, PAGE_BYTES } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { LtxFile } from '../objects/layout.ts'
 import { loadLz4, type Lz4 } from './libraries.ts'
@@ -8,6 +8,7 @@ import {
   FRAME_END_BYTES,
   FRAME_START,
   HEADER_BYTES,
+  INDEX_ENTRY_BYTES_MAX,
   LtxChecksums,
   PAGE_HEADER_BYTES,
   STORED_FLAG,
@@ -16,6 +17,8 @@ import {
 
 const BLOCK_OFFSET = PAGE_HEADER_BYTES + FRAME_START.length + 4
 const FILE_CHECKSUM_BYTES = 8
+/** The empty page header, the end of the index, its length, and two checksums. */
+const TRAILER_BYTES = PAGE_HEADER_BYTES + 1 + 8 + 16
 
 /**
  * Yields the pages of a file that `encodeLtx` has written, a batch for each chunk. They can be
@@ -42,6 +45,8 @@ class LtxDecoder {
   #header: LtxHeader | undefined
   #previous = 0
   #isAfterPages = false
+  /** How many bytes may still follow the pages, so that an endless object is not read to its end. */
+  #trailerBytesMax = TRAILER_BYTES
 
   constructor(file: LtxFile, databaseId: number, checksums: LtxChecksums, lz4: Lz4) {
     this.#lz4 = lz4
@@ -63,11 +68,15 @@ class LtxDecoder {
       const data = this.#takePage()
       if (!data) break
       this.#previous = pgno
+      this.#trailerBytesMax += INDEX_ENTRY_BYTES_MAX
       pages.push({ pgno, data })
     }
+    if (!this.#isAfterPages) return pages
+    if (this.#bytes.length > this.#trailerBytesMax) throw this.#altered()
     // The index is needed only for the checksum.
-    if (this.#isAfterPages)
-      this.#checksums.add(this.#take(this.#bytes.length - FILE_CHECKSUM_BYTES))
+    const index = this.#take(this.#bytes.length - FILE_CHECKSUM_BYTES)
+    this.#trailerBytesMax -= index.length
+    this.#checksums.add(index)
     return pages
   }
 
@@ -85,6 +94,7 @@ class LtxDecoder {
     const isOwn = header.minTxid === minTxid && header.maxTxid === maxTxid
     if (!isOwn || header.databaseId !== this.#databaseId)
       throw damaged(key, 'has the header of another file')
+    if (header.pageCount > DATABASE_PAGES_MAX) throw this.#altered()
     return header
   }
 

@@ -5,6 +5,7 @@ import {
   encodeHeader,
   FRAME_END_BYTES,
   FRAME_START,
+  INDEX_ENTRY_BYTES_MAX,
   LOCK_PAGE,
   LtxChecksums,
   PAGE_HEADER_BYTES,
@@ -18,8 +19,6 @@ export interface LtxPage {
 }
 
 const BLOCK_OFFSET = PAGE_HEADER_BYTES + FRAME_START.length + 4
-/** Three varints of the index. */
-const INDEX_ENTRY_BYTES_MAX = 5 + 8 + 2
 
 /** Yields an LTX file, a chunk for each batch. The pages ascend. The index takes 10 bytes of memory for each. */
 export async function* encodeLtx(

@@ -17,6 +17,8 @@ export interface LtxHeader {
 
 export const HEADER_BYTES = 100
 export const PAGE_HEADER_BYTES = 6
+/** Three varints of the index. */
+export const INDEX_ENTRY_BYTES_MAX: number = 5 + 8 + 2
 /** SQLite never uses the page at 1 GiB, and an LTX file must not have it. */
 export const LOCK_PAGE: number = 2 ** 30 / PAGE_BYTES + 1
 /** Magic number, independent blocks of up to 64 KiB, a checksum of the content. Then comes the length of the block. */

@@ -1,14 +1,33 @@
 // A catalog: the state of the cluster at the end of a round, and where the pages of each database are.
 
-import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Catalog, StoredDatabase } from '@quorumlite/client'
-import { unknownFormat, type TokenState } from '@quorumlite/wire'
+import {
+  ACCESS_RECORDS_MAX,
+  ACCESS_ROLES,
+  ALL_DATABASES,
+  DATABASE_PAGES_MAX,
+  DATABASES_MAX,
+  type Grant,
+  type PrincipalState,
+  type TokenState,
+} from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment, RestorableRange } from '../api/results.ts'
+import { LOCK_PAGE } from '../ltx/ltx-format.ts'
 import { readBytes } from '../stores/object-store.ts'
-import type { CatalogName, Layout } from './layout.ts'
-
-export const ARCHIVE_FORMAT = 1
+import {
+  CHECKSUM,
+  COUNT,
+  DATABASE_FIELDS,
+  decodeDocument,
+  encodeDocument,
+  MOMENT,
+  NAME,
+  PAGE_COUNT,
+  TIME,
+} from './json-document.ts'
+import { TIME_MS_MAX, type CatalogName, type Layout } from './layout.ts'
+import { array, integer, object, oneOf, optional, refine, text, type Shape } from './shape.ts'
 
 export interface ArchiveCatalog
   extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals'> {
@@ -68,27 +87,114 @@ export interface Lifetime {
 }
 
 export function encodeCatalog(layout: Layout, catalog: ArchiveCatalog): Uint8Array {
-  return gzipSync(
-    JSON.stringify({ format: ARCHIVE_FORMAT, key: layout.catalog(catalog), ...catalog }),
-  )
+  return encodeDocument(layout.catalog(catalog), catalog)
 }
 
 /** @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION */
 export async function readCatalog(layout: Layout, name: CatalogName): Promise<ArchiveCatalog> {
   const key = layout.catalog(name)
-  return decodeJson<ArchiveCatalog>(key, await readBytes(layout.store, key))
+  const catalog = decodeDocument(key, await readBytes(layout.store, key), CATALOG)
+  if (layout.catalog(catalog) !== key) throw damaged(key, 'is altered: it does not match its name')
+  return catalog
 }
 
-/** Catalogs and tables of contents state their format and their key, so that one in the place of another is noticed. */
-export function decodeJson<Content>(key: string, bytes: Uint8Array): Content {
-  let parsed: { format: number; key: string }
-  try {
-    parsed = { ...(JSON.parse(gunzipSync(bytes).toString()) as typeof parsed) }
-  } catch (cause) {
-    throw damaged(key, `is truncated or altered: ${(cause as Error).message}`, cause)
-  }
-  const { format, key: ownKey, ...content } = parsed
-  if (format > ARCHIVE_FORMAT) throw unknownFormat(key, format, ARCHIVE_FORMAT)
-  if (ownKey !== key) throw damaged(key, 'has the content of another object')
-  return content as Content
+/** Several times what a writer keeps of ranges, dropped databases and steps of the clock. */
+const LISTED_MAX = 100_000
+const NAME_FIELDS = { index: COUNT, timeMs: TIME, generation: integer(1) }
+const VERIFIER = text(/^[\da-f]{64}$/)
+const UINT32 = integer(0, 2 ** 32 - 1)
+
+const HOLE = refine(array(integer(1, DATABASE_PAGES_MAX), 2), 'is no pair', (it) => it.length === 2)
+
+const BASE = refine(
+  object<Base>({
+    sequence: COUNT,
+    pageCount: PAGE_COUNT,
+    checksum: CHECKSUM,
+    index: COUNT,
+    segment: COUNT,
+    holes: array(HOLE as Shape<[number, number]>, DATABASE_PAGES_MAX),
+    // The 4096 bytes of a page.
+    lockPage: optional(text(/^[\w+/]{5462}==$/)),
+    snapshotTxid: integer(1),
+    snapshotBytes: COUNT,
+    increments: COUNT,
+    incrementBytes: COUNT,
+  }),
+  'has pages or files beyond its end',
+  ({ holes, pageCount, lockPage, snapshotTxid, sequence }) =>
+    holes.every(([pgno, count], i) => pgno + count <= (holes[i + 1]?.[0] ?? pageCount + 1)) &&
+    (lockPage === undefined || pageCount >= LOCK_PAGE) &&
+    snapshotTxid <= sequence + 1,
+)
+
+const PRINCIPAL = object<PrincipalState>({
+  id: COUNT,
+  name: NAME,
+  grants: array(
+    object<Grant>({
+      database: (name) => (name === ALL_DATABASES ? ALL_DATABASES : NAME(name)),
+      role: oneOf(ACCESS_ROLES),
+    }),
+    ACCESS_RECORDS_MAX,
+  ),
+})
+
+const TOKEN = object<ArchiveCatalog['tokens'][number]>({
+  id: text(/^[\w-]{1,64}$/),
+  principal: NAME,
+  createdAtMs: integer(0, TIME_MS_MAX),
+  expiresAtMs: COUNT,
+  storedKey: VERIFIER,
+  serverKey: VERIFIER,
+  claimedBy: optional(text(/^\w{0,128}$/)),
+})
+
+const CATALOG = refine(
+  object<ArchiveCatalog>({
+    ...NAME_FIELDS,
+    parent: optional(object<CatalogName>(NAME_FIELDS)),
+    segment: COUNT,
+    databases: withUnique(
+      'id',
+      array(
+        object<CatalogEntry>({ ...DATABASE_FIELDS, created: MOMENT, base: BASE }),
+        2 * DATABASES_MAX,
+      ),
+    ),
+    lastDatabaseId: COUNT,
+    databasePagesMax: UINT32,
+    policy: optional(
+      object<NonNullable<Catalog['policy']>>({
+        voters: UINT32,
+        standbys: UINT32,
+        replaceAfterMs: COUNT,
+      }),
+    ),
+    principals: withUnique('name', array(PRINCIPAL, ACCESS_RECORDS_MAX)),
+    tokens: withUnique('id', array(TOKEN, ACCESS_RECORDS_MAX)),
+    ranges: refine(
+      array(object<RestorableRange>({ from: MOMENT, to: MOMENT }), LISTED_MAX),
+      'is empty',
+      (ranges) => ranges.length > 0,
+    ),
+    dropped: array(
+      object<Lifetime>({
+        id: integer(1),
+        name: NAME,
+        pageCount: PAGE_COUNT,
+        created: MOMENT,
+        last: optional(MOMENT),
+      }),
+      LISTED_MAX,
+    ),
+    clockSteps: array(object<ClockStep>({ before: MOMENT, after: MOMENT }), LISTED_MAX),
+  }),
+  'refers to the log after its own index',
+  ({ index, segment }) => segment <= index,
+)
+
+function withUnique<Item>(field: keyof Item & string, items: Shape<Item[]>): Shape<Item[]> {
+  const isUnique = (all: Item[]): boolean => new Set(all.map((it) => it[field])).size === all.length
+  return refine(items, `has two items with the same ${field}`, isUnique)
 }

@@ -1,7 +1,8 @@
 // The names of the objects of one timeline. Numbers have 16 hex digits, so that names sort as they do.
 
 import type { ArchivedState, Moment } from '../api/results.ts'
-import type { ObjectStore } from '../stores/object-store.ts'
+import { isAuthentic, type ObjectStore } from '../stores/object-store.ts'
+import { collect, mapAhead } from '../waiting.ts'
 
 export interface CatalogName extends Moment {
   /** One more than that of the catalog which its writer started from. */
@@ -35,6 +36,10 @@ interface Identified {
 /** A cluster has one Raft group for now. */
 export const GROUP = 1
 export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}$/
+/** Each node leaves its name here, so that the archiver can tell whether all share the store. */
+export const NODES_FOLDER = 'nodes/'
+/** The last time that a Date can have. */
+export const TIME_MS_MAX = 8.64e15
 /** Litestream's folders for increments and snapshots. */
 const LEVELS = { directory: ['ltx/0/', 'ltx/9/'], s3: ['0000/', '0009/'] } as const
 const HEX = '([0-9a-f]{16})'
@@ -101,14 +106,39 @@ export class Layout {
     }
   }
 
+  /**
+   * For a writer, which continues from the last catalog. In an encrypted archive the first and the
+   * last catalog are authentic; authenticating all would take too long after a failover.
+   */
   async listCatalogs(fromIndex = 0): Promise<CatalogListing> {
+    const listing = await this.listUncheckedCatalogs(fromIndex)
+    const { catalogs } = listing
+    const isForged = async (name: CatalogName | undefined): Promise<boolean> =>
+      name !== undefined && !(await isAuthentic(this.store, this.catalog(name)))
+    while (await isForged(catalogs.at(-1))) catalogs.pop()
+    while (await isForged(catalogs[0])) catalogs.shift()
+    return listing
+  }
+
+  /** For retention, whose decisions depend on every name. In an encrypted archive all are authentic. */
+  async listAuthenticCatalogs(): Promise<CatalogListing> {
+    const listing = await this.listUncheckedCatalogs()
+    if (!this.store.authenticate) return listing
+    return {
+      catalogs: await this.#onlyAuthentic(listing.catalogs, (name) => this.catalog(name)),
+      idleMarks: await this.#onlyAuthentic(listing.idleMarks, (mark) => this.idleMark(mark)),
+    }
+  }
+
+  /** For a reader, which must not overlook a damaged catalog. Any of these names may be forged. */
+  async listUncheckedCatalogs(fromIndex = 0): Promise<CatalogListing> {
     const listing: CatalogListing = { catalogs: [], idleMarks: [] }
     for await (const name of this.store.list(this.#catalog, hex(fromIndex))) {
       const [index, timeMs = 0, generation] = [
         ...numbersOf(CATALOG, name),
         ...numbersOf(IDLE_MARK, name),
       ]
-      if (index === undefined) continue
+      if (index === undefined || timeMs >= TIME_MS_MAX) continue
       if (generation === undefined) listing.idleMarks.push({ index, timeMs })
       else listing.catalogs.push({ index, timeMs, generation })
     }
@@ -143,6 +173,22 @@ export class Layout {
     }
     return files
   }
+
+  async #onlyAuthentic<Name>(names: Name[], keyOf: (name: Name) => string): Promise<Name[]> {
+    const check = (name: Name): Promise<boolean> => isAuthentic(this.store, keyOf(name))
+    const verdicts = await collect(mapAhead(names, this.store.concurrency, check))
+    return names.filter((_, i) => verdicts[i])
+  }
+}
+
+/** The name that an object of either kind of store has in a directory, where Litestream looks for it. */
+export function keyInDirectory(key: string): string {
+  return key.replace(/(?<=~\d+\/)000([09])\//, 'ltx/$1/')
+}
+
+/** The index after which the segment with this key begins. */
+export function startOfSegment(key: string): number | undefined {
+  return numbersOf(SEGMENT, key.slice(key.lastIndexOf('/') + 1))[0]
 }
 
 export function timelineIdOf(clusterId: Uint8Array, timelineId: Uint8Array): string {
@@ -153,6 +199,8 @@ function hex(number: number): string {
   return number.toString(16).padStart(16, '0')
 }
 
+/** Empty unless a writer could have made the name: a larger number would not lead back to it. */
 function numbersOf(pattern: RegExp, name: string): number[] {
-  return (pattern.exec(name)?.slice(1) ?? []).map((digits) => Number.parseInt(digits, 16))
+  const numbers = (pattern.exec(name)?.slice(1) ?? []).map((digits) => Number.parseInt(digits, 16))
+  return numbers.every(Number.isSafeInteger) ? numbers : []
 }

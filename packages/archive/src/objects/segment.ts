@@ -3,10 +3,24 @@
 
 import { crc32, gunzipSync, gzipSync } from 'node:zlib'
 import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
+import { PAGE_BYTES, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
+import { refuseEncrypted } from '../encryption/key-errors.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
-import { ARCHIVE_FORMAT, decodeJson, type ClockStep } from './catalog.ts'
+import type { ClockStep } from './catalog.ts'
+import { isValidCommit } from './encoded-commit.ts'
+import {
+  COUNT,
+  DATABASE_FIELDS,
+  decodeDocument,
+  encodeDocument,
+  JSON_BYTES_MAX,
+  MOMENT,
+  TIME,
+} from './json-document.ts'
+import { startOfSegment, TIME_MS_MAX } from './layout.ts'
+import { array, boolean, integer, object, oneOf, optional, refine, type Shape } from './shape.ts'
 
 /** What has happened to a database, other than a commit. */
 export type LogEvent = Moment &
@@ -67,6 +81,10 @@ const RECORD_HEADER_BYTES = 16
 const FIRST_READ_BYTES = 32 << 10
 /** Compressed without a pause. A section consists of several gzip members if it is longer. */
 const MEMBER_BYTES = 256 << 10
+/** A writer ends a segment after 16 MiB, so only its last commit can be of the largest size. */
+const BODY_BYTES_MAX = TRANSACTION_BYTES_MAX + (20 << 20)
+/** A writer counts 256 bytes for each change, so it puts at most 65,536 into a segment. */
+const CHANGES_MAX = 1 << 17
 
 /** `pause` is called between pieces of the work. */
 export async function encodeSegment(
@@ -96,29 +114,40 @@ export async function encodeSegment(
   }
   const events = changes.flatMap(toLogEvent)
   const contents: Contents = { ...range, events, times: timesOf(range.after, changes), sections }
-  const table = gzipSync(JSON.stringify({ format: ARCHIVE_FORMAT, key, ...contents }))
+  const table = encodeDocument(key, contents)
   const header = Buffer.alloc(HEADER_BYTES, MAGIC)
   header.writeUInt32LE(table.length, 4)
   header.writeUInt32LE(crc32(table), 8)
   return { bytes: Buffer.concat([header, table, ...body]), contents }
 }
 
-/** Reads only the table of contents, unless the caller has the whole object. @throws ArchiveError ARCHIVE_DAMAGED */
+/** Reads only the table of contents, unless the caller has read that. @throws ArchiveError ARCHIVE_DAMAGED */
 export async function readSegment(
   store: ObjectStore,
   key: string,
-  whole?: Buffer,
+  start?: Buffer,
 ): Promise<Segment> {
-  let head = whole ?? (await readBytes(store, key, { offset: 0, length: FIRST_READ_BYTES }))
+  let head = start ?? (await readBytes(store, key, { offset: 0, length: FIRST_READ_BYTES }))
   if (head.length < HEADER_BYTES) throw damaged(key, 'is truncated')
+  refuseEncrypted(key, head)
   if (head.toString('latin1', 0, 4) !== MAGIC) throw damaged(key, 'is not a segment')
   const bodyOffset = HEADER_BYTES + head.readUInt32LE(4)
+  if (bodyOffset > JSON_BYTES_MAX)
+    throw damaged(key, 'is altered: its table of contents is too long')
   if (bodyOffset > head.length)
     head = await readBytes(store, key, { offset: 0, length: bodyOffset })
   if (bodyOffset > head.length) throw damaged(key, 'is truncated')
   const table = head.subarray(HEADER_BYTES, bodyOffset)
   if (crc32(table) !== head.readUInt32LE(8)) throw damaged(key, 'does not match its checksum')
-  return { ...decodeJson<Contents>(key, table), key, bodyOffset }
+  const contents = decodeDocument(key, table, CONTENTS)
+  if (contents.after.index !== startOfSegment(key))
+    throw damaged(key, 'is altered: it does not match its name')
+  return { ...contents, key, bodyOffset }
+}
+
+/** The length of the object, by its table of contents. */
+export function lengthOf(segment: Segment): number {
+  return segment.bodyOffset + bodyBytesOf(segment)
 }
 
 export function* sectionsOf(segment: Segment): Generator<Section> {
@@ -136,15 +165,25 @@ export function checkSection({ segment, length, crc }: Section, bytes: Uint8Arra
   if (crc32(bytes) !== crc) throw damaged(segment.key, 'does not match its checksum')
 }
 
-/** The bytes have been checked. */
-export function* decodeSection(bytes: Uint8Array): Generator<SectionRecord> {
-  const plain = gunzipSync(bytes, { chunkSize: Math.min(1024 + 4 * bytes.length, 1 << 20) })
+/** The bytes have passed `checkSection`. @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION */
+export function decodeSection({ segment }: Section, bytes: Uint8Array): SectionRecord[] {
+  const { key, after, through } = segment
+  const plain = uncompress(key, bytes)
+  const records: SectionRecord[] = []
   for (let at = 0; at < plain.length;) {
-    const end = at + RECORD_HEADER_BYTES + plain.readUInt32LE(at + 12)
-    const data = plain.subarray(at + RECORD_HEADER_BYTES, end)
-    yield { index: plain.readUIntLE(at, 6), sequence: plain.readUIntLE(at + 6, 6), data }
+    const start = at + RECORD_HEADER_BYTES
+    const end = start > plain.length ? Infinity : start + plain.readUInt32LE(at + 12)
+    if (end > plain.length || records.length === CHANGES_MAX)
+      throw damaged(key, 'is altered: a section does not consist of records')
+    const [index, sequence] = [plain.readUIntLE(at, 6), plain.readUIntLE(at + 6, 6)]
+    const data = plain.subarray(start, end)
+    const isInOrder = index > (records.at(-1) ?? after).index && index <= through.index
+    if (!isInOrder || !(sequence === 0 ? data.length === PAGE_BYTES : isValidCommit(data)))
+      throw damaged(key, 'is altered: a section has an invalid commit')
+    records.push({ index, sequence, data })
     at = end
   }
+  return records
 }
 
 /** The states after the last change of each millisecond, and at the end. */
@@ -221,3 +260,70 @@ function compress(bytes: Uint8Array): Buffer {
   const sizes = isShort ? { windowBits: 12, memLevel: 5 } : {}
   return gzipSync(bytes, { level: 1, chunkSize: bytes.length + 256, ...sizes })
 }
+
+function uncompress(key: string, bytes: Uint8Array): Buffer {
+  const chunkSize = Math.min(1024 + 4 * bytes.length, 1 << 20)
+  try {
+    return gunzipSync(bytes, { chunkSize, maxOutputLength: BODY_BYTES_MAX })
+  } catch (cause) {
+    throw damaged(key, `has an altered section: ${(cause as Error).message}`, cause)
+  }
+}
+
+function bodyBytesOf({ sections }: Contents): number {
+  return sections.reduce((sum, number, at) => (at % 3 === 1 ? sum + number : sum), 0)
+}
+
+const DATABASE = object<StoredDatabase>(DATABASE_FIELDS)
+const DRAFT = object<StoredDatabase>({ ...DATABASE_FIELDS, name: oneOf(['']), draftOf: integer(1) })
+
+const EVENT = refine(
+  object<
+    Moment & {
+      kind: LogEvent['kind']
+      database?: StoredDatabase | undefined
+      sourceId?: number | undefined
+    }
+  >({
+    kind: oneOf(['created', 'dropped', 'copied', 'adopted', 'settings']),
+    index: COUNT,
+    timeMs: TIME,
+    database: optional((it) => ('draftOf' in Object(it) ? DRAFT(it) : DATABASE(it))),
+    sourceId: optional(integer(1)),
+  }),
+  'lacks a field of its kind, or has one of another kind',
+  ({ kind, database, sourceId }) =>
+    (kind === 'settings' || database !== undefined) &&
+    (kind === 'copied' || kind === 'adopted') === (sourceId !== undefined),
+) as Shape<LogEvent>
+
+const CONTENTS = refine(
+  object<Contents>({
+    after: MOMENT,
+    through: MOMENT,
+    isGap: boolean,
+    events: array(EVENT, CHANGES_MAX),
+    times: array(TIME, 2 * CHANGES_MAX),
+    sections: array(COUNT, 3 * CHANGES_MAX),
+  }),
+  'has changes outside of its range, or sections that are too long',
+  (contents) => {
+    const { after, through, events, times, sections } = contents
+    const ascends = (moments: readonly Moment[]): boolean =>
+      moments.every(
+        ({ index, timeMs }, i) =>
+          Number.isInteger(index) &&
+          index > (moments[i - 1] ?? after).index &&
+          index <= through.index &&
+          Math.abs(timeMs) < TIME_MS_MAX,
+      )
+    return (
+      after.index < through.index &&
+      times.length % 2 === 0 &&
+      sections.length % 3 === 0 &&
+      bodyBytesOf(contents) <= BODY_BYTES_MAX &&
+      ascends(events) &&
+      ascends([...momentsOf(contents)])
+    )
+  },
+)

@@ -1,7 +1,7 @@
 // Times follow the order of the log, unless a leader had a wrong clock. The log then has a step back,
 // and often a jump of at least that size before or after it.
 
-import { ArchiveError, unlessDamaged } from '../api/archive-error.ts'
+import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { ClockStep } from '../objects/catalog.ts'
@@ -32,6 +32,7 @@ export async function locateTime(
   const found: { target: Target; moment: Moment }[] = []
   const jumps: { from: Moment; to: Moment }[] = []
   let failing: Target = { timeMs }
+  let damage: ArchiveError | undefined
   for (const run of runs) {
     const within = { first: run.begin?.after.index ?? 0, last: run.end?.before.index ?? Infinity }
     const target = { timeMs, within }
@@ -39,6 +40,8 @@ export async function locateTime(
     const reached = name && (await PastState.towards(reader, name, target).catch(unlessDamaged))
     if (!reached || reached.obstacle) {
       failing = target
+      const obstacle = name && (reached?.obstacle ?? reader.damage.get(reader.layout.catalog(name)))
+      if (isDamage(obstacle)) damage = obstacle
       continue
     }
     const { moment, next } = reached.state
@@ -47,6 +50,8 @@ export async function locateTime(
     else found.push({ target, moment })
   }
   if (found.length === 0 && jumps.length === 0) return failing
+  // A damaged or forged object must not hide that the log has the time twice.
+  if (damage) throw damage
   const pauses = jumps.filter(({ from, to }) => to.timeMs - from.timeMs <= PAUSE_MS_MAX)
   if (found.length === 1 && pauses.length === 0) return found[0]!.target
   const passed = [...found.map(({ moment }) => moment), ...pauses.map(({ from }) => from)]

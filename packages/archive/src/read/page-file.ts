@@ -1,15 +1,14 @@
 import { closeSync, fsync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
 import { promisify } from 'node:util'
 import type { Page } from '@quorumlite/client'
-import { PAGE_BYTES, unknownFormat } from '@quorumlite/wire'
+import { PAGE_BYTES } from '@quorumlite/wire'
 import type { LtxPage } from '../ltx/ltx-encoder.ts'
 import { hashPage } from '../ltx/page-hash.ts'
+import { COMMIT_HEADER, PAGE_RECORD } from '../objects/encoded-commit.ts'
 
-/** Offsets in an encoded commit: "Commits" in docs/formats.md. */
-export const COMMIT_HEADER = { pageCount: 4, checksumAfter: 24, bytes: 32 } as const
-const COMMIT_FORMAT = 1
-const RECORD_HEADER_BYTES = 8
-const [RAW, GONE] = [1, 3]
+const { raw: RAW, gone: GONE, headerBytes: RECORD_HEADER_BYTES } = PAGE_RECORD
+/** Where page 1 has the size of the database in pages: https://sqlite.org/fileformat2.html#in_header_database_size */
+const HEADER_SIZE_OFFSET = 28
 /** Most commits change the same few pages. */
 const CACHED_PAGES_MAX = 2_048
 const BATCH_PAGES = 256
@@ -26,6 +25,8 @@ export class PageFile implements Disposable {
   /** A bit for each page that is not a hole. */
   #present = new Uint8Array(1024)
   #pageCount = 0
+  /** The batches in which a page was written. The others are zeros, and are not read. */
+  readonly #written = new Set<number>()
 
   /** Creates the file, or empties it. Only its owner may read it. */
   constructor(path: string) {
@@ -39,10 +40,11 @@ export class PageFile implements Disposable {
   /** New pages are holes. */
   resize(pageCount: number): void {
     if (pageCount < this.#pageCount) {
-      for (let pgno = pageCount + 1; pgno <= this.#pageCount; pgno++) {
-        this.#mark(pgno, false)
-        this.#dirty.delete(pgno)
-      }
+      const nextByte = (pageCount >>> 3) + 1
+      for (let pgno = pageCount + 1; pgno < 8 * nextByte; pgno++) this.#mark(pgno, false)
+      this.#present.fill(0, nextByte, (this.#pageCount >>> 3) + 1)
+      for (const pgno of this.#dirty.keys()) if (pgno > pageCount) this.#dirty.delete(pgno)
+      if (pageCount === 0) this.#written.clear()
       ftruncateSync(this.#fd, pageCount * PAGE_BYTES)
     }
     this.#pageCount = pageCount
@@ -67,8 +69,8 @@ export class PageFile implements Disposable {
       for (let pgno = start; pgno < start + count; pgno++) this.#mark(pgno, false)
   }
 
+  /** The commit has passed `isValidCommit`. */
   applyCommit(commit: Buffer): void {
-    if (commit[0] !== COMMIT_FORMAT) throw unknownFormat('a commit', commit[0]!, COMMIT_FORMAT)
     this.resize(commit.readUInt32LE(COMMIT_HEADER.pageCount))
     for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
       const [pgno, kind] = [commit.readUInt32LE(at), commit.readUInt16LE(at + 4)]
@@ -83,29 +85,39 @@ export class PageFile implements Disposable {
     }
   }
 
-  /** Writes the cache, and gives the file its size. */
-  flush(): void {
-    for (const [pgno, page] of this.#dirty) this.#writeAt(pgno, page)
-    this.#dirty.clear()
-    ftruncateSync(this.#fd, this.#pageCount * PAGE_BYTES)
+  /**
+   * Holes are pages that SQLite has allocated and never written, so they are within the size that
+   * page 1 states. A forged size would otherwise make a file of a terabyte from a few bytes.
+   */
+  hasPlausibleSize(): boolean {
+    this.#flush()
+    const size = Buffer.alloc(4)
+    readSync(this.#fd, size, 0, size.length, HEADER_SIZE_OFFSET)
+    return this.#pageCount <= size.readUInt32BE() + this.#written.size * BATCH_PAGES
   }
 
-  /** After `flush`: the XOR of the hashes of the pages in the file. Undefined if a hole is not zeros. */
+  /** Completes the file, and returns the XOR of the hashes of its pages. Undefined if a hole is not zeros. */
   async checksum(onPages: (count: number) => void): Promise<bigint | undefined> {
+    this.#flush()
+    ftruncateSync(this.#fd, this.#pageCount * PAGE_BYTES)
     let sum = 0n
-    for (let first = 1; first <= this.#pageCount; first += BATCH_PAGES) {
+    let done = 0
+    for (const first of this.#writtenBatches()) {
       for (const { pgno, data } of await this.#readBatch(first, this.#run)) {
         if (this.#has(pgno)) sum ^= await hashPage(pgno, data)
         else if (!ZEROS.equals(data)) return undefined
       }
-      onPages(Math.min(BATCH_PAGES, this.#pageCount - first + 1))
+      const end = Math.min(first - 1 + BATCH_PAGES, this.#pageCount)
+      onPages(end - done)
+      done = end
     }
+    if (done < this.#pageCount) onPages(this.#pageCount - done)
     return sum
   }
 
-  /** After `flush`: all but the holes. */
+  /** After `checksum`: all but the holes. */
   async *pages(): AsyncGenerator<Page[]> {
-    for (let first = 1; first <= this.#pageCount; first += BATCH_PAGES) {
+    for (const first of this.#writtenBatches()) {
       const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
       const pages: Page[] = []
       for (const page of await this.#readBatch(first, Buffer.allocUnsafe(count * PAGE_BYTES))) {
@@ -131,6 +143,17 @@ export class PageFile implements Disposable {
     closeSync(this.#fd)
   }
 
+  #flush(): void {
+    for (const [pgno, page] of this.#dirty) this.#writeAt(pgno, page)
+    this.#dirty.clear()
+  }
+
+  /** The first page of each, ascending. */
+  #writtenBatches(): number[] {
+    const firsts = [...this.#written].map((batch) => batch * BATCH_PAGES + 1)
+    return firsts.filter((first) => first <= this.#pageCount).toSorted((a, b) => a - b)
+  }
+
   async #readBatch(first: number, buffer: Buffer): Promise<LtxPage[]> {
     const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
     const [length, position] = [count * PAGE_BYTES, (first - 1) * PAGE_BYTES]
@@ -143,7 +166,7 @@ export class PageFile implements Disposable {
   }
 
   #load(pgno: number, needsContent: boolean): Buffer {
-    if (this.#dirty.size >= CACHED_PAGES_MAX) this.flush()
+    if (this.#dirty.size >= CACHED_PAGES_MAX) this.#flush()
     const page = Buffer.alloc(PAGE_BYTES)
     if (needsContent && this.#has(pgno))
       readSync(this.#fd, page, 0, PAGE_BYTES, (pgno - 1) * PAGE_BYTES)
@@ -151,7 +174,10 @@ export class PageFile implements Disposable {
     return page
   }
 
+  /** Writes at most a batch of pages. */
   #writeAt(pgno: number, bytes: Buffer): void {
+    for (const each of [pgno, pgno + bytes.length / PAGE_BYTES - 1])
+      this.#written.add(Math.floor((each - 1) / BATCH_PAGES))
     for (let at = 0; at < bytes.length;)
       at += writeSync(this.#fd, bytes, at, bytes.length - at, (pgno - 1) * PAGE_BYTES + at)
   }

@@ -4,10 +4,10 @@ import { ArchiveError, isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { ArchiveCatalog, CatalogEntry, ClockStep } from '../objects/catalog.ts'
+import { COMMIT_HEADER } from '../objects/encoded-commit.ts'
 import type { CatalogName, LtxFile } from '../objects/layout.ts'
-import { clockStepsOf, decodeSection, momentsOf, sectionsOf } from '../objects/segment.ts'
+import { clockStepsOf, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
-import { COMMIT_HEADER } from './page-file.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 /** An index, a time, or with neither the latest state. */
@@ -29,6 +29,8 @@ export interface RestorePlan {
   readonly root: CatalogEntry | undefined
   readonly files: readonly LtxFile[]
   readonly steps: readonly Step[]
+  /** The catalog that the plan starts from. */
+  readonly catalogKey: string
 }
 
 /** The records of a section that have an index in this range. */
@@ -87,9 +89,11 @@ export class PastState {
       }
       const isLatest = target.index === undefined && target.timeMs === undefined
       if (isLatest && gap) reader.checkCatalogAfter(gap)
-      const isSeen = (target.timeMs ?? Infinity) <= reader.lastSeen(moment).timeMs
-      if (!(isPassed || isLatest || isSeen || target.index === moment.index))
-        obstacle = gap ? lacksCommits(gap) : endsAt(reader.lastSeen(moment))
+      if (!(isPassed || isLatest || target.index === moment.index)) {
+        const seen = await reader.lastSeen(moment)
+        if ((target.timeMs ?? Infinity) > seen.timeMs)
+          obstacle = gap ? lacksCommits(gap) : endsAt(seen)
+      }
     } catch (error) {
       if (!isDamage(error)) throw error
       obstacle = error
@@ -148,7 +152,7 @@ export class PastState {
   async describe(id: number): Promise<StoredDatabase> {
     const known = this.databases.get(id)!
     for (const step of this.#index.steps(id, this.catalog.index, this.moment.index).toReversed()) {
-      const records = [...decodeSection(await this.#reader.section(step.section))]
+      const records = await this.#reader.records(step.section)
       const last = records.findLast(({ index }) => index <= step.through)
       if (!last) continue
       if (last.sequence <= known.sequence) break
@@ -185,12 +189,14 @@ export class PastState {
       if (!origin) root = entry
       if (!origin || !('sourceId' in origin)) break
       id = origin.sourceId
-      through = origin.index
+      // The source did not change at that index. Leaving it out ends a cycle of forged copies.
+      through = origin.index - 1
     }
     const steps = parts.flat()
     for (const { section } of steps) await this.#reader.checked(section.segment.key, async () => {})
     const files = root ? await this.#reader.files(root) : []
-    return { database: await this.describe(databaseId), root, files, steps }
+    const catalogKey = this.#reader.layout.catalog(this.catalog)
+    return { database: await this.describe(databaseId), root, files, steps, catalogKey }
   }
 
   /** Only a database that is behind the catalog, or adopts a draft, needs the log before it. */

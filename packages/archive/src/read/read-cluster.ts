@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { Page, StoredDatabase } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
 import { PAGE_BYTES, QuorumliteError, type PrincipalState } from '@quorumlite/wire'
+import { damaged } from '../api/archive-error.ts'
 import type { ReadClusterOptions } from '../api/options.ts'
 import type { ArchivedCluster } from '../api/results.ts'
 import { DirectoryStore } from '../stores/directory-store.ts'
@@ -103,7 +104,12 @@ async function describeAll(
   if (store.kind !== 'directory')
     await collect(mapAhead(shared, store.concurrency, (it) => reader.copySegment(it, scratch)))
   const databases = await collect(mapAhead(ids, store.concurrency, (id) => state.describe(id)))
-  return { state, databases: databases.filter(({ provisional }) => !provisional) }
+  const visible = databases.filter(({ provisional }) => !provisional)
+  if (new Set(visible.map(({ name }) => name)).size < visible.length) {
+    const problem = 'or a segment after it is altered: two databases have the same name'
+    throw reader.note(damaged(reader.layout.catalog(state.catalog), problem))
+  }
+  return { state, databases: visible }
 }
 
 /** A drop revokes the grants for its name, so that they do not apply to a later database. */

@@ -7,7 +7,6 @@ import { LOCK_PAGE } from '../ltx/ltx-format.ts'
 import { toChecksum } from '../ltx/page-hash.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
 import type { LtxFile } from '../objects/layout.ts'
-import { decodeSection } from '../objects/segment.ts'
 import { checkSignal, mapAhead, nextTurn } from '../waiting.ts'
 import type { PageFile } from './page-file.ts'
 import type { RestorePlan, Step } from './past-state.ts'
@@ -23,7 +22,7 @@ const AHEAD_BYTES_MAX = 1 << 20
 /** Writes the LTX files and the commits of a plan into `file`, and verifies the result. @throws ArchiveError ARCHIVE_DAMAGED */
 export async function runPlan(
   reader: TimelineReader,
-  { database, root, files, steps }: RestorePlan,
+  { database, root, files, steps, catalogKey }: RestorePlan,
   file: PageFile,
   { onProgress, signal, clock }: RunOptions,
 ): Promise<void> {
@@ -46,9 +45,7 @@ export async function runPlan(
       advanceTo(Math.min(work + bytes, baseBytes)),
     )
   for await (const [{ section, after, through }, bytes] of readSteps(reader, steps)) {
-    for (const { index, sequence, data } of decodeSection(
-      bytes ?? (await reader.section(section)),
-    )) {
+    for (const { index, sequence, data } of await reader.records(section, bytes)) {
       if (index <= after || index > through) continue
       if (sequence > 0) file.applyCommit(data)
       else {
@@ -59,9 +56,10 @@ export async function runPlan(
     advanceTo(Math.max(work, baseBytes) + section.length)
     await nextTurn(clock)
   }
-  file.flush()
   let verified = 0
-  const sum = await file.checksum((count) => report('verifying', (verified += count * PAGE_BYTES)))
+  const sum = file.hasPlausibleSize()
+    ? await file.checksum((count) => report('verifying', (verified += count * PAGE_BYTES)))
+    : undefined
   if (
     sum !== undefined &&
     toChecksum(sum) === database.checksum &&
@@ -69,7 +67,7 @@ export async function runPlan(
   )
     return
   // Each object matches its own checksum, so it is not known which one is wrong.
-  const suspect = files.at(-1)?.key ?? steps.at(-1)!.section.segment.key
+  const suspect = files.at(-1)?.key ?? steps.at(-1)?.section.segment.key ?? catalogKey
   const problem = `or an object near it has wrong pages: '${database.name}' does not match its checksum`
   throw reader.note(damaged(suspect, problem))
 }
@@ -87,15 +85,20 @@ async function writeBase(
     await reader.checked(ltx.key, () => begin(store.read(ltx.key))),
   ]
   file.resize(base.pageCount)
+  let pageCount = 0
   for await (const [ltx, chunks] of mapAhead(files, store.concurrency, open)) {
     await reader.checked(ltx.key, async () => {
       for await (const pages of decodeLtx(ltx, id, chunks)) {
         // A page that was cut off and added again is in a later file, or a hole there.
         file.write(pages.filter(({ pgno }) => pgno <= base.pageCount))
+        pageCount += pages.length
         onBytes(pages.length * PAGE_BYTES)
       }
     })
   }
+  // The files have every page but the lock page, also the holes.
+  if (pageCount < base.pageCount - 1)
+    throw reader.note(damaged(files.at(-1)!.key, 'or its catalog is altered: pages are missing'))
   if (base.lockPage) file.write([{ pgno: LOCK_PAGE, data: Buffer.from(base.lockPage, 'base64') }])
   file.setHoles(base.holes)
 }

@@ -1,10 +1,18 @@
-import { damaged, isDamage, type ArchiveError } from '../api/archive-error.ts'
+import { ArchiveError, damaged, isDamage, isMissing } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ArchiveCatalog, type CatalogEntry } from '../objects/catalog.ts'
 import type { CatalogListing, CatalogName, Layout, LtxFile } from '../objects/layout.ts'
-import { checkSection, readSegment, type Section, type Segment } from '../objects/segment.ts'
+import {
+  checkSection,
+  decodeSection,
+  lengthOf,
+  readSegment,
+  type Section,
+  type SectionRecord,
+  type Segment,
+} from '../objects/segment.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
-import { mapAhead } from '../waiting.ts'
+import { collect, mapAhead } from '../waiting.ts'
 
 /** Reads the objects of one timeline for one call, and remembers which are damaged. */
 export class TimelineReader {
@@ -16,8 +24,28 @@ export class TimelineReader {
   readonly #segments = new Map<number, Promise<Segment>>()
   readonly #copies = new Map<Segment, ObjectStore>()
 
+  /**
+   * The name of the first catalog orders the timelines, so it is authenticated. A forged name among
+   * the later ones is noticed when a restore reads it.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED if the timeline has catalogs, and none is authentic
+   */
   static async open(layout: Layout): Promise<TimelineReader> {
-    return new TimelineReader(layout, await layout.listCatalogs())
+    const listing = await layout.listUncheckedCatalogs()
+    const { catalogs } = listing
+    const reader = new TimelineReader(layout, listing)
+    while (catalogs[0] && !(await reader.#isAuthentic(layout.catalog(catalogs[0]))))
+      catalogs.shift()
+    const [damage] = reader.damage.values()
+    if (catalogs.length > 0 || !damage) return reader
+    throw new ArchiveError(
+      'ARCHIVE_DAMAGED',
+      `${damage.message}, and its timeline has no authentic catalog`,
+      {
+        objects: [...reader.damage.keys()],
+        hint: `Bring the catalogs back, or delete the folder ${layout.id} if no archiver has written it. The option 'timeline' (--timeline) chooses another timeline.`,
+      },
+    )
   }
 
   private constructor(layout: Layout, { catalogs, idleMarks }: CatalogListing) {
@@ -32,9 +60,29 @@ export class TimelineReader {
   }
 
   /** The last time at which the cluster is known to have had this state. */
-  lastSeen({ index, timeMs }: Moment): Moment {
-    const mark = this.#idleMarks.findLast((each) => each.index === index)
-    return { index, timeMs: Math.max(timeMs, mark?.timeMs ?? 0) }
+  async lastSeen({ index, timeMs }: Moment): Promise<Moment> {
+    const marks = this.#idleMarks.filter((each) => each.index === index && each.timeMs > timeMs)
+    for (const mark of marks.toReversed())
+      if (await this.#isAuthentic(this.layout.idleMark(mark))) return mark
+    return { index, timeMs }
+  }
+
+  /** Notes every idle mark that is forged. */
+  async checkIdleMarks(): Promise<void> {
+    const check = (mark: Moment): Promise<boolean> => this.#isAuthentic(this.layout.idleMark(mark))
+    await collect(mapAhead(this.#idleMarks, this.layout.store.concurrency, check))
+  }
+
+  /** An object that retention has deleted since the listing is no damage. */
+  async #isAuthentic(key: string): Promise<boolean> {
+    try {
+      await this.layout.store.authenticate?.(key)
+      return true
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      if (!isMissing(error)) this.note(error)
+      return false
+    }
   }
 
   /**
@@ -83,7 +131,7 @@ export class TimelineReader {
     return read
   }
 
-  /** The checked bytes. */
+  /** The bytes, which match their checksum. */
   section(section: Section): Promise<Buffer> {
     const { segment } = section
     return this.checked(segment.key, async () => {
@@ -94,10 +142,18 @@ export class TimelineReader {
     })
   }
 
+  /** `bytes`: the result of `section`, if the caller has read ahead. */
+  records(section: Section, bytes?: Buffer): Promise<SectionRecord[]> {
+    return this.checked(section.segment.key, async () =>
+      decodeSection(section, bytes ?? (await this.section(section))),
+    )
+  }
+
   /** Later calls of `section` read this copy: with many databases, a request for each would take too long. */
   async copySegment(segment: Segment, to: ObjectStore): Promise<void> {
     const { key } = segment
-    await this.checked(key, () => to.create(key, this.layout.store.read(key)))
+    const range = { offset: 0, length: lengthOf(segment) }
+    await this.checked(key, () => to.create(key, this.layout.store.read(key, range)))
     this.#copies.set(segment, to)
   }
 
@@ -118,7 +174,7 @@ export class TimelineReader {
       if (!file && usable[0]) throw this.damage.get(usable[0].key)!
       if (!file) {
         const later = candidates.filter(({ minTxid }) => minTxid > txid + 1)
-        const end = Math.min(sequence + 1, ...later.map(({ minTxid }) => minTxid - 1))
+        const end = later.reduce((least, it) => Math.min(least, it.minTxid - 1), sequence + 1)
         const name = { isSnapshot: !txid, minTxid: txid + 1, maxTxid: txid ? end : snapshotTxid }
         throw this.note(damaged(this.layout.ltx(entry, name), 'is missing'))
       }

@@ -151,7 +151,7 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
   const { layout, catalogs } = reader
   const state = await lastStateOf(reader)
   const { catalog, events, moment } = state
-  const last = { from: catalog.ranges.at(-1)!.from, to: reader.lastSeen(moment) }
+  const last = { from: catalog.ranges.at(-1)!.from, to: await reader.lastSeen(moment) }
   const { index, timeMs } = catalogs[0]!
   const ranges = clip(catalog.ranges.with(-1, last), { index, timeMs })
   const withFiles = new Set(catalog.databases.map(({ id }) => id))
@@ -161,7 +161,8 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
     if (last && isStaged(name)) continue
     const own = clip(ranges, created, last)
     const path = withFiles.has(id) && !last ? layout.database({ id, name }) : undefined
-    const litestreamUrl = path && layout.store.urlOf(path)
+    // Litestream cannot read an encrypted archive.
+    const litestreamUrl = path && !layout.store.authenticate ? layout.store.urlOf(path) : undefined
     const bytes = pageCount * PAGE_BYTES
     if (own.length > 0)
       databases.push({ id, name, dropped: !!last, ranges: own, bytes, litestreamUrl })

@@ -2,10 +2,18 @@ import type { Clock } from '@quorumlite/runtime'
 import { ArchiveError, damaged, unlessDamaged } from '../api/archive-error.ts'
 import type { VerifyOptions } from '../api/options.ts'
 import type { VerifyResult } from '../api/results.ts'
+import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
 import type { LtxFile } from '../objects/layout.ts'
-import { checkSection, readSegment, sectionsOf, type Segment } from '../objects/segment.ts'
+import {
+  checkSection,
+  decodeSection,
+  lengthOf,
+  readSegment,
+  sectionsOf,
+  type Segment,
+} from '../objects/segment.ts'
 import { firstSegmentOf } from '../retention.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { mapAhead } from '../waiting.ts'
@@ -15,9 +23,11 @@ import { TimelineReader } from './timeline-reader.ts'
 import { requireTimelines } from './timelines.ts'
 
 type Options = VerifyOptions & { readonly clock: Clock; readonly signal: AbortSignal }
-type Totals = { -readonly [Name in keyof VerifyResult]: number }
+type Totals = { -readonly [Name in Exclude<keyof VerifyResult, 'keys'>]: number }
 
 const PROBLEMS_SHOWN_MAX = 10
+/** Most segments are shorter, and take one request. */
+const SHORT_SEGMENT_BYTES = 1 << 20
 
 export async function verifyArchive(store: ObjectStore, options: Options): Promise<VerifyResult> {
   const readers = await requireTimelines(store, options.timeline)
@@ -31,7 +41,8 @@ export async function verifyArchive(store: ObjectStore, options: Options): Promi
       await new Verification((reader = again), totals, options).run()
     if (reader.damage.size > 0) failed.push(reader)
   }
-  if (failed.length === 0) return totals
+  const keys = store instanceof EncryptedStore ? [...store.usedKeyIds].toSorted() : []
+  if (failed.length === 0) return { ...totals, keys }
   const damage = failed.flatMap((reader) => [...reader.damage])
   const shown = damage.slice(0, PROBLEMS_SHOWN_MAX).map(([, { message }]) => message)
   if (damage.length > shown.length) shown.push(`${damage.length - shown.length} more are damaged`)
@@ -68,6 +79,7 @@ class Verification {
 
   async run(): Promise<void> {
     await this.#readCatalogs()
+    await this.#reader.checkIdleMarks()
     await this.#readFiles()
     await this.#readSegments()
     await this.#noting(this.#restoreLatest())
@@ -155,15 +167,19 @@ class Verification {
   }
 
   async #readSegment(key: string): Promise<Segment> {
-    const bytes = await readBytes(this.#reader.layout.store, key)
+    const { store } = this.#reader.layout
+    let bytes = await readBytes(store, key, { offset: 0, length: SHORT_SEGMENT_BYTES })
+    const segment = await readSegment(store, key, bytes)
+    // The table of contents bounds the rest. One more byte shows whether the object is longer.
+    if (bytes.length === SHORT_SEGMENT_BYTES)
+      bytes = await readBytes(store, key, { offset: 0, length: lengthOf(segment) + 1 })
     this.#count(bytes.length)
-    const segment = await readSegment(this.#reader.layout.store, key, bytes)
-    let end = segment.bodyOffset
     for (const section of sectionsOf(segment)) {
-      end = section.offset + section.length
-      checkSection(section, bytes.subarray(section.offset, end))
+      const compressed = bytes.subarray(section.offset, section.offset + section.length)
+      checkSection(section, compressed)
+      decodeSection(section, compressed)
     }
-    if (end < bytes.length) throw damaged(key, 'has bytes after its end')
+    if (lengthOf(segment) < bytes.length) throw damaged(key, 'has bytes after its end')
     return segment
   }
 

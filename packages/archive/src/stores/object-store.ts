@@ -1,5 +1,5 @@
 import { QuorumliteError } from '@quorumlite/wire'
-import { collect } from '../waiting.ts'
+import { damaged, unlessDamaged } from '../api/archive-error.ts'
 
 export type ObjectBody = Uint8Array | AsyncIterable<Uint8Array>
 
@@ -46,14 +46,39 @@ export interface ObjectStore {
   list(folder: string, after?: string): AsyncIterable<string>
   /** Missing objects are ignored. */
   delete(keys: readonly string[]): Promise<void>
+  /**
+   * Only an encrypted store has it. A stranger can add any name to a listing, so a name whose object
+   * is not read has to be authenticated before a decision rests on it.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED if the object is missing, or no holder of the keys has written it
+   */
+  authenticate?(key: string): Promise<void>
 }
 
+/** No catalog is longer, and other long objects are read in ranges or as streams. */
+const WHOLE_BYTES_MAX = 64 << 20
+
+/** @throws ArchiveError ARCHIVE_DAMAGED, also if the store sends more than was asked for */
 export async function readBytes(
   store: ObjectStore,
   key: string,
   range?: ByteRange,
 ): Promise<Buffer> {
-  return Buffer.concat(await collect(store.read(key, range)))
+  const bytesMax = range?.length ?? WHOLE_BYTES_MAX
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of store.read(key, range)) {
+    bytes += chunk.length
+    if (bytes > bytesMax) throw damaged(key, `is longer than ${bytesMax} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
+/** Whether a listed name can be believed. Without keys, every name has to be. */
+export async function isAuthentic(store: ObjectStore, key: string): Promise<boolean> {
+  if (!store.authenticate) return true
+  return (await store.authenticate(key).then(() => true, unlessDamaged)) ?? false
 }
 
 /** The error of a store that cannot create an object only if its key is free. */

@@ -1,6 +1,7 @@
 import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { StoreOptions, WriterOptions } from '../api/options.ts'
+import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { DirectoryStore } from './directory-store.ts'
 import type { ObjectStore } from './object-store.ts'
 import { S3Requests } from './s3-requests.ts'
@@ -8,11 +9,13 @@ import { S3Store } from './s3-store.ts'
 import { locate } from './store-location.ts'
 
 /** Sends nothing. @throws QuorumliteError INVALID_ARGUMENT */
-export function openStore(
-  url: string,
-  options: StoreOptions & WriterOptions,
-  signal: AbortSignal,
-): ObjectStore {
+export function openStore(url: string, options: StoreOptions & WriterOptions, signal: AbortSignal): ObjectStore {
+  const store = openPlainStore(url, options, signal)
+  const { keys, clock = systemClock } = options
+  return keys === undefined ? store : new EncryptedStore(store, keys, clock)
+}
+
+function openPlainStore(url: string, options: StoreOptions & WriterOptions, signal: AbortSignal): ObjectStore {
   const location = locate(url)
   if (typeof location === 'string')
     throw new QuorumliteError('INVALID_ARGUMENT', `the URL of the archive ${location}`)

@@ -1,34 +1,33 @@
 import { checkOptions, QuorumliteError } from '@quorumlite/wire'
 import type { CheckOptions } from '../api/options.ts'
 import { RULES } from '../check-options.ts'
-import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { checkNewestKeys, claimArchive } from '../encryption/check-keys.ts'
+import { README, README_KEY } from '../encryption/readme-object.ts'
+import { NODES_FOLDER } from '../objects/layout.ts'
+import { isAuthentic, readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
 import { collect, Scope } from '../waiting.ts'
-
-const README_KEY = 'README.txt'
-const README = Buffer.from(
-  'This is an archive of quorumlite. Do not delete or change single objects: later states need them.\n' +
-    "'quorumlite archive list URL' shows what can be restored, 'quorumlite archive prune URL' deletes old states.\n",
-)
-const NODES_FOLDER = 'nodes/'
 
 /**
  * Checks that an archiver could write to `url`: that it may create, read and list objects, and that
  * the store lists them completely and, except with `singleArchiver`, refuses to overwrite one.
  * It needs no cluster, and deletes nothing.
  *
- * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT
+ * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT;
+ * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit the archive
  */
 export async function checkArchive(url: string, options: CheckOptions = {}): Promise<void> {
   checkOptions(options, RULES.check)
   using scope = new Scope(options.signal)
   const store = openStore(url, options, scope.signal)
   await checkStore(store)
+  await checkNewestKeys(store)
   if (options.node) await store.create(NODES_FOLDER + options.node, new Uint8Array(0))
 }
 
 /** A store checks its own properties when it first creates an object. */
 export async function checkStore(store: ObjectStore): Promise<void> {
+  await claimArchive(store)
   await store.create(README_KEY, README)
   await readBytes(store, README_KEY)
   await collect(store.list(NODES_FOLDER))
@@ -37,6 +36,8 @@ export async function checkStore(store: ObjectStore): Promise<void> {
 /** Each node has left its name in what it takes for the archive. @throws QuorumliteError ARCHIVE_NOT_SHARED */
 export async function checkShared(store: ObjectStore, nodes: readonly string[]): Promise<void> {
   const present = new Set(await collect(store.list(NODES_FOLDER)))
+  for (const node of nodes)
+    if (present.has(node) && !(await isAuthentic(store, NODES_FOLDER + node))) present.delete(node)
   const missing = nodes.filter((node) => !present.has(node))
   if (missing.length === 0) return
   const message = `${store.urlOf('')} is another place for ${missing.join(', ')}: each change of the leader would split the archive`

@@ -63,6 +63,7 @@ async function checkStore(
     const check = await checkArchive(archive.url, {
       credentials: archive.credentials,
       singleArchiver: archive.singleArchiver,
+      keys: archive.keys,
       node: name,
       signal,
     }).then(

@@ -17,6 +17,13 @@ export const KEEP_HELP = 'how far back any state can be restored, or forever (de
 export const SINGLE_ARCHIVER_HELP =
   'states that nothing else writes to the URL; needed for a store without conditional writes or hard links'
 
+export const KEYS_HELP = "the keys of an encrypted archive: see 'quorumlite archive keys'"
+
+/** Parses the value of `--keys` or `--archive-keys` as the option `keys`. */
+export function keyFile(file: string): { readonly file: string } {
+  return { file }
+}
+
 /** The archive checks the unit and the range. */
 export function archiveDuration(text: string): string {
   if (/^(\d[\d.]* ?[a-z]+|forever)$/.test(text)) return text

@@ -4,7 +4,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describeMoment } from '@quorumlite/archive'
+import { type ArchiveKeys, describeMoment } from '@quorumlite/archive'
 import type { ConnectOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive } from '../archive/archive.ts'
@@ -12,17 +12,19 @@ import { open } from '../open.ts'
 import { type PointFlags, showProgress } from './archive-flags.ts'
 import type { CommandIo } from './command.ts'
 
+type PastFlags = PointFlags & { readonly db: string; readonly archiveKeys?: ArchiveKeys }
+
 /** In the shell, the errors of writes name it. */
 const PRINCIPAL = 'read-only-past'
 
 /** Calls `use` with the options of a client that sees the database as it was. */
 export async function withPastNode<T>(
   url: string,
-  { db: name, at, timeline, databaseId }: PointFlags & { readonly db: string },
+  { db: name, at, timeline, databaseId, archiveKeys: keys }: PastFlags,
   io: CommandIo,
   use: (options: Pick<ConnectOptions, 'addresses' | 'token'>) => Promise<T>,
 ): Promise<T> {
-  const archive = await openArchive(url)
+  const archive = await openArchive(url, { keys })
   const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-past-'))
   try {
     const limits = { diskReserveBytes: 0, experimental: { commitHistoryMs: 0 } }

@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
-import { withPointFlags } from '../../archive-flags.ts'
+import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import {
   connectOptions,
@@ -34,10 +34,9 @@ interface SqlFlags extends ConnectFlags {
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withPointFlags(
-    withConnection(command).option(
-      '--archive <URL>',
-      'reads the past from this archive, instead of a cluster',
-    ),
+    withConnection(command)
+      .option('--archive <URL>', 'reads the past from this archive, instead of a cluster')
+      .option('--archive-keys <FILE>', KEYS_HELP, keyFile),
   )
     .description(`Executes SQL and prints the rows. Without SQL it opens a shell, in which '.help'
 lists the commands; if standard input is not a terminal, it runs the script on it, up to the first
@@ -62,6 +61,7 @@ copy.`)
       }
       const { archive: url, at, timeline, databaseId, timeoutMs } = options
       if (url === undefined) {
+        if (options.archiveKeys) throw usage('--archive-keys needs --archive URL')
         if ((at ?? timeline ?? databaseId) === undefined) return run(connectOptions(options))
         throw usage('--at, --timeline and --database-id need --archive URL')
       }

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { serveGateway } from '@quorumlite/http'
 import { openArchive } from '../../../archive/archive.ts'
 import { toGatewayLogger } from '../../../node-gateway.ts'
+import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
 import { type DefineCommand, usage } from '../../command.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
@@ -18,14 +19,17 @@ stop it, after the requests in progress. See docs/http.md.`)
     .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable', commaSeparated)
     .option('-l, --listen <ADDRESS>', 'host:port, or :port for all interfaces', '127.0.0.1:4180')
     .option('--archive <URL>', 'lets administrators of all databases restore from this archive')
+    .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--drain-ms <N>', 'how long a stop waits for requests', integer(0), 5000)
     .option('--json', 'logs one object in each line')
   withHttpFlags(declared).action(async (flags) => {
     if (!flags.connect) throw usage('--connect ADDRESS is missing')
+    const { archiveKeys: keys } = flags
+    if (keys && flags.archive === undefined) throw usage('--archive-keys needs --archive URL')
     const server = await serveGateway({
       ...toHttpOptions(flags.listen, flags),
       addresses: flags.connect,
-      archive: flags.archive === undefined ? undefined : await openArchive(flags.archive),
+      archive: flags.archive === undefined ? undefined : await openArchive(flags.archive, { keys }),
       logger: toGatewayLogger(createLogger({ logLevel: 'info', ...flags }, io)),
     })
     io.out(toJson({ started: true, url: server.url, pid: process.pid }))

@@ -17,6 +17,8 @@ import {
   archiveDuration,
   EVERY_HELP,
   KEEP_HELP,
+  keyFile,
+  KEYS_HELP,
   LTX_EVERY_HELP,
   SINGLE_ARCHIVER_HELP,
 } from '../../archive-flags.ts'
@@ -214,6 +216,7 @@ once. The exit code is 1 if the node has failed.`)
     .option('--archive-every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--archive-keep <DURATION>', KEEP_HELP, archiveDuration)
+    .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .optionsGroup('HTTP gateway (docs/http.md):')
     .option(
@@ -229,10 +232,11 @@ function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
     archiveEvery: every,
     archiveLtxEvery: ltxEvery,
     archiveKeep: keep,
+    archiveKeys: keys,
     singleArchiver,
   } = options
-  if (url !== undefined) return { url, every, ltxEvery, keep, singleArchiver }
-  if ((every ?? ltxEvery ?? keep ?? singleArchiver) === undefined) return undefined
+  if (url !== undefined) return { url, every, ltxEvery, keep, keys, singleArchiver }
+  if ((every ?? ltxEvery ?? keep ?? keys ?? singleArchiver) === undefined) return undefined
   throw usage('the options of the archive need --archive URL')
 }
 

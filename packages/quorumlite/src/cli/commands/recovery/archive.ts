@@ -9,6 +9,8 @@ import {
   archiveDuration,
   EVERY_HELP,
   KEEP_HELP,
+  keyFile,
+  KEYS_HELP,
   LTX_EVERY_HELP,
   showProgress,
   SINGLE_ARCHIVER_HELP,
@@ -21,6 +23,7 @@ import { counted, printable, toJson } from '../../output.ts'
 import { databaseName } from '../../parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { toMib } from '../../size.ts'
+import { defineDecrypt, defineKeys } from './archive-keys.ts'
 
 const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'
 /** Of each timeline. Options show the rest. */
@@ -38,14 +41,15 @@ ${URL_HELP}`)
     .command('list')
     .description('shows the databases, and the times that can be restored')
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option(
       '--db <NAME>',
       'only the databases of this name, with their URLs for Litestream',
       databaseName,
     )
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
-    .action(async (url, { db, timeline }) => {
-      const all = await (await openArchive(url)).list({ timeline, signal: io.signal })
+    .action(async (url, { db, timeline, keys }) => {
+      const all = await (await openArchive(url, { keys })).list({ timeline, signal: io.signal })
       if (all.length === 0) throw nothingToList(timeline)
       const timelines = all.map((each) => {
         return { ...each, databases: each.databases.filter(({ name }) => name === (db ?? name)) }
@@ -60,17 +64,22 @@ ${URL_HELP}`)
       'reads every object, and restores the latest state of each database to a temporary file',
     )
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
-    .action(async (url, { timeline }) => {
-      const result = await (await openArchive(url)).verify({ ...showProgress(io), timeline })
+    .action(async (url, { timeline, keys }) => {
+      const result = await (
+        await openArchive(url, { keys })
+      ).verify({ ...showProgress(io), timeline })
       const { objects, bytes, databases } = result
       const read = `${counted(objects, 'object')} (${toMib(bytes)} MiB) of ${counted(databases, 'database')}`
       io.out(isJson() ? toJson(result) : `No damage was found in ${read}.`)
+      if (!isJson() && keys) io.out(`Keys in use: ${result.keys.join(', ')}`)
     })
   command
     .command('prune')
     .description('deletes what is older than --keep; for archivers whose credentials cannot delete')
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option(
       '--keep <DURATION>',
       'any state of this long a past stays restorable, like 30d',
@@ -78,9 +87,9 @@ ${URL_HELP}`)
     )
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
     .option('--dry-run', 'only counts, and shows the oldest state that would stay')
-    .action(async (url, { keep, timeline, dryRun }) => {
+    .action(async (url, { keep, timeline, dryRun, keys }) => {
       if (keep === undefined) throw usage('--keep DURATION is missing')
-      const archive = await openArchive(url)
+      const archive = await openArchive(url, { keys })
       const result = await archive.prune({ keep, timeline, dryRun, signal: io.signal })
       const verb = dryRun ? 'would delete' : 'deleted'
       if (isJson()) return io.out(toJson(result))
@@ -88,6 +97,8 @@ ${URL_HELP}`)
       for (const state of result.oldest)
         io.out(`timeline ${state.timeline} stays restorable from ${describeMoment(state)}`)
     })
+  defineKeys(command.command('keys'), io, isJson)
+  defineDecrypt(command.command('decrypt'), io, isJson)
 }
 
 /** Usually a mistyped URL, which must not look like an archive that has lost its content. */
@@ -110,22 +121,23 @@ a token with the role admin for all databases. It outlasts failovers, and outage
 and of the store. 'quorumlite status' and the metrics of the nodes show its lag. It exits if the
 store refuses it at the start, or if the cluster does not accept it any more, as after a restore.`)
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--keep <DURATION>', KEEP_HELP, archiveDuration)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .action(async (url, options) => {
-      const { every, ltxEvery, keep, singleArchiver } = options
+      const { every, ltxEvery, keep, keys, singleArchiver } = options
       const { signal } = io
-      checkArchiveOptions({ url, every, ltxEvery, keep })
+      checkArchiveOptions({ url, every, ltxEvery, keep, keys })
       const settings = { ...connectOptions(options), waitForMajority: true, signal }
       // A store that is down may come back, unlike one that refuses the credentials.
-      await checkArchive(url, { singleArchiver, signal }).catch((error: unknown) => {
+      await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })
       await using client = await connect(settings)
       const onStatus = logChanges(isJson(), io)
-      await runArchiver(client, { url, every, ltxEvery, keep, singleArchiver, signal, onStatus })
+      await runArchiver(client, { url, every, ltxEvery, keep, keys, singleArchiver, signal, onStatus })
     })
 }
 

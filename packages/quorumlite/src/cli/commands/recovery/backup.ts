@@ -1,7 +1,7 @@
 import { Option } from '@commander-js/extra-typings'
 import { describeMoment } from '@quorumlite/archive'
 import { backup } from '../../../archive/archive.ts'
-import { showProgress, URL_HELP } from '../../archive-flags.ts'
+import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { counted, toJson } from '../../output.ts'
@@ -17,16 +17,23 @@ a plain SQLite file, use 'quorumlite export'.
 
 ${URL_HELP}`)
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--node <ID>', 'the node that is read (default: a follower)', integer(1))
     .option('--stale', 'needs no majority; the last writes may be missing')
     .addOption(new Option('--every <DURATION>').hideHelp())
     .addOption(new Option('--keep <N>').hideHelp())
     .action(async (url, options) => {
-      const { node: readFrom, stale, timeoutMs } = options
+      const { node: readFrom, stale, timeoutMs, keys } = options
       if ((options.every ?? options.keep) !== undefined)
         throw usage("schedules are replaced by 'quorumlite archive run URL --keep DURATION'")
       await using client = await connectBy(options)
-      const result = await backup(client, url, { ...showProgress(io), stale, readFrom, timeoutMs })
+      const result = await backup(client, url, {
+        ...showProgress(io),
+        stale,
+        readFrom,
+        timeoutMs,
+        keys,
+      })
       const { databases, bytesWritten } = result
       if (options.json) return io.out(toJson({ ...result, databases: databases.length }))
       const content = counted(databases.length, 'database')

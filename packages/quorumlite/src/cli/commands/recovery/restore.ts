@@ -1,6 +1,6 @@
 import { describeMoment, type RestoredDatabase } from '@quorumlite/archive'
 import { openArchive } from '../../../archive/archive.ts'
-import { showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
+import { keyFile, KEYS_HELP, showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { counted, printable, toJson } from '../../output.ts'
@@ -27,6 +27,7 @@ appears. If a state cannot be restored, the error names the nearest ones that ca
 
 ${URL_HELP} With --data, it can also be the directory of a backup of release 0.2.`)
     .argument('<URL>')
+    .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--db <NAME>', 'the database, also a dropped one (default: main)', databaseName)
     .option('-o, --output <FILE>', 'the SQLite file; only its owner may read it')
     .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
@@ -41,7 +42,7 @@ ${URL_HELP} With --data, it can also be the directory of a backup of release 0.2
           .map((each) => each.name()),
       )
       const { at, timeline, databaseId, replace, json, db: name = 'main' } = options
-      const archive = await openArchive(url)
+      const archive = await openArchive(url, { keys: options.keys })
       const point = { ...showProgress(io), at, timeline }
       const print = (result: { readonly damaged: readonly string[] }, text: string): void => {
         for (const object of result.damaged)

@@ -1,0 +1,47 @@
+import { resolve } from 'node:path'
+import { checkOptions, QuorumliteError } from '@quorumlite/wire'
+import type { DecryptOptions } from './api/options.ts'
+import type { RewriteProgress } from './api/results.ts'
+import { RULES } from './check-options.ts'
+import { requireEncrypted } from './encryption/check-keys.ts'
+import { ObjectCopier } from './encryption/object-copier.ts'
+import { README, README_KEY } from './encryption/readme-object.ts'
+import { listEncryptedKeys } from './encryption/stored-headers.ts'
+import { keyInDirectory, NODES_FOLDER } from './objects/layout.ts'
+import { DirectoryStore } from './stores/directory-store.ts'
+import { openStore } from './stores/open-store.ts'
+import { mapAhead, Scope } from './waiting.ts'
+
+/**
+ * Writes a plain copy of an encrypted archive to a new or empty directory. The copy is an archive
+ * that needs no keys, and from which Litestream can restore. An archiver may run meanwhile.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory is not empty; ARCHIVE_KEY_UNKNOWN,
+ * ARCHIVE_NOT_ENCRYPTED, NOT_IN_ARCHIVE; ARCHIVE_DAMAGED after all intact objects were copied
+ */
+export async function decryptArchive(
+  url: string,
+  directory: string,
+  options: DecryptOptions,
+): Promise<RewriteProgress> {
+  checkOptions(options, RULES.decrypt)
+  using scope = new Scope(options.signal)
+  const source = await requireEncrypted(openStore(url, options, scope.signal))
+  const target = new DirectoryStore(resolve(directory), scope.signal, { singleArchiver: true })
+  for await (const _ of target.list('')) {
+    const hint = 'Name a new or empty directory.'
+    throw new QuorumliteError('INVALID_ARGUMENT', `${directory} is not empty`, { hint })
+  }
+  await target.create(README_KEY, README)
+  const copier = new ObjectCopier(source, target, options.onProgress)
+  const copy = async (key: string): Promise<void> => {
+    if (!key.startsWith(NODES_FOLDER)) await copier.copy(key, keyInDirectory(key))
+  }
+  // The catalogs are listed first, so the copy has everything that they name.
+  for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
+  copier.checkDamage(
+    `the copy in ${directory} is incomplete`,
+    "It has all other objects. 'quorumlite archive verify' on the copy shows what can be restored.",
+  )
+  return copier.totals
+}

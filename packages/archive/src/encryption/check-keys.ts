@@ -1,0 +1,63 @@
+// Checks that keys were given exactly if the archive is encrypted, and that they are its keys.
+
+import assert from 'node:assert'
+import { ArchiveError } from '../api/archive-error.ts'
+import { Layout, TIMELINE_ID } from '../objects/layout.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { EncryptedStore } from './encrypted-store.ts'
+import { keysMissing } from './key-errors.ts'
+import { README, README_KEY } from './readme-object.ts'
+import { readHeader, sampleHeaders, type StoredHeader } from './stored-headers.ts'
+
+/**
+ * Writes nothing. Resolves with whether the store has an archive, or at least its README.txt.
+ *
+ * @throws QuorumliteError ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
+ */
+export async function checkKeys(store: ObjectStore): Promise<boolean> {
+  if (store instanceof EncryptedStore) return (await store.seal.archiveId()) !== undefined
+  const readme = await readHeader(store, README_KEY)
+  return refuseSealed(store, readme ? [readme] : await sampleHeaders(store))
+}
+
+/** As `checkKeys`, for a store that was opened with keys. @throws ArchiveError NOT_IN_ARCHIVE if it is empty */
+export async function requireEncrypted(store: ObjectStore): Promise<EncryptedStore> {
+  assert(store instanceof EncryptedStore)
+  if (await checkKeys(store)) return store
+  const hint = 'Name the URL that the archiver was given.'
+  throw new ArchiveError('NOT_IN_ARCHIVE', `${store.urlOf('')} has no archive`, { hint })
+}
+
+/** As `checkKeys`, for a writer. The first writer decides whether an archive is encrypted. */
+export async function claimArchive(store: ObjectStore): Promise<void> {
+  if (store instanceof EncryptedStore) {
+    await store.seal.forWriting()
+    return
+  }
+  // The objects are examined also if README.txt has no seal, since it may be damaged.
+  refuseSealed(store, await sampleHeaders(store))
+  if (!(await readHeader(store, README_KEY))) await store.create(README_KEY, README)
+  await checkKeys(store)
+}
+
+/**
+ * The seal has the key with which the archive was begun, or the newest one at the last retirement.
+ * A later key shows only in the objects that it has encrypted.
+ *
+ * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN
+ */
+export async function checkNewestKeys(store: ObjectStore): Promise<void> {
+  if (!(store instanceof EncryptedStore)) return
+  for await (const folder of store.list('')) {
+    const id = folder.slice(0, -1)
+    // The listing authenticates its first and its last catalog.
+    if (TIMELINE_ID.test(id)) await new Layout(store, id).listCatalogs()
+  }
+}
+
+/** Returns whether there are any objects. */
+function refuseSealed(store: ObjectStore, samples: readonly StoredHeader[]): boolean {
+  const header = samples.find((sample) => sample.header)?.header
+  if (header) throw keysMissing(store.urlOf(''), header.keyId)
+  return samples.length > 0
+}

@@ -1,0 +1,32 @@
+// These errors are not ARCHIVE_DAMAGED, and no ArchiveError: a writer repairs or skips a damaged
+// object, and must do neither with one that it only lacks the key for.
+
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ArchiveKey } from './archive-keys.ts'
+import { parseHeader } from './object-cipher.ts'
+
+export function keysMissing(what: string, keyId: string): QuorumliteError {
+  const message = `${what} is encrypted with the key ${keyId}, and no keys were given`
+  return new QuorumliteError('ARCHIVE_KEYS_MISSING', message)
+}
+
+/** For the decoders of plain objects. @throws QuorumliteError ARCHIVE_KEYS_MISSING */
+export function refuseEncrypted(key: string, start: Uint8Array): void {
+  const header = parseHeader(key, start)
+  if (header) throw keysMissing(key, header.keyId)
+}
+
+export function keyUnknown(
+  what: string,
+  keyId: string,
+  keys: readonly ArchiveKey[],
+): QuorumliteError {
+  const given = keys.map(({ id }) => id).join(', ')
+  const message = `${what} needs the key ${keyId}, which is not among the given keys (${given})`
+  return new QuorumliteError('ARCHIVE_KEY_UNKNOWN', message)
+}
+
+export function notEncrypted(url: string): QuorumliteError {
+  const message = `keys were given, but the archive at ${url} is not encrypted`
+  return new QuorumliteError('ARCHIVE_NOT_ENCRYPTED', message)
+}

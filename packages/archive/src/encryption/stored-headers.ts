@@ -1,0 +1,67 @@
+// Finds the objects of an archive and reads their headers, in the store below the encryption.
+
+import { unlessMissing } from '../api/archive-error.ts'
+import { NODES_FOLDER, TIMELINE_ID } from '../objects/layout.ts'
+import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { CIPHER_HEADER_BYTES, parseHeader, type ObjectHeader } from './object-cipher.ts'
+import { README_BYTES_MAX, README_KEY, sealOf } from './readme-object.ts'
+
+export interface StoredHeader {
+  readonly key: string
+  /** Undefined if the object is not encrypted, or its header is damaged. */
+  readonly header: ObjectHeader | undefined
+}
+
+/** The deepest folder of a timeline is `db/NAME~ID/ltx/0/`. */
+const FOLDER_DEPTH_MAX = 4
+/** A few, since the first object may be damaged, or retention may be deleting it. */
+const SAMPLES_PER_TIMELINE = 3
+
+/** Other objects below the URL, such as those that test the store, have no data and stay plain. */
+export function isEncryptedKey(key: string): boolean {
+  return key.startsWith(NODES_FOLDER) || isInTimeline(key)
+}
+
+/** Resolves with undefined if the object is missing. */
+export async function readHeader(
+  store: ObjectStore,
+  key: string,
+): Promise<StoredHeader | undefined> {
+  const isReadme = key === README_KEY
+  const range = { offset: 0, length: isReadme ? README_BYTES_MAX : CIPHER_HEADER_BYTES }
+  const start = await readBytes(store, key, range).catch(unlessMissing)
+  return start && { key, header: parseHeader(key, isReadme ? sealOf(start) : start) }
+}
+
+/** The headers of the first objects of each timeline. They tell how an archive is encrypted if README.txt is lost. */
+export async function sampleHeaders(store: ObjectStore): Promise<StoredHeader[]> {
+  const samples: StoredHeader[] = []
+  for await (const folder of store.list('')) {
+    if (!isInTimeline(folder)) continue
+    const end = samples.length + SAMPLES_PER_TIMELINE
+    for await (const key of listBelow(store, folder)) {
+      const stored = await readHeader(store, key)
+      if (stored && samples.push(stored) === end) break
+    }
+  }
+  return samples
+}
+
+/** The keys of all objects that an encrypted archive encrypts. The catalogs of a timeline come before its other objects. */
+export async function* listEncryptedKeys(store: ObjectStore): AsyncGenerator<string> {
+  for await (const folder of store.list(''))
+    if (isEncryptedKey(folder)) yield* listBelow(store, folder)
+}
+
+async function* listBelow(store: ObjectStore, folder: string, depth = 0): AsyncGenerator<string> {
+  for await (const name of store.list(folder)) {
+    // S3 allows such names. In a path or a URL they would lead to another folder.
+    if (/^\.{0,2}\/?$/.test(name)) continue
+    if (!name.endsWith('/')) yield folder + name
+    else if (depth < FOLDER_DEPTH_MAX) yield* listBelow(store, folder + name, depth + 1)
+  }
+}
+
+function isInTimeline(key: string): boolean {
+  return TIMELINE_ID.test(key.slice(0, Math.max(0, key.indexOf('/'))))
+}

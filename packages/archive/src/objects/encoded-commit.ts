@@ -1,0 +1,42 @@
+// A commit as the nodes encode it: "Commits" in docs/formats.md.
+
+import { DATABASE_PAGES_MAX, PAGE_BYTES, unknownFormat } from '@quorumlite/wire'
+
+export const COMMIT_HEADER = { pageCount: 4, checksumAfter: 24, bytes: 32 } as const
+export const PAGE_RECORD = { headerBytes: 8, raw: 1, delta: 2, gone: 3 } as const
+const COMMIT_FORMAT = 1
+const RANGE_HEADER_BYTES = 4
+
+/**
+ * Whether all records lie within the commit, and change only bytes within the database.
+ *
+ * @throws QuorumliteError FORMAT_VERSION
+ */
+export function isValidCommit(commit: Buffer): boolean {
+  if (commit.length < COMMIT_HEADER.bytes || commit[0] === 0) return false
+  if (commit[0] !== COMMIT_FORMAT) throw unknownFormat('a commit', commit[0]!, COMMIT_FORMAT)
+  const pageCount = commit.readUInt32LE(COMMIT_HEADER.pageCount)
+  if (pageCount > DATABASE_PAGES_MAX) return false
+  for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
+    const start = at + PAGE_RECORD.headerBytes
+    if (start > commit.length) return false
+    const pgno = commit.readUInt32LE(at)
+    const end = start + commit.readUInt16LE(at + 6)
+    if (pgno < 1 || pgno > pageCount || end > commit.length) return false
+    if (!isValidRecord(commit.readUInt16LE(at + 4), commit, start, end)) return false
+    at = end
+  }
+  return true
+}
+
+function isValidRecord(kind: number, commit: Buffer, start: number, end: number): boolean {
+  if (kind === PAGE_RECORD.raw) return end - start === PAGE_BYTES
+  if (kind !== PAGE_RECORD.delta) return kind === PAGE_RECORD.gone && end === start
+  let at = start
+  while (at + RANGE_HEADER_BYTES <= end) {
+    const length = commit.readUInt16LE(at + 2)
+    if (commit.readUInt16LE(at) + length > PAGE_BYTES) return false
+    at += RANGE_HEADER_BYTES + length
+  }
+  return at === end
+}

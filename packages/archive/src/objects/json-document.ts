@@ -1,0 +1,112 @@
+// Catalogs and tables of contents are JSON in gzip. They state their format and their key, so that
+// one in the place of another is noticed. Whoever can write to the store can choose their bytes, so
+// decoding is bounded, and the result is checked against a shape.
+
+import { gunzipSync, gzipSync } from 'node:zlib'
+import type { StoredDatabase } from '@quorumlite/client'
+import {
+  DATABASE_PAGES_MAX,
+  isValidDatabaseName,
+  QuorumliteError,
+  unknownFormat,
+} from '@quorumlite/wire'
+import { damaged } from '../api/archive-error.ts'
+import type { Moment } from '../api/results.ts'
+import { refuseEncrypted } from '../encryption/key-errors.ts'
+import { TIME_MS_MAX } from './layout.ts'
+import * as shape from './shape.ts'
+import { ShapeError, type Shape } from './shape.ts'
+
+const ARCHIVE_FORMAT = 1
+/** A catalog with 10,000 databases, as many dropped ones, and 100,000 tokens has about 40 MiB. */
+export const JSON_BYTES_MAX: number = 64 << 20
+/** The estimate for that catalog is 130 MiB. The rest is enough for a million ranges of holes. */
+const PARSED_BYTES_MAX = 256 << 20
+/** About what V8 allocates for the value that each of these characters begins or ends. */
+const PARSED_BYTES = new Uint8Array(256)
+for (const [char, bytes] of Object.entries({ '{': 64, '[': 64, ':': 32, ',': 16, '"': 8 }))
+  PARSED_BYTES[char.charCodeAt(0)] = bytes
+
+/** @throws QuorumliteError ARCHIVE_REFUSED if no reader would accept a document of this size */
+export function encodeDocument(key: string, content: object): Buffer {
+  const json = Buffer.from(JSON.stringify({ format: ARCHIVE_FORMAT, key, ...content }))
+  if (!isTooLarge(json)) return gzipSync(json)
+  throw new QuorumliteError('ARCHIVE_REFUSED', `${key} would be too large to be restored`, {
+    hint: 'Run VACUUM in the databases with many free pages: a catalog lists the ranges of those that were never written.',
+  })
+}
+
+/** @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION, ARCHIVE_KEYS_MISSING */
+export function decodeDocument<Content>(
+  key: string,
+  bytes: Uint8Array,
+  content: Shape<Content>,
+): Content {
+  refuseEncrypted(key, bytes)
+  const parsed = parse(key, bytes)
+  const { format, key: ownKey } = Object(parsed) as Record<string, unknown>
+  if (Number.isSafeInteger(format) && (format as number) > ARCHIVE_FORMAT)
+    throw unknownFormat(key, format as number, ARCHIVE_FORMAT)
+  if (format !== ARCHIVE_FORMAT) throw damaged(key, 'is altered: it states no format')
+  if (ownKey !== key) throw damaged(key, 'has the content of another object')
+  try {
+    return content(parsed)
+  } catch (error) {
+    if (!(error instanceof ShapeError)) throw error
+    throw damaged(key, `is altered: ${error.path.slice(1) || 'it'} ${error.message}`)
+  }
+}
+
+function parse(key: string, bytes: Uint8Array): unknown {
+  let json: Buffer
+  try {
+    json = gunzipSync(bytes, { maxOutputLength: JSON_BYTES_MAX })
+  } catch (cause) {
+    throw damaged(key, `is truncated or altered: ${(cause as Error).message}`, cause)
+  }
+  if (isTooLarge(json)) throw damaged(key, 'is altered: it has more values than a cluster can have')
+  try {
+    return JSON.parse(json.toString())
+  } catch {
+    // The message of JSON.parse would repeat a part of the text, which may have control characters.
+    throw damaged(key, 'is altered: it is not JSON')
+  }
+}
+
+/** The length of a text does not bound JSON.parse: three characters, `{},`, take 64 bytes. */
+function isTooLarge(json: Buffer): boolean {
+  if (json.length <= PARSED_BYTES_MAX / 64) return false
+  let bytes = 0
+  for (let at = 0; at < json.length; at++) bytes += PARSED_BYTES[json[at]!]!
+  return json.length > JSON_BYTES_MAX || bytes > PARSED_BYTES_MAX
+}
+
+// The shapes that both kinds of documents have.
+
+export const COUNT: Shape<number> = shape.integer(0)
+export const PAGE_COUNT: Shape<number> = shape.integer(0, DATABASE_PAGES_MAX)
+export const CHECKSUM: Shape<string> = shape.text(/^[\da-f]{16}$/)
+export const TIME: Shape<number> = shape.where(
+  'a time',
+  (it) => typeof it === 'number' && Math.abs(it) < TIME_MS_MAX,
+)
+/** The name of a database becomes a part of keys and paths. */
+export const NAME: Shape<string> = shape.where('a valid name', (it) =>
+  isValidDatabaseName(it as string),
+)
+export const MOMENT: Shape<Moment> = shape.object<Moment>({ index: COUNT, timeMs: TIME })
+
+export const DATABASE_FIELDS: {
+  readonly [Name in keyof StoredDatabase]: Shape<StoredDatabase[Name]>
+} = {
+  id: shape.integer(1),
+  name: NAME,
+  sequence: COUNT,
+  pageCount: PAGE_COUNT,
+  checksum: CHECKSUM,
+  createdIndex: COUNT,
+  family: COUNT,
+  pagesMax: shape.integer(0, 2 ** 32 - 1),
+  provisional: shape.boolean,
+  draftOf: shape.where('absent', (it) => it === undefined),
+}
