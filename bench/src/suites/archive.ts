@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createReadStream, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { backup, openArchive } from '@quorumlite/archive'
+import { addArchiveKey, backup, openArchive } from '@quorumlite/archive'
+import { clusterOf } from '@quorumlite/cluster'
 import { momentsOf, readSegment } from '../../../packages/archive/dist/objects/segment.js'
 import { openStore } from '../../../packages/archive/dist/stores/open-store.js'
 import { MAIN } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
@@ -14,7 +15,7 @@ import { peakResidentBytes } from '../cluster/process-usage.ts'
 import { digest, makeSampleFile, moveFile, runShell } from '../cluster/sample-file.ts'
 import { StoreProxy } from '../cluster/store-proxy.ts'
 import { measureLoad } from '../inserts.ts'
-import { endWithUs } from '../leftovers.ts'
+import { endWithUs, makeDirectory, removeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
 import { runLoad } from '../load/load.ts'
 import { CREATE_TABLE } from '../load/rows.ts'
@@ -23,13 +24,15 @@ import { inTurns, median, type Result, type Suite, type SuiteOptions } from '../
 const LOAD = { callers: 64, connections: 1 }
 const KEYS_PER_RUN = 100_000_000
 const WRITES = ['writes, archive off', 'writes, archive on', 'writes, store down']
+const ENCRYPTION = ['encryption off', 'encryption on']
 const DATABASES = 1_000
 /** The uploads of this many rounds are counted. */
 const ROUNDS = 2
 
 export const archive: Suite = {
   name: 'archive',
-  summary: 'the cost of the archive for writes, its lag and requests; restores beside Litestream',
+  summary:
+    'the cost of the archive for writes, its lag, requests and encryption; restores beside Litestream',
   async run(options) {
     for (const program of ['minio', 'litestream'] as const) {
       const version = versionOf(program)
@@ -46,6 +49,7 @@ export const archive: Suite = {
       ...(options.selects('writes') ? await measureWrites(minio, options) : []),
       ...(options.selects('databases') ? [await measureRequests(minio, options)] : []),
       ...(options.selects('restore') ? await measureRestores(minio, options) : []),
+      ...(options.selects('encryption') ? await measureEncryption(minio, options) : []),
     ]
   },
 }
@@ -69,12 +73,10 @@ async function measureWrites(minio: Minio, options: SuiteOptions): Promise<Resul
     }
   }
   const lag = await measureLag(minio, proxy)
-  const total = (results: Result[]): number =>
-    results.reduce((sum, { opsPerSecond = 0 }) => sum + opsPerSecond, 0)
   return runs.map((results, i) => {
     const result = median(results)
     const extra = {
-      ratioOfAllRepeats: total(results) / total(runs[0]!),
+      ratioOfAllRepeats: totalRate(results) / totalRate(runs[0]!),
       nodesCpuMicrosPerOp: result.extra!['nodesCpuMicrosPerOp']!,
       ...(i === 1 && lag),
     }
@@ -177,6 +179,99 @@ async function measureRestores(minio: Minio, options: SuiteOptions): Promise<Res
     }
   }
   return results
+}
+
+/** The same writes and restores with keys and without, in turns. */
+async function measureEncryption(minio: Minio, options: SuiteOptions): Promise<Result[]> {
+  const directory = makeDirectory('archive-keys')
+  try {
+    const file = join(directory, 'archive.keys')
+    await addArchiveKey(file)
+    return [
+      ...(await measureEncryptedWrites(minio, file, options)),
+      ...(await measureEncryptedRestores(minio, file, options)),
+    ]
+  } finally {
+    removeDirectory(directory)
+  }
+}
+
+async function measureEncryptedWrites(
+  minio: Minio,
+  keyFile: string,
+  options: SuiteOptions,
+): Promise<Result[]> {
+  await using plain = await startArchived(minio.url('writes-plain'))
+  await using encrypted = await startArchived(minio.url('writes-keys'), '--archive-keys', keyFile)
+  const clusters = [plain, encrypted]
+  const runs = clusters.map((): Result[] => [])
+  for (let repeat = 0; repeat < options.repeats; repeat++) {
+    // The order alternates, since the cluster before may still be writing its checkpoint.
+    for (const i of repeat % 2 ? [1, 0] : [0, 1]) {
+      options.progress(`writes, ${ENCRYPTION[i]}: repeat ${repeat + 1} of ${options.repeats}`)
+      await using client = await clusters[i]!.connect()
+      if (repeat === 0) await client.execute(CREATE_TABLE)
+      runs[i]!.push(await measureLoad(clusters[i]!, client, LOAD, repeat * KEYS_PER_RUN, options))
+      const status = (await clusterOf(client).status()).archive
+      assert.deepEqual([status?.state, status?.error], ['following', ''])
+    }
+  }
+  return runs.map((results, i) => {
+    const result = median(results)
+    const extra = {
+      ratioOfAllRepeats: totalRate(results) / totalRate(runs[0]!),
+      nodesCpuMicrosPerOp: result.extra!['nodesCpuMicrosPerOp']!,
+    }
+    return {
+      ...result,
+      name: `writes, ${ENCRYPTION[i]}`,
+      extra,
+      reference: i ? 'bar: ratio 0.95' : '',
+    }
+  })
+}
+
+async function measureEncryptedRestores(
+  minio: Minio,
+  keyFile: string,
+  options: SuiteOptions,
+): Promise<Result[]> {
+  await using cluster = await ProcessCluster.start(1)
+  await using client = await cluster.connect()
+  using sample = await makeSampleFile(options.databaseMib, options.progress)
+  await moveFile(cluster, 'load', 'large', sample.path)
+  const expected = await digest(client.database('large').export())
+  const path = join(cluster.directory, 'restored.db')
+  const results: Result[] = []
+  for (const store of ['directory', 'MinIO']) {
+    const measurements = []
+    for (const [i, keys] of [undefined, { file: keyFile }].entries()) {
+      const url =
+        store === 'MinIO' ? minio.url(`restore-${i}`) : join(cluster.directory, `archive-${i}`)
+      await backup(client, url, { keys })
+      const label = `restore ${options.databaseMib} MiB from ${store}, ${ENCRYPTION[i]}`
+      const flags = ['--db', 'large', '-o', path, ...(keys ? ['--keys', keyFile] : [])]
+      const restore = async (): Promise<Result> => {
+        const extra = await timed([process.execPath, MAIN, 'restore', url, ...flags])
+        assert.equal(await digest(createReadStream(path)), expected, label)
+        rmSync(path)
+        return { name: label, extra }
+      }
+      measurements.push({ label, once: restore })
+    }
+    const [plain, encrypted] = (await inTurns(options, measurements)) as [Result, Result]
+    const speedRatio = plain.extra!['seconds']! / encrypted.extra!['seconds']!
+    results.push(plain, {
+      ...encrypted,
+      extra: { ...encrypted.extra, speedRatio },
+      reference: 'bar: ratio 0.7',
+    })
+  }
+  return results
+}
+
+function totalRate(results: readonly Result[]): number {
+  return results.reduce((sum, { opsPerSecond = 0 }) => sum + opsPerSecond, 0)
 }
 
 function startArchived(url: string, ...args: string[]): Promise<ProcessCluster> {

@@ -115,9 +115,9 @@ export class ArchivedCluster {
   }
 
   /** Reads in real time. Its wall clock is that of the cluster. */
-  open(s3: FakeS3 = this.s3.copy()): Promise<Archive> {
+  open(s3: FakeS3 = this.s3.copy(), keys?: archives.ArchiveKeys): Promise<Archive> {
     const clock = { ...systemClock, wallMs: () => this.cluster.clock.wallMs() }
-    return archives.openArchive(s3.url, { ...s3.options, clock })
+    return archives.openArchive(s3.url, { ...s3.options, clock, keys })
   }
 
   async restore(

@@ -4,8 +4,10 @@ import { createReadStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
+  addArchiveKey,
   backup,
   checkArchive,
+  decryptArchive,
   openArchive,
   runArchiver,
   type ArchiverStatus,
@@ -120,5 +122,31 @@ describe.skipIf(!versionOf('minio') || !versionOf('litestream'))('MinIO and Lite
       }
       await archive.verify()
     }
+  })
+
+  test('Litestream restores the decrypted copy of an encrypted archive in MinIO', async () => {
+    const directory = temporaryDirectory()
+    const keys = { file: join(directory, 'archive.keys') }
+    const [url, options] = [minio.url('encrypted'), { credentials: minio.credentials, keys }]
+    await addArchiveKey(keys.file)
+    await using cluster = await ProcessCluster.start(1)
+    await using client = await cluster.connect()
+    await fillDatabase(client, MIB, () => undefined)
+    const { timeMs } = await backup(client, url, options)
+    const before = await digest(client.database('main').export())
+    await expect.poll(() => Date.now()).toBeGreaterThan(timeMs + 1)
+    await client.execute('delete from kv where k % 97 = 0')
+    await backup(client, url, options)
+
+    await decryptArchive(url, join(directory, 'plain'), options)
+    const plain = await openArchive(join(directory, 'plain'))
+    await plain.verify()
+    const { litestreamUrl } = (await plain.list())[0]!.databases[0]!
+    const litestream = async (name: string, ...flags: string[]): Promise<string> => {
+      await litestreamRestore(litestreamUrl!, join(directory, name), {}, ...flags)
+      return digest(createReadStream(join(directory, name)))
+    }
+    expect(await litestream('latest')).toBe(await digest(client.database('main').export()))
+    expect(await litestream('first', '-timestamp', new Date(timeMs + 1).toISOString())).toBe(before)
   })
 })

@@ -7,10 +7,10 @@ import { TimelineReader } from '../read/timeline-reader.ts'
 
 /** False if it is certain that no database was written, created or dropped between the end of the log and the present. */
 export async function hasChanged(layout: Layout, end: Moment, present: Catalog): Promise<boolean> {
-  const reader = await TimelineReader.open(layout)
-  const name = reader.catalogs.findLast(({ index }) => index <= end.index)
-  if (!name) return true
   try {
+    const reader = await TimelineReader.open(layout)
+    const name = reader.catalogs.findLast(({ index }) => index <= end.index)
+    if (!name) return true
     const past = await PastState.at(reader, name, { index: end.index })
     if (past.lastDatabaseId !== present.nextDatabaseId - 1) return true
     if (past.databases.size !== present.databases.length) return true
