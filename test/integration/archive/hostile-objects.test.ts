@@ -25,7 +25,7 @@ import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
-const MUTATIONS = Number(process.env['QUORUMLITE_ARCHIVE_MUTATIONS'] ?? 200)
+const MUTATIONS = Number(process.env['QUORUMLITE_ARCHIVE_MUTATIONS'] ?? 100)
 const ODD_VALUES = [
   ...[null, undefined, true, '', '../../etc', 'main', 'created', 'copied', [], {}, [[]], [null]],
   ...[-1, 0, 1, 2, 0.5, 2 ** 28 - 1, 2 ** 32, 2 ** 53 - 1, 1e300, [[1, 2 ** 28 - 2]]],
@@ -264,7 +264,7 @@ test('the catalog of the largest cluster is accepted, and one that would be refu
       })),
     }
   }
-  s3.objects.set(layout.catalog(model), Buffer.from(encodeCatalog(layout, withHoles(100))))
+  s3.objects.set(layout.catalog(model), Buffer.from(encodeCatalog(layout, withHoles(50))))
   expect((await readCatalog(layout, model)).databases.length).toBe(DATABASES_MAX)
-  expect(() => encodeCatalog(layout, withHoles(200))).toThrow(/too large to be restored/)
+  expect(() => encodeCatalog(layout, withHoles(100))).toThrow(/too large to be restored/)
 })

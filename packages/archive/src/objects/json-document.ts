@@ -20,11 +20,11 @@ import { ShapeError, type Shape } from './shape.ts'
 const ARCHIVE_FORMAT = 1
 /** A catalog with 10,000 databases, as many dropped ones, and 100,000 tokens has about 40 MiB. */
 export const JSON_BYTES_MAX: number = 64 << 20
-/** The estimate for that catalog is 130 MiB. The rest is enough for a million ranges of holes. */
+/** The estimate for that catalog is about 170 MiB. The rest is enough for 500,000 ranges of holes. */
 const PARSED_BYTES_MAX = 256 << 20
-/** About what V8 allocates for the value that each of these characters begins or ends. */
+/** About what V8 was measured to allocate, at worst, for the value that each of these characters begins or ends. */
 const PARSED_BYTES = new Uint8Array(256)
-for (const [char, bytes] of Object.entries({ '{': 64, '[': 64, ':': 32, ',': 16, '"': 8 }))
+for (const [char, bytes] of Object.entries({ '{': 56, '[': 80, ':': 96, ',': 40, '"': 12 }))
   PARSED_BYTES[char.charCodeAt(0)] = bytes
 
 /** @throws QuorumliteError ARCHIVE_REFUSED if no reader would accept a document of this size */
@@ -73,9 +73,9 @@ function parse(key: string, bytes: Uint8Array): unknown {
   }
 }
 
-/** The length of a text does not bound JSON.parse: three characters, `{},`, take 64 bytes. */
+/** The length of a text does not bound JSON.parse: three characters, `{},`, take about 100 bytes. */
 function isTooLarge(json: Buffer): boolean {
-  if (json.length <= PARSED_BYTES_MAX / 64) return false
+  if (json.length <= PARSED_BYTES_MAX / Math.max(...PARSED_BYTES)) return false
   let bytes = 0
   for (let at = 0; at < json.length; at++) bytes += PARSED_BYTES[json[at]!]!
   return json.length > JSON_BYTES_MAX || bytes > PARSED_BYTES_MAX

@@ -306,7 +306,7 @@ const CONTENTS = refine(
     times: array(TIME, 2 * CHANGES_MAX),
     sections: array(COUNT, 3 * CHANGES_MAX),
   }),
-  'has changes outside of its range, or sections that are too long',
+  'has changes outside of its range, or sections that are repeated or too long',
   (contents) => {
     const { after, through, events, times, sections } = contents
     const ascends = (moments: readonly Moment[]): boolean =>
@@ -320,7 +320,7 @@ const CONTENTS = refine(
     return (
       after.index < through.index &&
       times.length % 2 === 0 &&
-      sections.length % 3 === 0 &&
+      new Set(sections.filter((_, at) => at % 3 === 0)).size === sections.length / 3 &&
       bodyBytesOf(contents) <= BODY_BYTES_MAX &&
       ascends(events) &&
       ascends([...momentsOf(contents)])

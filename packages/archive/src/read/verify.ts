@@ -99,8 +99,10 @@ class Verification {
       for (const entry of catalog.databases) {
         const chains = this.#chains.get(entry.id) ?? new Map<number, CatalogEntry>()
         const known = chains.get(entry.base.snapshotTxid)
-        if (!known || known.base.sequence < entry.base.sequence)
-          this.#chains.set(entry.id, chains.set(entry.base.snapshotTxid, entry))
+        if (known && known.base.sequence >= entry.base.sequence) continue
+        // The holes are not needed here, and those of all catalogs could fill the memory.
+        const base = { ...entry.base, holes: [] }
+        this.#chains.set(entry.id, chains.set(base.snapshotTxid, { ...entry, base }))
       }
       // Retention deletes only the oldest. The name of another one follows from its child.
       if (catalog.parent && catalog.generation > catalogs[0]!.generation) {
