@@ -8,15 +8,37 @@ import { durationMsOf, parseDuration } from './api/parse-time.ts'
 import { locate } from './stores/store-location.ts'
 
 /** What a node is configured with. */
-export type ArchiveSettings = Pick<
+export interface ArchiveSettings extends Pick<
   api.ArchiverOptions,
-  'url' | 'every' | 'ltxEvery' | 'keep' | 'credentials' | 'keys' | 'singleArchiver'
->
+  'url' | 'every' | 'ltxEvery' | 'keep' | 'verifyEvery' | 'credentials' | 'keys' | 'singleArchiver'
+> {
+  /**
+   * What nodes with empty directories do if they are about to found a cluster, and the URL has the
+   * history of another one, as after the loss of all disks.
+   *
+   * - `'refuse'` (default): the start fails with ARCHIVE_IN_USE.
+   * - `'restore'`: one node restores the latest state, and the others join it. They wait for a store
+   *   that is down. With an empty archive they found an empty cluster, so this can always be set.
+   * - `'start-anew'`: they found an empty cluster, which is archived beside the other one. Set it for
+   *   one start only. That also ends the error ARCHIVE_IN_USE in the status of a running cluster.
+   */
+  readonly ifExists?: 'refuse' | 'restore' | 'start-anew' | undefined
+  /**
+   * With `ifExists: 'restore'`: the tokens of clients stay valid, also one whose revocation had not
+   * reached the archive. Default: all tokens end, as in any restore.
+   */
+  readonly keepTokens?: boolean | undefined
+  /** How long a node that stops waits until the archive has its last commits. Default: `'10s'`. */
+  readonly closeTimeout?: api.Duration | undefined
+}
+
+export const DEFAULT_KEEP = '30d'
 
 export interface Intervals {
   readonly everyMs: number
   readonly ltxEveryMs: number
   readonly keepMs: number
+  readonly verifyEveryMs: number
 }
 
 const interval = rule.where("a duration from 10 ms, such as '1s' or '5m'", (value) => {
@@ -54,14 +76,25 @@ const at = rule.where("a Date, a log position, or a text such as '10 minutes ago
 })
 
 const { boolean, callback, signal, text } = rule
-const SETTINGS: OptionRules<ArchiveSettings> = {
+const verifyEvery = rule.where(
+  "a duration from 10 ms, such as '1d', or 'never'",
+  (value) => value === 'never' || interval.accepts(value),
+)
+const ARCHIVER = {
   url,
   every: interval,
   ltxEvery: interval,
-  singleArchiver: boolean,
   keep,
+  verifyEvery,
   credentials,
   keys: KEY_SOURCE_RULE,
+  singleArchiver: boolean,
+}
+const SETTINGS: OptionRules<ArchiveSettings> = {
+  ...ARCHIVER,
+  ifExists: rule.oneOf('refuse', 'restore', 'start-anew'),
+  keepTokens: boolean,
+  closeTimeout: interval,
 }
 const STORE = {
   credentials,
@@ -91,7 +124,8 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   open: rule.object<api.StoreOptions>(STORE),
   archiver: rule.object<api.ArchiverOptions>({
     ...STORE,
-    ...SETTINGS,
+    ...ARCHIVER,
+    startAnew: boolean,
     sharedWith: callback,
     onStatus: callback,
     signal: rule.required(signal),
@@ -101,6 +135,8 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
     ...STORE,
     ...PROGRESS,
     stale: boolean,
+    keep,
+    quick: boolean,
     readFrom: rule.where("'leader', 'any' or the id of a node", (value) => {
       return value === 'leader' || value === 'any' || Number.isSafeInteger(value)
     }),
@@ -143,5 +179,7 @@ export function intervalsOf(settings: ArchiveSettings, prefix = ''): Intervals {
   const ltxEveryMs = parseDuration(settings.ltxEvery ?? Math.max(everyMs, 60_000))
   if (ltxEveryMs < everyMs)
     throw new OptionError(`${prefix}ltxEvery`, `must be at least ${prefix}every (${everyMs} ms)`)
-  return { everyMs, ltxEveryMs, keepMs: parseDuration(settings.keep ?? '30d') }
+  const { keep = DEFAULT_KEEP, verifyEvery = '1d' } = settings
+  const verifyEveryMs = verifyEvery === 'never' ? Infinity : parseDuration(verifyEvery)
+  return { everyMs, ltxEveryMs, keepMs: parseDuration(keep), verifyEveryMs }
 }

@@ -11,13 +11,10 @@ import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
 import { locate, describeTimeline, openTimelines, requireTimelines } from './read/timelines.ts'
 import { verifyArchive } from './read/verify.ts'
-import { pruneTimeline } from './retention.ts'
+import { MANUAL_JUMP_MS_MIN, pruneTimeline } from './retention.ts'
 import type { ObjectStore } from './stores/object-store.ts'
 import { openStore } from './stores/open-store.ts'
 import { Scope } from './waiting.ts'
-
-/** Backups by hand may be months apart. */
-const YEAR_MS = 365 * 86_400_000
 
 /**
  * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed, and
@@ -77,7 +74,11 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     verify: (given = {}) => call(given, RULES.verify, verifyArchive),
     prune: (given) =>
       call(given, RULES.prune, async (store, { keep, timeline, dryRun = false }) => {
-        const period = { nowMs: clock.wallMs(), keepMs: parseDuration(keep), jumpMsMin: YEAR_MS }
+        const period = {
+          nowMs: clock.wallMs(),
+          keepMs: parseDuration(keep),
+          jumpMsMin: MANUAL_JUMP_MS_MIN,
+        }
         let objects = 0
         const oldest: ArchivedState[] = []
         for (const { layout } of await requireTimelines(store, timeline)) {

@@ -9,10 +9,12 @@ import { mapAhead } from './waiting.ts'
 export interface Period {
   readonly nowMs: number
   readonly keepMs: number
-  /** A longer interval without a catalog is taken for the jump of a wrong clock, and ages nothing. */
+  /** A longer interval without a catalog or an idle mark is taken for the jump of a wrong clock, and ages nothing. */
   readonly jumpMsMin: number
 }
 
+/** For `jumpMsMin` without an archiver: backups by hand may be months apart. */
+export const MANUAL_JUMP_MS_MIN: number = 365 * 86_400_000
 const KEYS_PER_CALL = 1_000
 
 export async function pruneTimeline(
@@ -22,7 +24,7 @@ export async function pruneTimeline(
 ): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
   const { catalogs, idleMarks } = await layout.listAuthenticCatalogs()
   if (catalogs.length === 0) return { objects: 0, oldest: undefined }
-  const floor = lastOlderThan(catalogs, period)
+  const floor = lastOlderThan(catalogs, idleMarks, period)
   // A catalog needs nothing older than its parent does. Two writers may have written two of one
   // generation, so all of the oldest generation are consulted.
   const generation = catalogs
@@ -41,21 +43,48 @@ export async function pruneTimeline(
   for (const name of kept)
     if (name.generation === generation) roots.push(await readCatalog(layout, name))
   await remove(catalogs.filter((it) => it.generation < generation).map((it) => layout.catalog(it)))
-  const isObsolete = (mark: Moment, i: number): boolean =>
-    mark.index < oldest.index || mark.index === idleMarks[i + 1]?.index
-  await remove(idleMarks.filter(isObsolete).map((mark) => layout.idleMark(mark)))
+  await remove(obsoleteMarks(idleMarks, oldest, period).map((mark) => layout.idleMark(mark)))
   for await (const keys of obsoleteFiles(layout, roots)) await remove(keys)
   for await (const keys of obsoleteSegments(layout, roots)) await remove(keys)
   return { objects, oldest }
 }
 
-/** The position of the last catalog that is at least `keepMs` old, or -1. */
-function lastOlderThan(catalogs: readonly Moment[], { nowMs, keepMs, jumpMsMin }: Period): number {
+/**
+ * The position of the last catalog that is at least `keepMs` old, or -1. An idle cluster gets no new
+ * catalogs, so only its idle marks show that the time has really passed.
+ */
+function lastOlderThan(
+  catalogs: readonly Moment[],
+  idleMarks: readonly Moment[],
+  { nowMs, keepMs, jumpMsMin }: Period,
+): number {
   let [ageMs, laterMs] = [0, nowMs]
-  return catalogs.findLastIndex(({ timeMs }) => {
+  const goBackTo = (timeMs: number): void => {
     if (Math.abs(laterMs - timeMs) <= Math.max(keepMs, jumpMsMin)) ageMs += laterMs - timeMs
     laterMs = timeMs
+  }
+  const marks = [...idleMarks]
+  return catalogs.findLastIndex(({ index, timeMs }) => {
+    while (marks.length > 0 && marks.at(-1)!.index >= index) goBackTo(marks.pop()!.timeMs)
+    goBackTo(timeMs)
     return ageMs >= keepMs
+  })
+}
+
+/**
+ * A restore needs only the last mark of each index. Of the others, `lastOlderThan` needs so many that
+ * no interval between them looks like the jump of a clock.
+ */
+function obsoleteMarks(marks: readonly Moment[], oldest: Moment, { keepMs }: Period): Moment[] {
+  let keptMs = -Infinity
+  return marks.filter(({ index, timeMs }, i) => {
+    const next = marks[i + 1]
+    if (index < oldest.index) return true
+    // No catalog before this one is left, whose age would matter.
+    if (index === next?.index && (index === oldest.index || next.timeMs - keptMs <= keepMs / 2))
+      return true
+    keptMs = timeMs
+    return false
   })
 }
 

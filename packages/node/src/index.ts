@@ -14,6 +14,8 @@ export {
 } from './api/limits.ts'
 export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger.ts'
 export type {
+  BeforeFounding,
+  FoundingContext,
   LocalDatabases,
   LocalDatabasesOptions,
   MonitoredNode,

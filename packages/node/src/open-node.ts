@@ -1,12 +1,18 @@
 import { availableParallelism, hostname, totalmem } from 'node:os'
+import { join } from 'node:path'
 import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
 import { inspectFunctions } from '@quorumlite/sql'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
 import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
 import { isKeyFile, loadSecrets } from '@quorumlite/transport'
 import type { NodeEvent, NodeEventListener } from './api/events.ts'
-import type { MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
-import { resolveNodeOptions, type NodeOptions, type ResolvedNodeOptions } from './api/options.ts'
+import type { BeforeFounding, MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
+import {
+  resolveNodeOptions,
+  SEED_SCRATCH_DIRECTORY,
+  type NodeOptions,
+  type ResolvedNodeOptions,
+} from './api/options.ts'
 import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { openWorkerNode } from './host/worker-node.ts'
@@ -34,7 +40,10 @@ const BLOCKED = {
  * await using node = await openNode({ dataDir: './data', bootstrap: true })
  * console.log(node.info.addresses)
  */
-export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
+export async function openNode(
+  options: NodeOptions,
+  beforeFounding?: BeforeFounding,
+): Promise<MonitoredNode> {
   // Without a limit of the container, that is 0 or a huge number.
   const machineBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
   const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes)
@@ -62,11 +71,12 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
   const emit = (event: NodeEvent): void => {
     log.onEvent(event)
     options.onEvent?.(event)
-    // Otherwise an application without a log would believe that it has an archive.
-    if (event.kind === 'archiveFailed' && !options.logger && !options.onEvent)
+    // Otherwise an application without a log would believe that it has an archive, or all its data.
+    const isUrgent = event.kind === 'archiveFailed' || event.kind === 'archiveRestored'
+    if (isUrgent && !options.logger && !options.onEvent)
       process.emitWarning(`quorumlite: ${event.message}`)
   }
-  const node = await startNode(options, resolved, monitor, log, emit).catch(
+  const node = await startNode(options, resolved, monitor, log, emit, beforeFounding).catch(
     async (cause: Error) => {
       onFailure(cause)
       await server?.close()
@@ -118,20 +128,39 @@ async function startNode(
   monitor: HealthMonitor,
   log: NodeLog,
   onEvent: NodeEventListener,
+  beforeFounding: BeforeFounding | undefined,
 ): Promise<Node> {
   const { onProgress, signal } = options
-  const listeners: Omit<NodeServerEvents, 'onFailure'> = {
-    signal,
-    ...(onProgress && { onProgress }),
-    onHealth: (health) => {
-      monitor.update(health)
-      log.onHealth(monitor.health)
-    },
-    onEvent,
+  const onHealth = (health: NodeHealth): void => {
+    monitor.update(health)
+    log.onHealth(monitor.health)
   }
-  return options.threads === 'inline'
-    ? openInlineNode(resolved, undefined, listeners)
-    : openWorkerNode(resolved, listeners)
+  const onWaiting = (reason: string): void =>
+    onHealth({ live: true, ready: false, leader: false, reason })
+  let fillDirectory: (() => Promise<void>) | undefined
+  const assertMayFound = async (isFounder: boolean): Promise<void> => {
+    const scratchDirectory = join(resolved.dataDir, SEED_SCRATCH_DIRECTORY)
+    fillDirectory = await beforeFounding?.({
+      isFounder,
+      onWaiting,
+      emit: onEvent,
+      scratchDirectory,
+    })
+    if (fillDirectory) throw new QuorumliteError('ABORTED', 'the directory is filled first')
+  }
+  const listeners = { signal, ...(onProgress && { onProgress }), onHealth, onEvent, assertMayFound }
+  const start = (): Promise<Node> =>
+    options.threads === 'inline'
+      ? openInlineNode(resolved, undefined, listeners)
+      : openWorkerNode(resolved, listeners)
+  try {
+    return await start()
+  } catch (error) {
+    if (!fillDirectory) throw error
+  }
+  // The health server continues meanwhile, so that a supervisor does not take the node for dead.
+  await fillDirectory()
+  return start()
 }
 
 // The modules of replica, storage and SQL are only needed in the workers. The functions below load

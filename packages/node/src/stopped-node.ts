@@ -2,10 +2,9 @@
 // the calling thread when called.
 
 import type { beginTimeline } from './offline/begin-timeline.ts'
-import type { InstallOptions } from './lifecycle/install-state.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 import type { describeSurvivor } from './offline/recovery-plan.ts'
-import type { Seed } from './offline/seed-directory.ts'
+import type { Seed, SeedOptions } from './offline/seed-directory.ts'
 
 /**
  * Continues a cluster whose majority is lost for good. The directory with the best log becomes the
@@ -47,7 +46,7 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
 export async function seedDirectory(
   dataDir: string,
   seed: Seed,
-  options: InstallOptions,
+  options: SeedOptions,
 ): Promise<string> {
   return (await import('./offline/seed-directory.ts')).seedDirectory(dataDir, seed, options)
 }

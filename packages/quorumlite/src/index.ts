@@ -212,7 +212,7 @@ export {
   retireArchiveKey,
 } from './archive/archive-encryption.ts'
 export type { Archive } from './archive/archive-api.ts'
-export type { ArchiveOptions } from './archive/node-archiver.ts'
+export type { ArchiveOptions } from './archive/archive-options.ts'
 export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'
 export type { RestoreClusterOptions, RestoredCluster } from './archive/restore-cluster.ts'
 export { freeAddresses } from './free-addresses.ts'
@@ -235,7 +235,13 @@ export {
 } from './migrations/migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
 export type { HttpOptions } from './node-gateway.ts'
-export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
+export {
+  type CloseResult,
+  type EmbeddedDatabase,
+  open,
+  type OpenOptions,
+  type Quorumlite,
+} from './open.ts'
 export { openReadReplica } from './read-replica/open-read-replica.ts'
 export type {
   ReadReplica,

@@ -5,7 +5,7 @@ import type { Logger, Node } from '@quorumlite/node'
 import { createIdentity } from '@quorumlite/transport'
 import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
 import { toGatewayArchive } from './archive/gateway-archive.ts'
-import type { ArchiveOptions } from './archive/node-archiver.ts'
+import type { ArchiveOptions } from './archive/archive-options.ts'
 import { LocalTransport } from './local-transport.ts'
 
 /** The option `http` of `open`. */

@@ -34,12 +34,9 @@ import {
   rule,
   DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
-import {
-  type ArchiveOptions,
-  checkNodeArchive,
-  type NodeArchiver,
-  startNodeArchiver,
-} from './archive/node-archiver.ts'
+import { type ArchiveOptions, checkNodeArchive } from './archive/archive-options.ts'
+import { checkArchiveBeforeFounding } from './archive/before-founding.ts'
+import { type NodeArchiver, startNodeArchiver } from './archive/node-archiver.ts'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
@@ -65,11 +62,12 @@ export interface OpenOptions extends NodeOptions {
   /**
    * A continuous archive of all databases, from which any second can be restored: see
    * docs/archive.md. Give all nodes the same; a thread of the leader writes it. A store that cannot
-   * be used is reported in the log and the status, and does not keep the node from serving. Default:
-   * no archive, and its code is not loaded.
+   * be used is reported in the log and the status, and does not keep the node from serving. Nodes
+   * with empty directories do not found a new cluster if the archive has an earlier one: see
+   * `ifExists`. Default: no archive, and its code is not loaded.
    *
    * @example
-   * { url: 's3://backups/shop', keep: '30d' }
+   * { url: 's3://backups/shop', keep: '30d', ifExists: 'restore' }
    */
   readonly archive?: ArchiveOptions | undefined
 }
@@ -86,6 +84,14 @@ export const OPEN_RULES: OptionRules<OpenOptions> = {
 
 /** A database of the cluster, and this node's copy of it. */
 export type EmbeddedDatabase = Database & { readonly local: LocalDatabase }
+
+export interface CloseResult {
+  /**
+   * With the option `archive`: the error ARCHIVE_INCOMPLETE if the archive lacks acknowledged writes,
+   * or could not be checked. Its message says which. The nodes still have them.
+   */
+  readonly archiveError?: QuorumliteError
+}
 
 /** A node in this process, with a client of its cluster. */
 export interface Quorumlite extends AsyncDisposable {
@@ -114,12 +120,18 @@ export interface Quorumlite extends AsyncDisposable {
    * leadership, and waits for those of other clients; each for at most `drainMs`. Later calls of
    * {@link close} share the first one.
    *
+   * With the option `archive`, it also waits until the archive has all writes, for at most its
+   * `closeTimeout`. What is missing then is in the result, and in the log or a warning of the process.
+   *
    * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may
    * still be a member
    * @example
    * process.once('SIGTERM', () => void ql.close())
+   * @example
+   * const { archiveError } = await ql.close()
+   * if (archiveError) process.exitCode = 1
    */
-  close(options?: StopOptions): Promise<void>
+  close(options?: StopOptions): Promise<CloseResult>
 }
 
 /**
@@ -128,7 +140,8 @@ export interface Quorumlite extends AsyncDisposable {
  * caught up. Until then `onWaiting` reports what it waits for.
  *
  * @throws OptionError for an unknown option or a wrong value, before anything is created
- * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready
+ * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready;
+ * ARCHIVE_IN_USE, or the error of a restore, as the option `archive.ifExists` says
  * @example
  * const ql = await open({ dataDir: './data', bootstrap: true })
  * await ql.db.execute('create table if not exists job (id integer primary key, state text)')
@@ -142,7 +155,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const { http, archive, ...nodeOptions } = rest
   if (archive) await checkNodeArchive(archive)
   const gateway = http && (await serveNodeGateway(http, options))
-  const opening = openNode(nodeOptions)
+  const opening = openNode(nodeOptions, archive && checkArchiveBeforeFounding(archive, options))
   // Created while the workers start. Its error is thrown below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)
@@ -171,7 +184,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     })
   } catch (cause) {
     await gateway?.server.close()
-    await archiver?.[Symbol.asyncDispose]()
+    await archiver?.abort()
     await node.stop()
     throw failure ?? cause
   }
@@ -247,7 +260,7 @@ class EmbeddedNode implements Quorumlite {
   readonly #options: OpenOptions
   readonly #databases = new Map<string, EmbeddedDatabase>()
   readonly #release: () => Promise<void>
-  #closing: Promise<void> | undefined
+  #closing: Promise<CloseResult> | undefined
 
   constructor(
     node: MonitoredNode,
@@ -296,7 +309,7 @@ class EmbeddedNode implements Quorumlite {
     return database
   }
 
-  async close(options?: StopOptions): Promise<void> {
+  async close(options?: StopOptions): Promise<CloseResult> {
     this.#closing ??= this.#close(resolveStopOptions(options))
     return this.#closing
   }
@@ -333,14 +346,15 @@ class EmbeddedNode implements Quorumlite {
     return Object.assign(remote, { local, query: query as Database['query'] })
   }
 
-  async #close(options: Required<StopOptions>): Promise<void> {
+  async #close(options: Required<StopOptions>): Promise<CloseResult> {
     this.#node.announceStop()
     const { drainMs } = options
     await Promise.all([this.client.close({ drainMs }), this.http?.close({ drainMs })])
     // After the last writes of this process, so that it uploads them.
-    await this.#archiver?.[Symbol.asyncDispose]()
+    const archiveError = await this.#archiver?.close(drainMs, this.client.position)
     this.#localDatabases.close()
     await this.#release()
     await this.#node.stop(options)
+    return archiveError ? { archiveError } : {}
   }
 }

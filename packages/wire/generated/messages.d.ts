@@ -235,6 +235,11 @@ export interface ArchiveStatus {
   readonly gaps: number
   /** Set by the node: since it has received this. */
   readonly ageMs: number
+  /**
+   * When the archiver began its last complete check of all objects that the latest state needs, in
+   * milliseconds since 1970. Absent until one has ended.
+   */
+  readonly verifiedAtMs?: number | undefined
 }
 
 export declare const ArchiveStatus: MessageCodec<ArchiveStatus>
@@ -912,6 +917,8 @@ export interface CommitsChunk {
   readonly isProgress: boolean
   /** Of the last entry that the node has applied. */
   readonly timeMs: number
+  /** The term of the last entry that the node has applied. From cluster version 4 on. */
+  readonly termStart?: TermStart | undefined
 }
 
 export declare const CommitsChunk: MessageCodec<CommitsChunk>
@@ -2021,9 +2028,21 @@ export interface ReplicatedState {
   readonly adoptions?: readonly Adoption[] | undefined
   /** The `timeMs` of the last entry that has one. A step back of up to a minute is not followed. */
   readonly timeMs?: number | undefined
+  /** The last terms, the oldest first. From cluster version 4 on. */
+  readonly termStarts?: readonly TermStart[] | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>
+
+/** Identifies one history of the log: two that have diverged at a restart differ in their next term. */
+export interface TermStart {
+  /** The first entry of the term. */
+  readonly index: number
+  /** The `timeMs` of the first entry of the term that has one; 0 until there is such an entry. */
+  readonly timeMs: number
+}
+
+export declare const TermStart: MessageCodec<TermStart>
 
 /** The policy for roles, together with `voterTarget`. Absent until it is set. */
 export interface RoleSettings {

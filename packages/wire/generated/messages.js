@@ -1596,6 +1596,13 @@ export const ArchiveStatus = {
       (typeof m.ageMs === 'object' ? m.ageMs.low || m.ageMs.high : m.ageMs !== 0)
     )
       w.uint32(120).uint64(m.ageMs)
+    if (
+      m.verifiedAtMs != null &&
+      (typeof m.verifiedAtMs === 'object'
+        ? m.verifiedAtMs.low || m.verifiedAtMs.high
+        : m.verifiedAtMs !== 0)
+    )
+      w.uint32(128).uint64(m.verifiedAtMs)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -1709,6 +1716,12 @@ export const ArchiveStatus = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ageMs = v
           else m.ageMs = 0
+          continue
+        }
+        case 16: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.verifiedAtMs = v
+          else delete m.verifiedAtMs
           continue
         }
       }
@@ -6499,6 +6512,7 @@ export const CommitsChunk = {
       (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
     )
       w.uint32(32).uint64(m.timeMs)
+    if (m.termStart != null) TermStart.encode(m.termStart, w.uint32(42).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6545,6 +6559,11 @@ export const CommitsChunk = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
           else m.timeMs = 0
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.termStart = TermStart.decode(r, r.size(), undefined, q + 1, m.termStart)
           continue
         }
       }
@@ -14152,6 +14171,10 @@ export const ReplicatedState = {
       (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
     )
       w.uint32(2720).uint64(m.timeMs)
+    if (m.termStarts != null && m.termStarts.length) {
+      for (var i = 0; i < m.termStarts.length; ++i)
+        TermStart.encode(m.termStarts[i], w.uint32(2730).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -14312,6 +14335,81 @@ export const ReplicatedState = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
           else delete m.timeMs
+          continue
+        }
+        case 341: {
+          if (u !== 2) break
+          if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
+          m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TermStart = {
+  create: () => ({ index: 0, timeMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(8).uint64(m.index)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(16).uint64(m.timeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TermStart.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
           continue
         }
       }

@@ -328,6 +328,14 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Give all nodes the same bucket or mount the same directory on all, or let one `quorumlite archive run` write it instead.',
   },
+  ARCHIVE_IN_USE: {
+    retryable: false,
+    hint: "To continue with the archived data, start with empty directories and the archive's option `ifExists: 'restore'` (--archive-if-exists restore). To do without that data, start once with `ifExists: 'start-anew'`, which deletes nothing, or use another URL.",
+  },
+  ARCHIVE_INCOMPLETE: {
+    retryable: false,
+    hint: 'The nodes have these commits, and the next archiver uploads them. Keep their disks until then, or run `quorumlite backup`.',
+  },
   ARCHIVE_DAMAGED: {
     retryable: false,
     hint: 'Bring the object back, for example from an earlier version in the bucket, or restore a state that the message names.',

@@ -216,3 +216,12 @@ export const LONGEST_TRANSACTION: number = Number.MAX_SAFE_INTEGER
 
 /** Other databases of one read: SQLite's SQLITE_MAX_ATTACHED. */
 export const ATTACHED_DATABASES_MAX = 10
+
+/** The replicated state has the starts of so many terms. */
+export const TERM_STARTS_MAX = 256
+
+/**
+ * A cluster that is restored from an archive gets a new id, whose last bytes are those of the original.
+ * So an archive can tell the successors of a cluster from unrelated ones.
+ */
+export const CLUSTER_FAMILY_BYTES = 8

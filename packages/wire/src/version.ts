@@ -42,6 +42,9 @@ export const WRITTEN_TABLES_CLUSTER_VERSION = 3
 /** From this version on, every leader writes the change feed. */
 export const CHANGE_FEED_CLUSTER_VERSION = 3
 
+/** From this version on, the state records where each term began. */
+export const TERM_STARTS_CLUSTER_VERSION = 4
+
 /** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
 export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 

@@ -51,7 +51,7 @@ test('a cluster whose log has ended does not get the state of another one at its
   }
 })
 
-test('a timeline that begins after the end of another one needs no choice', async () => {
+test('a restore does not choose between unrelated clusters, even if one began after the end of the other', async () => {
   const [first, second] = [
     await ArchivedCluster.start(),
     await ArchivedCluster.start({ seed: SEED + 1 }),
@@ -65,9 +65,14 @@ test('a timeline that begins after the end of another one needs no choice', asyn
   const archive = await second.open()
   for (const { timeMs, timeline } of [before, after]) {
     const at = new Date(timeMs)
-    expect(await second.restore(archive, 'main', { at })).toMatchObject({ timeline })
+    for (const point of [at, 'latest']) {
+      await expect(second.restore(archive, 'main', { at: point })).rejects.toMatchObject({
+        code: 'ARCHIVE_AMBIGUOUS',
+        message: expect.stringContaining(timeline),
+      })
+    }
+    expect(await second.restore(archive, 'main', { at, timeline })).toMatchObject({ timeline })
   }
-  expect(await second.restore(archive, 'main')).toMatchObject({ timeline: after.timeline })
 })
 
 test('a timeline does not pass for a later one that has lost its catalogs', async () => {

@@ -79,8 +79,20 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
    * least `every`; default: `'1m'`.
    */
   readonly ltxEvery?: Duration | undefined
-  /** How far back any state can be restored. What is older is deleted. `'forever'` deletes nothing. Default: `'30d'`. */
+  /** How far back any state can be restored. An overwritten value is deleted a quarter of that later. `'forever'` deletes nothing. Default: `'30d'`. */
   readonly keep?: Duration | undefined
+  /**
+   * How often the archiver reads all objects that the latest state needs, slowly, and writes again
+   * what is damaged. Each time it downloads about the compressed size of all databases. With `'never'`
+   * it still checks in each round that files exist. Default: `'1d'`.
+   */
+  readonly verifyEvery?: Duration | undefined
+  /**
+   * Accepts that the URL has the history of an unrelated cluster, or one that this cluster has lost
+   * because it was started from older copies of its disks. The store remembers that, so once is enough.
+   * Nothing is deleted. Default: the status has the error ARCHIVE_IN_USE, and the archiver continues.
+   */
+  readonly startAnew?: boolean | undefined
   /**
    * The names that running nodes have given to `checkArchive`. If the store lacks one, the status
    * has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEvery`.
@@ -90,13 +102,23 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
   readonly onStatus?: ((status: ArchiverStatus) => void) | undefined
   /** Stops the archiver. */
   readonly signal: AbortSignal
-  /** How long it may then take to upload the writes that were acknowledged before, in milliseconds. Default: 3,000. */
+  /** How long it may then take to upload the writes that were acknowledged before, in milliseconds. With 0 it neither uploads nor checks them. Default: 10,000. */
   readonly drainMs?: number | undefined
 }
 
 export interface BackupOptions extends StoreOptions, ProgressOptions {
   /** Takes what one node has, without a majority. The last acknowledged writes may be missing. */
   readonly stale?: boolean | undefined
+  /**
+   * Afterwards deletes what no state of this long a past needs, as `Archive.prune` does. It also makes
+   * snapshots due by their age, so that overwritten values leave. Default: nothing is deleted.
+   */
+  readonly keep?: Duration | undefined
+  /**
+   * Checks only that the files of the databases exist, and does not download them. A file that was
+   * altered then stays unnoticed until `Archive.verify` or a restore reads it.
+   */
+  readonly quick?: boolean | undefined
   /** The node that sends the pages. Default: a follower. */
   readonly readFrom?: ReadFrom | undefined
   /** How long the cluster may send nothing, in milliseconds. A node writes a checkpoint first. Default: 60,000. */

@@ -32,6 +32,11 @@ export interface ArchiverStatus {
   readonly lagMs: number
   /** From the oldest to the newest state that can be restored. There may be gaps between them. */
   readonly range: RestorableRange | undefined
+  /**
+   * When the archiver began its last complete check of all objects that the latest state needs, in
+   * milliseconds since 1970. Undefined until one has ended.
+   */
+  readonly verifiedAtMs: number | undefined
   /** What fails now. The archiver keeps trying. */
   readonly error: QuorumliteError | undefined
   /** The latest failure, also if it has ended. */
@@ -64,7 +69,7 @@ export interface BackupResult extends ArchivedState {
 }
 
 export interface ArchivedTimeline {
-  /** `CLUSTER-TIMELINE` */
+  /** `CLUSTER-TIMELINE`. A history that has diverged from an earlier one ends with `-2`, `-3` and so on. */
   readonly id: string
   /** Hexadecimal. */
   readonly clusterId: string

@@ -1,7 +1,7 @@
 // Finds the objects of an archive and reads their headers, in the store below the encryption.
 
 import { unlessMissing } from '../api/archive-error.ts'
-import { NODES_FOLDER, TIMELINE_ID } from '../objects/layout.ts'
+import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/layout.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { CIPHER_HEADER_BYTES, parseHeader, type ObjectHeader } from './object-cipher.ts'
 import { README_BYTES_MAX, README_KEY, sealOf } from './readme-object.ts'
@@ -19,7 +19,7 @@ const SAMPLES_PER_TIMELINE = 3
 
 /** Other objects below the URL, such as those that test the store, have no data and stay plain. */
 export function isEncryptedKey(key: string): boolean {
-  return key.startsWith(NODES_FOLDER) || isInTimeline(key)
+  return key.startsWith(NODES_FOLDER) || key.startsWith(ACCEPTED_FOLDER) || isInTimeline(key)
 }
 
 /** Resolves with undefined if the object is missing. */

@@ -9,6 +9,7 @@ import {
   DATABASES_MAX,
   type Grant,
   type PrincipalState,
+  type TermStart,
   type TokenState,
 } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
@@ -45,6 +46,17 @@ export interface ArchiveCatalog
   readonly ranges: readonly RestorableRange[]
   readonly dropped: readonly Lifetime[]
   readonly clockSteps: readonly ClockStep[]
+  /** The Raft term of this state, by which a writer recognizes its own history. */
+  readonly termStart?: TermStart | undefined
+  readonly verification?: Verification | undefined
+}
+
+/** How far the archivers have read the objects again. Times are by the clock of an archiver. */
+export interface Verification {
+  /** When the last complete pass began. */
+  readonly verifiedAtMs?: number | undefined
+  /** The running pass has read the databases up to this id; with -1 not even the segments. */
+  readonly pass?: { readonly beganMs: number; readonly throughId: number } | undefined
 }
 
 /** Two consecutive states, of which the second has an earlier time: a clock was wrong before or after. */
@@ -75,6 +87,8 @@ export interface Base extends Pick<StoredDatabase, 'sequence' | 'pageCount' | 'c
   /** The files after the snapshot. */
   readonly increments: number
   readonly incrementBytes: number
+  /** When the first increment was written. From then on, the snapshot has values that were overwritten. */
+  readonly firstIncrementMs?: number | undefined
 }
 
 export interface Lifetime {
@@ -120,6 +134,7 @@ const BASE = refine(
     snapshotBytes: COUNT,
     increments: COUNT,
     incrementBytes: COUNT,
+    firstIncrementMs: optional(TIME),
   }),
   'has pages or files beyond its end',
   ({ holes, pageCount, lockPage, snapshotTxid, sequence }) =>
@@ -148,6 +163,13 @@ const TOKEN = object<ArchiveCatalog['tokens'][number]>({
   storedKey: VERIFIER,
   serverKey: VERIFIER,
   claimedBy: optional(text(/^\w{0,128}$/)),
+})
+
+const VERIFICATION = object<Verification>({
+  verifiedAtMs: optional(TIME),
+  pass: optional(
+    object<NonNullable<Verification['pass']>>({ beganMs: TIME, throughId: integer(-1) }),
+  ),
 })
 
 const CATALOG = refine(
@@ -189,6 +211,8 @@ const CATALOG = refine(
       LISTED_MAX,
     ),
     clockSteps: array(object<ClockStep>({ before: MOMENT, after: MOMENT }), LISTED_MAX),
+    termStart: optional(MOMENT),
+    verification: optional(VERIFICATION),
   }),
   'refers to the log after its own index',
   ({ index, segment }) => segment <= index,

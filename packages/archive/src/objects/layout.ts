@@ -1,5 +1,6 @@
 // The names of the objects of one timeline. Numbers have 16 hex digits, so that names sort as they do.
 
+import { CLUSTER_FAMILY_BYTES } from '@quorumlite/wire'
 import type { ArchivedState, Moment } from '../api/results.ts'
 import { isAuthentic, type ObjectStore } from '../stores/object-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
@@ -35,9 +36,11 @@ interface Identified {
 
 /** A cluster has one Raft group for now. */
 export const GROUP = 1
-export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}$/
+export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}(-[1-9]\d{0,5})?$/
 /** Each node leaves its name here, so that the archiver can tell whether all share the store. */
 export const NODES_FOLDER = 'nodes/'
+/** The objects here record that an operator knows of two histories: see histories.ts. */
+export const ACCEPTED_FOLDER = 'accepted/'
 /** The last time that a Date can have. */
 export const TIME_MS_MAX = 8.64e15
 /** Litestream's folders for increments and snapshots. */
@@ -50,10 +53,14 @@ const LTX = new RegExp(`^${HEX}-${HEX}\\.ltx$`)
 
 export class Layout {
   readonly store: ObjectStore
-  /** `CLUSTER-TIMELINE` */
+  /** `CLUSTER-TIMELINE`, or for a branch `CLUSTER-TIMELINE-N` */
   readonly id: string
   readonly clusterId: string
   readonly timelineId: string
+  /** 1, unless the cluster has diverged from an earlier history of this timeline: see own-history.ts. */
+  readonly branch: number
+  /** The end of the cluster id, which a cluster shares with all that were restored from it. */
+  readonly family: string
   readonly #log: string
   readonly #catalog: string
 
@@ -61,7 +68,9 @@ export class Layout {
     this.store = store
     this.id = id
     this.clusterId = id.slice(0, 32)
-    this.timelineId = id.slice(33)
+    this.timelineId = id.slice(33, 65)
+    this.branch = Number(id.slice(66) || 1)
+    this.family = this.clusterId.slice(-2 * CLUSTER_FAMILY_BYTES)
     this.#log = `${id}/log/${GROUP}/`
     this.#catalog = `${id}/catalog/${GROUP}/`
   }
@@ -143,6 +152,12 @@ export class Layout {
       else listing.catalogs.push({ index, timeMs, generation })
     }
     return listing
+  }
+
+  /** Whether the first round has ended, so that something can be restored. */
+  async hasCatalog(): Promise<boolean> {
+    for await (const name of this.store.list(this.#catalog)) if (CATALOG.test(name)) return true
+    return false
   }
 
   async *listDatabases(): AsyncGenerator<Identified> {

@@ -3,7 +3,7 @@
 
 import { crc32, gunzipSync, gzipSync } from 'node:zlib'
 import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
-import { PAGE_BYTES, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
+import { PAGE_BYTES, type TermStart, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
@@ -41,6 +41,8 @@ export interface SegmentRange {
   readonly through: Moment
   /** The commits of this range are lost. */
   readonly isGap: boolean
+  /** The Raft term of `through`, or a later one, by which a writer recognizes its own history. */
+  readonly termStart?: TermStart | undefined
 }
 
 export interface Contents extends SegmentRange {
@@ -79,6 +81,8 @@ const HEADER_BYTES = 12
 const RECORD_HEADER_BYTES = 16
 /** One request gets the table of contents of a few thousand databases. */
 const FIRST_READ_BYTES = 32 << 10
+/** Most segments are shorter, and take one request. */
+const SHORT_SEGMENT_BYTES = 1 << 20
 /** Compressed without a pause. A section consists of several gzip members if it is longer. */
 const MEMBER_BYTES = 256 << 10
 /** A writer ends a segment after 16 MiB, so only its last commit can be of the largest size. */
@@ -148,6 +152,25 @@ export async function readSegment(
 /** The length of the object, by its table of contents. */
 export function lengthOf(segment: Segment): number {
   return segment.bodyOffset + bodyBytesOf(segment)
+}
+
+/** Reads a segment to its end, and checks all its sections. @throws ArchiveError ARCHIVE_DAMAGED */
+export async function readWholeSegment(
+  store: ObjectStore,
+  key: string,
+): Promise<{ readonly segment: Segment; readonly bytes: number }> {
+  let bytes = await readBytes(store, key, { offset: 0, length: SHORT_SEGMENT_BYTES })
+  const segment = await readSegment(store, key, bytes)
+  // The table of contents bounds the rest. One more byte shows whether the object is longer.
+  if (bytes.length === SHORT_SEGMENT_BYTES)
+    bytes = await readBytes(store, key, { offset: 0, length: lengthOf(segment) + 1 })
+  for (const section of sectionsOf(segment)) {
+    const compressed = bytes.subarray(section.offset, section.offset + section.length)
+    checkSection(section, compressed)
+    decodeSection(section, compressed)
+  }
+  if (lengthOf(segment) < bytes.length) throw damaged(key, 'has bytes after its end')
+  return { segment, bytes: bytes.length }
 }
 
 export function* sectionsOf(segment: Segment): Generator<Section> {
@@ -302,6 +325,7 @@ const CONTENTS = refine(
     after: MOMENT,
     through: MOMENT,
     isGap: boolean,
+    termStart: optional(MOMENT),
     events: array(EVENT, CHANGES_MAX),
     times: array(TIME, 2 * CHANGES_MAX),
     sections: array(COUNT, 3 * CHANGES_MAX),

@@ -26,12 +26,12 @@ export class TimelineReader {
 
   /**
    * The name of the first catalog orders the timelines, so it is authenticated. A forged name among
-   * the later ones is noticed when a restore reads it.
+   * the later ones is noticed when a restore reads it. Catalogs before `fromIndex` are left out.
    *
    * @throws ArchiveError ARCHIVE_DAMAGED if the timeline has catalogs, and none is authentic
    */
-  static async open(layout: Layout): Promise<TimelineReader> {
-    const listing = await layout.listUncheckedCatalogs()
+  static async open(layout: Layout, fromIndex = 0): Promise<TimelineReader> {
+    const listing = await layout.listUncheckedCatalogs(fromIndex)
     const { catalogs } = listing
     const reader = new TimelineReader(layout, listing)
     while (catalogs[0] && !(await reader.#isAuthentic(layout.catalog(catalogs[0]))))
@@ -46,6 +46,11 @@ export class TimelineReader {
         hint: `Bring the catalogs back, or delete the folder ${layout.id} if no archiver has written it. The option 'timeline' (--timeline) chooses another timeline.`,
       },
     )
+  }
+
+  /** A reader that knows only this catalog, and so needs no listing. */
+  static of(layout: Layout, catalog: CatalogName): TimelineReader {
+    return new TimelineReader(layout, { catalogs: [catalog], idleMarks: [] })
   }
 
   private constructor(layout: Layout, { catalogs, idleMarks }: CatalogListing) {

@@ -6,7 +6,8 @@ import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
 import type { ArchivedDatabase, ArchivedTimeline, Moment, RestorableRange } from '../api/results.ts'
-import { Layout, TIMELINE_ID } from '../objects/layout.ts'
+import { areBranches, isAccepted, listHistories } from '../objects/histories.ts'
+import type { Layout } from '../objects/layout.ts'
 import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
 import { readSegment } from '../objects/segment.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
@@ -17,10 +18,12 @@ import { TimelineReader } from './timeline-reader.ts'
 /** Those with a catalog, the oldest first. */
 export async function openTimelines(store: ObjectStore, wanted = ''): Promise<TimelineReader[]> {
   const readers: TimelineReader[] = []
-  for await (const folder of store.list('')) {
-    const id = folder.slice(0, -1)
-    if (!TIMELINE_ID.test(id) || !isNamed(id, wanted)) continue
-    const reader = await TimelineReader.open(new Layout(store, id))
+  const layouts = await listHistories(store)
+  // The whole id of a timeline is also the start of the ids of its branches.
+  const named = layouts.filter(({ id }) => id === wanted)
+  for (const layout of named.length > 0 ? named : layouts) {
+    if (!isNamed(layout.id, wanted)) continue
+    const reader = await TimelineReader.open(layout)
     if (reader.catalogs.length > 0) readers.push(reader)
   }
   // The first timeline has the id of its cluster.
@@ -48,8 +51,7 @@ export async function locate(
   nowMs: number,
 ): Promise<{ readonly reader: TimelineReader; readonly target: Target }> {
   const { reader, target } = await chooseTimeline(store, options, nowMs)
-  if (!options.timeline && target.index === undefined)
-    await checkSuccessors(reader, target.timeMs ?? Infinity)
+  if (!options.timeline) await checkSuccessors(reader, target)
   if (target.timeMs === undefined) return { reader, target }
   const clockSteps = (await lastStateOf(reader).catch(unlessDamaged))?.clockSteps ?? []
   return { reader, target: await locateTime(reader, clockSteps, target.timeMs, nowMs) }
@@ -67,28 +69,52 @@ async function chooseTimeline(
     : { ...(position && { index: position.index }) }
   const own = position?.timelineId
   const ownId = own && (typeof own === 'string' ? own : Buffer.from(own).toString('hex'))
-  const readers = await requireTimelines(store, ownId || timeline)
-  if (ownId && timeline && !isNamed(readers[0]!.layout.id, timeline))
-    throw new ArchiveError('NOT_IN_ARCHIVE', `the position is not of the timeline ${timeline}`)
+  let readers = await requireTimelines(store, ownId || timeline)
+  if (ownId && timeline) {
+    const named = readers.filter(({ layout }) => isNamed(layout.id, timeline))
+    if (named.length === 0)
+      throw new ArchiveError('NOT_IN_ARCHIVE', `the position is not of the timeline ${timeline}`)
+    const exact = named.filter(({ layout }) => layout.id === timeline)
+    readers = exact.length > 0 ? exact : named
+  }
   if (readers.length === 1) return { reader: readers[0]!, target }
+  if (new Set(readers.map(({ layout }) => layout.family)).size > 1)
+    throw ambiguous('the archive has unrelated clusters', await spansOf(readers))
   const key = target.index === undefined ? 'timeMs' : 'index'
   // The latest state is ambiguous if another timeline was written after the last one began.
   const wanted = target[key] ?? startMs(readers.at(-1)!)
   const begun = readers.filter((reader) => reader.catalogs[0]![key] <= wanted)
-  const spans: Span[] = []
-  for (const reader of begun)
-    spans.push({ reader, from: reader.catalogs[0]!, to: await endOf(reader) })
+  const spans = await spansOf(begun)
   const hasState = ({ to }: Span): boolean => to[key] >= wanted
   const chosen = spans.find(hasState) ?? spans.at(-1)
   // A cluster that has run beside the chosen one may be meant also if its log ends earlier: it is idle, or lost.
   const rivals = spans.filter((span) => hasState(span) || isConcurrent(span, chosen!))
-  if (rivals.length <= 1) return { reader: chosen?.reader ?? readers[0]!, target }
-  const choices = rivals.map(
+  if (rivals.length > 1) throw ambiguous(`${rivals.length} timelines could be meant`, rivals)
+  const reader = chosen?.reader ?? readers[0]!
+  // Branches use the same log indexes. And the later one lacks writes that were acknowledged, so it
+  // succeeds the earlier one only if an operator has said so.
+  for (const other of key === 'index' ? readers : begun) {
+    if (!areBranches(reader.layout, other.layout)) continue
+    if (key === 'timeMs' && (await isAccepted(reader.layout, other.layout))) continue
+    const problem = 'the cluster was started from older copies of its disks, and has two histories'
+    throw ambiguous(problem, await spansOf(readers.filter((it) => it === reader || it === other)))
+  }
+  return { reader, target }
+}
+
+async function spansOf(readers: readonly TimelineReader[]): Promise<Span[]> {
+  const spans: Span[] = []
+  for (const reader of readers)
+    spans.push({ reader, from: reader.catalogs[0]!, to: await endOf(reader) })
+  return spans
+}
+
+function ambiguous(problem: string, spans: readonly Span[]): ArchiveError {
+  const choices = spans.map(
     ({ reader, from, to }) =>
-      `${reader.layout.timelineId} from ${describeMoment(from)} to ${describeMoment(to)}`,
+      `${reader.layout.id} from ${describeMoment(from)} to ${describeMoment(to)}`,
   )
-  const message = `${rivals.length} timelines could be meant: ${choices.join(', ')}`
-  throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, {
+  return new ArchiveError('ARCHIVE_AMBIGUOUS', `${problem}: ${choices.join(', ')}`, {
     hint: "Choose one with the option 'timeline' (--timeline). 'quorumlite archive list' shows their databases.",
   })
 }
@@ -98,21 +124,21 @@ async function chooseTimeline(
  *
  * @throws ArchiveError ARCHIVE_DAMAGED if such a timeline had begun at that time
  */
-async function checkSuccessors(reader: TimelineReader, timeMs: number): Promise<void> {
-  const { store, id: own, timelineId } = reader.layout
-  for await (const folder of store.list('')) {
-    const id = folder.slice(0, -1)
-    if (!TIMELINE_ID.test(id) || id === own) continue
-    const layout = new Layout(store, id)
-    if ((await layout.listCatalogs()).catalogs.length > 0) continue
+async function checkSuccessors(reader: TimelineReader, target: Target): Promise<void> {
+  const { timeMs = Infinity } = target
+  const { store, id: own } = reader.layout
+  for (const layout of await listHistories(store)) {
+    // Only a branch has the same log indexes.
+    if (target.index !== undefined && !areBranches(layout, reader.layout)) continue
+    if (layout.id === own || (await layout.hasCatalog())) continue
     const began = await firstMomentOf(layout)
     if (!began || began.timeMs < startMs(reader) || began.timeMs > timeMs) continue
     const key = layout.catalogPattern(began.index)
-    const message = `${key} is missing: the later timeline ${layout.timelineId} has lost its catalogs, or its first round has not ended`
+    const message = `${key} is missing: the later timeline ${layout.id} has lost its catalogs, or its first round has not ended`
     throw new ArchiveError('ARCHIVE_DAMAGED', message, {
       objects: [key],
       nearest: { before: await endOf(reader) },
-      hint: `To restore the timeline before it, pass the option 'timeline' (--timeline ${timelineId}).`,
+      hint: `To restore the timeline before it, pass the option 'timeline' (--timeline ${own}).`,
     })
   }
 }

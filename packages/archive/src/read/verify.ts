@@ -6,16 +6,9 @@ import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
 import type { LtxFile } from '../objects/layout.ts'
-import {
-  checkSection,
-  decodeSection,
-  lengthOf,
-  readSegment,
-  sectionsOf,
-  type Segment,
-} from '../objects/segment.ts'
+import { readWholeSegment, type Segment } from '../objects/segment.ts'
 import { firstSegmentOf } from '../retention.ts'
-import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
 import { mapAhead } from '../waiting.ts'
 import { readCluster, selectAll } from './read-cluster.ts'
 import { Restorer, withNearest } from './restorer.ts'
@@ -26,8 +19,6 @@ type Options = VerifyOptions & { readonly clock: Clock; readonly signal: AbortSi
 type Totals = { -readonly [Name in Exclude<keyof VerifyResult, 'keys'>]: number }
 
 const PROBLEMS_SHOWN_MAX = 10
-/** Most segments are shorter, and take one request. */
-const SHORT_SEGMENT_BYTES = 1 << 20
 
 export async function verifyArchive(store: ObjectStore, options: Options): Promise<VerifyResult> {
   const readers = await requireTimelines(store, options.timeline)
@@ -169,19 +160,8 @@ class Verification {
   }
 
   async #readSegment(key: string): Promise<Segment> {
-    const { store } = this.#reader.layout
-    let bytes = await readBytes(store, key, { offset: 0, length: SHORT_SEGMENT_BYTES })
-    const segment = await readSegment(store, key, bytes)
-    // The table of contents bounds the rest. One more byte shows whether the object is longer.
-    if (bytes.length === SHORT_SEGMENT_BYTES)
-      bytes = await readBytes(store, key, { offset: 0, length: lengthOf(segment) + 1 })
-    this.#count(bytes.length)
-    for (const section of sectionsOf(segment)) {
-      const compressed = bytes.subarray(section.offset, section.offset + section.length)
-      checkSection(section, compressed)
-      decodeSection(section, compressed)
-    }
-    if (lengthOf(segment) < bytes.length) throw damaged(key, 'has bytes after its end')
+    const { segment, bytes } = await readWholeSegment(this.#reader.layout.store, key)
+    this.#count(bytes)
     return segment
   }
 

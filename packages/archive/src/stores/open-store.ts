@@ -9,13 +9,21 @@ import { S3Store } from './s3-store.ts'
 import { locate } from './store-location.ts'
 
 /** Sends nothing. @throws QuorumliteError INVALID_ARGUMENT */
-export function openStore(url: string, options: StoreOptions & WriterOptions, signal: AbortSignal): ObjectStore {
+export function openStore(
+  url: string,
+  options: StoreOptions & WriterOptions,
+  signal: AbortSignal,
+): ObjectStore {
   const store = openPlainStore(url, options, signal)
   const { keys, clock = systemClock } = options
   return keys === undefined ? store : new EncryptedStore(store, keys, clock)
 }
 
-function openPlainStore(url: string, options: StoreOptions & WriterOptions, signal: AbortSignal): ObjectStore {
+function openPlainStore(
+  url: string,
+  options: StoreOptions & WriterOptions,
+  signal: AbortSignal,
+): ObjectStore {
   const location = locate(url)
   if (typeof location === 'string')
     throw new QuorumliteError('INVALID_ARGUMENT', `the URL of the archive ${location}`)

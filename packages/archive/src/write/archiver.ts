@@ -1,17 +1,22 @@
-import type { Client } from '@quorumlite/client'
+import type { Catalog, Client } from '@quorumlite/client'
 import { systemClock, type Clock } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, type ErrorCode } from '@quorumlite/wire'
 import type { ArchiverOptions } from '../api/options.ts'
 import type { ArchiverStatus } from '../api/results.ts'
 import { intervalsOf, RULES, type Intervals } from '../check-options.ts'
-import { Layout, timelineIdOf } from '../objects/layout.ts'
+import { accept, areBranches, findForeignHistories } from '../objects/histories.ts'
+import type { Layout } from '../objects/layout.ts'
 import { pruneTimeline } from '../retention.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
 import { Condition, pause, Scope } from '../waiting.ts'
 import { checkShared, checkStore } from './check-archive.ts'
+import { drain, type DrainPlan, type Writers } from './drain.ts'
 import { LogWriter } from './log-writer.ts'
+import { chooseFolder, HistoryDiverged } from './own-history.ts'
 import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
+import { Verifier } from './verifier.ts'
 
 /** No later attempt with the same client would succeed. */
 const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -20,7 +25,7 @@ const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'PERMISSION_DENIED',
   'WRONG_CLUSTER',
 ])
-const DRAIN_MS = 3_000
+const DRAIN_MS = 10_000
 const FIRST_RETRY_MS = 100
 const RETRY_MS_MAX = 5_000
 /** With a segment a second, that makes three requests a second for any number of databases. */
@@ -30,28 +35,59 @@ const FILES_MIN = 8
 const PRUNES_PER_KEEP = 24
 const PRUNE_EVERY_MS_MAX = 6 * 3_600_000
 
-type Task = 'start' | 'follow' | 'flush' | 'round' | 'shared' | 'prune'
+/** In each round, the files of so many databases are listed. */
+const LISTED_PER_ROUND = 4
+
+const WRITING_TASKS = ['start', 'flush', 'follow', 'round'] as const
+/** The status has the error of the first one that fails. */
+const TASKS = [
+  ...WRITING_TASKS,
+  'repair',
+  'shared',
+  'exist',
+  'verify',
+  'prune',
+  'histories',
+] as const
+type Task = (typeof TASKS)[number]
+
+/** How the archiver of a node differs from one in a process of its own. */
+export interface ArchiverRole {
+  /** Called at the stop. Replaces the option `drainMs`. */
+  readonly planDrain?: () => DrainPlan
+  /** Writes nothing, and at the stop only waits until another archiver has written the last commits. */
+  readonly onlyChecks?: boolean
+}
 
 /**
  * Archives all databases of a cluster continuously, until `signal` aborts. It continues where any
  * earlier archiver has stopped, and several may run at once. It never delays a write. If the store
  * or the cluster fails, it reports that in its status and keeps trying.
  *
+ * After `signal`, it uploads the writes that were acknowledged before, and reads the end of the archive
+ * to check that they can be restored.
+ *
  * The client needs the role `admin` for all databases.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, at the start; PERMISSION_DENIED, AUTHENTICATION_FAILED,
- * WRONG_CLUSTER or CLOSED if the client cannot be used any more
+ * WRONG_CLUSTER or CLOSED if the client cannot be used any more; ARCHIVE_INCOMPLETE at the end,
+ * if the archive still lacks commits after `drainMs`
  * @example
  * await runArchiver(client, { url: 's3://backups/shop', onStatus: (status) => gauge.set(status.lagMs), signal })
  */
-export async function runArchiver(client: Client, options: ArchiverOptions): Promise<void> {
+export async function runArchiver(
+  client: Client,
+  options: ArchiverOptions,
+  role: ArchiverRole = {},
+): Promise<void> {
   checkOptions(options, RULES.archiver)
-  await new Archiver(client, options).run()
+  await new Archiver(client, options, role).run()
 }
 
 class Archiver {
   readonly #client: Client
   readonly #options: ArchiverOptions
+  readonly #role: ArchiverRole
   readonly #intervals: Intervals
   readonly #clock: Clock
   readonly #written = { objects: 0, bytes: 0 }
@@ -59,11 +95,14 @@ class Archiver {
   #lastError: ArchiverStatus['lastError']
   #failures = 0
   #retention: ArchiverStatus['retention']
-  #timeline: { context: TimelineContext; log: LogWriter; rounds: Rounds } | undefined
+  #timeline: Writers | undefined
+  /** Folders in which another history was found while they were written. */
+  readonly #diverged = new Set<string>()
   /** When the end of the log was last known to be restorable. */
   #restorableMs: number
 
-  constructor(client: Client, options: ArchiverOptions) {
+  constructor(client: Client, options: ArchiverOptions, role: ArchiverRole) {
+    this.#role = role
     this.#client = client
     this.#options = options
     this.#intervals = intervalsOf(options)
@@ -73,46 +112,79 @@ class Archiver {
   }
 
   async run(): Promise<void> {
-    while (!this.#options.signal.aborted) {
-      using scope = new Scope(undefined)
-      const tasks = [this.#archive(scope), this.#drain(scope), this.#tick(scope)]
+    using scope = new Scope(undefined)
+    const store = openStore(this.#options.url, this.#options, scope.signal)
+    const changes = new Condition(this.#clock, scope.signal)
+    const tasks = [this.#drain(store, changes, scope), this.#tick(scope)]
+    if (!this.#role.onlyChecks) tasks.push(this.#archiveTimelines(changes, scope))
+    try {
+      await Promise.race(tasks)
+    } finally {
+      scope.abort()
+      await Promise.allSettled(tasks)
+      this.#report()
+    }
+  }
+
+  /** Archives one timeline after the other, until a failure that no retry helps against. */
+  async #archiveTimelines(progress: Condition, { signal }: Scope): Promise<never> {
+    for (;;) {
+      using scope = new Scope(signal)
+      const tasks: Promise<unknown>[] = []
       try {
-        await Promise.race(tasks)
+        tasks.push(...(await this.#startTimeline(progress, scope)))
+        await Promise.all(tasks)
       } catch (error) {
-        const hasTimeline = (error as QuorumliteError).code === 'TIMELINE_CHANGED' && this.#timeline
-        if (!hasTimeline) throw error
+        if ((error as QuorumliteError).code !== 'TIMELINE_CHANGED' || !this.#timeline) throw error
+        if (error instanceof HistoryDiverged) this.#diverged.add(this.#timeline.layout.id)
       } finally {
         scope.abort()
         await Promise.allSettled(tasks)
       }
-      this.#report()
       this.#timeline = undefined
       this.#errors.clear()
     }
   }
 
-  /** Archives one timeline, until a failure that no retry helps against. */
-  async #archive({ signal }: Scope): Promise<void> {
+  /** Chooses the folder, and returns the tasks that write it. */
+  async #startTimeline(progress: Condition, { signal }: Scope): Promise<Promise<unknown>[]> {
     const [client, clock, written] = [this.#client, this.#clock, this.#written]
     const store = openStore(this.#options.url, this.#options, signal)
     const source = { preferFollower: true, signal }
-    const { clusterId, position } = await this.#retry('start', signal, async () => {
+    const again = (): Promise<Catalog> => probeCluster(client, source)
+    const layout = await this.#retry('start', signal, async () => {
       await checkStore(store)
-      return probeCluster(client, source)
+      return chooseFolder(store, { present: await again(), again }, this.#diverged)
     })
-    const layout = new Layout(store, timelineIdOf(clusterId, position.timelineId))
     const changes = new Condition(clock, signal)
     const context = { client, layout, clock, signal, changes, source, written }
     const log = new LogWriter(context)
     const rounds = new Rounds(context, log)
-    this.#timeline = { context, log, rounds }
-    await Promise.all([
+    const verifier = new Verifier(context, rounds)
+    this.#timeline = { layout, log, rounds }
+    await this.#checkHistories(context)
+    return [
+      this.#passOnChanges(changes, progress, rounds),
       this.#retry('follow', signal, () => log.follow(() => this.#errors.delete('follow'))),
       this.#writeSegments(context, log),
-      this.#writeRounds(context, log, rounds),
+      this.#writeRounds(context, log, rounds, verifier),
       this.#watchSharing(context),
       this.#prune(context, rounds),
-    ])
+      this.#verify(context, rounds, verifier),
+    ]
+  }
+
+  /** Wakes the drain, which outlasts a timeline, and records damage that a round is about to repair. */
+  #passOnChanges(changes: Condition, progress: Condition, rounds: Rounds): Promise<void> {
+    let known: QuorumliteError | undefined
+    return changes.until(() => {
+      const [before, damage] = [known, rounds.damage]
+      known = damage
+      if (damage && !before) this.#record('repair', describeRepair(damage))
+      if (!damage) this.#errors.delete('repair')
+      progress.notify()
+      return false
+    })
   }
 
   async #writeSegments({ changes, signal }: TimelineContext, log: LogWriter): Promise<never> {
@@ -123,20 +195,51 @@ class Archiver {
     }
   }
 
-  async #writeRounds(context: TimelineContext, log: LogWriter, rounds: Rounds): Promise<never> {
+  async #writeRounds(
+    context: TimelineContext,
+    log: LogWriter,
+    rounds: Rounds,
+    verifier: Verifier,
+  ): Promise<never> {
     const { changes, signal, clock } = context
-    const { everyMs, ltxEveryMs } = this.#intervals
+    const { everyMs, ltxEveryMs, keepMs } = this.#intervals
     const filesPerRound = Math.max(FILES_MIN, Math.floor((FILES_PER_SECOND * ltxEveryMs) / 1000))
     await changes.until(() => log.isFollowing)
     for (let dueMs = clock.nowMs(); ;) {
       const isScheduled = clock.nowMs() >= dueMs
       const nextMs = isScheduled ? clock.nowMs() + ltxEveryMs : dueMs
       const filesMax = isScheduled ? filesPerRound : 0
-      if (await this.#retry('round', signal, () => rounds.run({ filesMax }))) dueMs = nextMs
+      const catalog = await this.#retry('round', signal, () => rounds.run({ filesMax, keepMs }))
+      if (catalog) dueMs = nextMs
+      if (catalog && isScheduled) {
+        await this.#attempt('exist', signal, () => verifier.checkExistence(LISTED_PER_ROUND))
+        await this.#checkHistories(context)
+      }
       // Looking at each commit would cost more than this delay.
-      do await pause(Math.min(everyMs, 1_000), clock, signal)
+      do await changes.until(() => rounds.isRequested, Math.min(everyMs, 1_000))
       while (clock.nowMs() < dueMs && !rounds.isUrgent)
     }
+  }
+
+  async #verify(context: TimelineContext, rounds: Rounds, verifier: Verifier): Promise<void> {
+    const { changes, signal, clock } = context
+    const { verifyEveryMs, ltxEveryMs } = this.#intervals
+    while (verifyEveryMs < Infinity) {
+      await changes.until(() => !rounds.isBridging)
+      const { verifiedAtMs = -Infinity, pass } = rounds.verification ?? {}
+      if (pass || Math.abs(clock.wallMs() - verifiedAtMs) >= verifyEveryMs)
+        await this.#attempt('verify', signal, () => verifier.verify(verifyEveryMs))
+      await pause(Math.min(verifyEveryMs, ltxEveryMs), clock, signal)
+    }
+  }
+
+  /** The archiver continues beside a foreign history, since the new commits need protection, too. */
+  #checkHistories({ layout, signal }: TimelineContext): Promise<void> {
+    return this.#attempt('histories', signal, async () => {
+      const foreign = await findForeignHistories(layout)
+      if (foreign.length > 0 && !this.#options.startAnew) throw inUse(layout, foreign)
+      for (const other of foreign) await accept(layout, other)
+    })
   }
 
   async #watchSharing({ layout, signal, clock }: TimelineContext): Promise<void> {
@@ -167,30 +270,17 @@ class Archiver {
     }
   }
 
-  /** Resolves after the signal of the caller, when the acknowledged writes are in the store or the time is over. */
-  async #drain({ signal }: Scope): Promise<void> {
+  /** Resolves after the signal of the caller, when the acknowledged writes are in the store. */
+  async #drain(store: ObjectStore, changes: Condition, { signal }: Scope): Promise<void> {
     const { signal: stop, drainMs = DRAIN_MS } = this.#options
-    await new Promise((resolve) => {
-      stop.addEventListener('abort', resolve, { signal })
-      signal.addEventListener('abort', resolve)
-    })
-    const timeline = this.#timeline
-    if (!timeline || signal.aborted || drainMs === 0) return
-    const { log, rounds, context } = timeline
-    const upload = async (): Promise<void> => {
-      // What has been read is uploaded also if the cluster does not answer any more.
-      const flushed = log.flush().catch(() => undefined)
-      try {
-        for await (const { position } of this.#client.commits({ pages: false, signal })) {
-          await log.reach(position.index)
-          break
-        }
-        await context.changes.until(() => !rounds.isBridging)
-      } catch {
-        await flushed
-      }
-    }
-    await Promise.race([upload(), pause(drainMs, this.#clock, signal)])
+    stop.addEventListener('abort', () => changes.notify(), { signal })
+    await changes.until(() => stop.aborted)
+    const [client, clock] = [this.#client, this.#clock]
+    const writers = (): Writers | undefined => this.#timeline
+    const error = (): QuorumliteError | undefined =>
+      WRITING_TASKS.map((task) => this.#errors.get(task)).find(Boolean)
+    const plan = this.#role.planDrain?.() ?? { drainMs }
+    await drain({ client, store, clock, signal, changes, writers, error }, plan)
   }
 
   async #tick({ signal }: Scope): Promise<never> {
@@ -219,6 +309,16 @@ class Archiver {
     }
   }
 
+  /** For work that is repeated anyway. Its failure is in the status until an attempt succeeds. */
+  async #attempt(task: Task, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+      this.#errors.delete(task)
+    } catch (error) {
+      this.#fail(task, signal, error)
+    }
+  }
+
   /** Throws the failure if it ends the work on this timeline. */
   #fail(task: Task, signal: AbortSignal, cause: unknown): void {
     const error =
@@ -227,6 +327,10 @@ class Archiver {
         : new QuorumliteError('INTERNAL', `the archiver has failed: ${String(cause)}`, { cause })
     if (signal.aborted || FINAL_CODES.has(error.code) || error.code === 'TIMELINE_CHANGED')
       throw error
+    this.#record(task, error)
+  }
+
+  #record(task: Task, error: QuorumliteError): void {
     this.#errors.set(task, error)
     this.#lastError = { error, timeMs: this.#clock.wallMs() }
     this.#failures++
@@ -234,7 +338,7 @@ class Archiver {
   }
 
   #report(): void {
-    const { log, rounds, context } = this.#timeline ?? {}
+    const { log, rounds, layout } = this.#timeline ?? {}
     const catalog = rounds?.catalog
     const state = !log?.isFollowing ? 'starting' : rounds!.isBridging ? 'bridging' : 'following'
     const nowMs = this.#clock.nowMs()
@@ -244,10 +348,11 @@ class Archiver {
     const to = catalog && (end!.index > catalog.index ? end! : catalog.ranges.at(-1)!.to)
     this.#options.onStatus?.({
       state,
-      timeline: context?.layout.id,
+      timeline: layout?.id,
       lagMs: Math.round(nowMs - this.#restorableMs),
       range: to && { from: rounds!.oldest!, to },
-      error: [...this.#errors.values()][0],
+      verifiedAtMs: rounds?.verification?.verifiedAtMs,
+      error: TASKS.map((task) => this.#errors.get(task)).find(Boolean),
       lastError: this.#lastError,
       retention: this.#retention,
       pendingBytes: log?.pendingBytes ?? 0,
@@ -257,4 +362,19 @@ class Archiver {
       gaps: log?.gaps ?? 0,
     })
   }
+}
+
+function describeRepair(damage: QuorumliteError): QuorumliteError {
+  const hint =
+    "The archiver writes again what the latest state needs. Earlier states may be lost: 'quorumlite archive verify' names them. Make sure that no lifecycle rule deletes objects."
+  return new QuorumliteError(damage.code, damage.message, { cause: damage, hint })
+}
+
+function inUse(own: Layout, foreign: readonly Layout[]): QuorumliteError {
+  const branch = foreign.find((other) => areBranches(own, other))
+  const message = branch
+    ? `${branch.id} has writes that this cluster lacks: it was started from older copies of its disks, or a copy of it uses the same URL. Its own history is in ${own.id}`
+    : `${own.store.urlOf('')} also has the history of another cluster: ${foreign[0]!.id}`
+  const hint = `Both can be restored, with the option 'timeline' (--timeline). If this cluster has the right data, start it once with the archive's option ifExists: 'start-anew' (--archive-if-exists start-anew, or 'archive run --start-anew').`
+  return new QuorumliteError('ARCHIVE_IN_USE', message, { hint })
 }

@@ -1,26 +1,35 @@
-import type { Client, PageStreamOptions } from '@quorumlite/client'
+import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { checkOptions } from '@quorumlite/wire'
 import type { BackupOptions } from '../api/options.ts'
 import type { BackupResult } from '../api/results.ts'
-import { RULES } from '../check-options.ts'
+import { parseDuration } from '../api/parse-time.ts'
+import { DEFAULT_KEEP, RULES } from '../check-options.ts'
 import type { ArchiveCatalog } from '../objects/catalog.ts'
-import { Layout, timelineIdOf } from '../objects/layout.ts'
+import type { Layout } from '../objects/layout.ts'
+import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
 import { openStore } from '../stores/open-store.ts'
 import { Condition, Scope } from '../waiting.ts'
 import { checkStore } from './check-archive.ts'
 import { LogWriter } from './log-writer.ts'
+import { chooseFolder, HistoryDiverged } from './own-history.ts'
 import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
+import { Verifier } from './verifier.ts'
 
 const LEADER_WAIT_MS = 2_000
+/** If objects are still damaged after they were written again so often, the store does not keep them. */
+const REPAIRS_MAX = 2
 
 /**
  * Adds the present state of all databases to an archive, or begins one. It has every write that was
- * acknowledged before the call. Only pages that have changed since the last backup are written, and
- * nothing is deleted. Writers are not blocked, and an archiver may write to the same URL.
+ * acknowledged before the call. Only pages that have changed since the last backup are written.
+ * Writers are not blocked, and an archiver may write to the same URL.
  *
- * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE; DIVERGED if the node has corrupt
+ * It succeeds only if the state can be restored: it reads all objects that the state needs, also those
+ * of earlier backups, and writes a database again if one of its files is missing or damaged.
+ *
+ * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, ARCHIVE_DAMAGED; DIVERGED if the node has corrupt
  * pages; PERMISSION_DENIED without the role `admin` for all databases; the errors of `Client.pages`
  * @example
  * const { index, databases } = await backup(client, 'file:///mnt/backup')
@@ -31,7 +40,7 @@ export async function backup(
   options: BackupOptions = {},
 ): Promise<BackupResult> {
   checkOptions(options, RULES.backup)
-  const { clock = systemClock, readFrom, timeoutMs, onProgress } = options
+  const { clock = systemClock, readFrom, timeoutMs } = options
   using scope = new Scope(options.signal)
   const { signal } = scope
   const store = openStore(url, { ...options, singleArchiver: true }, signal)
@@ -44,21 +53,25 @@ export async function backup(
     ...(readFrom !== undefined && { readFrom }),
     ...(timeoutMs !== undefined && { timeoutMs }),
   }
-  const { clusterId, position } = await probeCluster(client, source)
+  const again = (): Promise<Catalog> => probeCluster(client, source)
+  const probe = { present: await again(), again: stale ? undefined : again }
   await checkStore(store)
-  const layout = new Layout(store, timelineIdOf(clusterId, position.timelineId))
   const written = { objects: 0, bytes: 0 }
-  const changes = new Condition(clock, signal)
-  const context = { client, layout, clock, signal, changes, source, written }
-  const log = new LogWriter(context)
-  // The commits since the last backup are added if the nodes still have them. A gap instead could
-  // interrupt the log of an archiver.
-  const logTasks = stale ? [] : [log.follow(() => undefined), writeSegments(context, log)]
-  const tasks = [writeRound(context, log, { stale, onProgress }), ...logTasks]
-  const { index, timeMs, databases } = await Promise.race(tasks).finally(() => {
-    scope.abort()
-    return Promise.allSettled(tasks)
-  })
+  const diverged = new Set<string>()
+  let layout: Layout
+  let catalog: ArchiveCatalog | undefined
+  do {
+    layout = await chooseFolder(store, probe, diverged)
+    diverged.add(layout.id)
+    catalog = await writeInto({ client, layout, clock, source, written }, options).catch(
+      (error: unknown) => (error instanceof HistoryDiverged ? undefined : Promise.reject(error)),
+    )
+  } while (!catalog)
+  if (options.keep !== undefined) {
+    const period = { nowMs: clock.wallMs(), keepMs: parseDuration(options.keep) }
+    await pruneTimeline(layout, { ...period, jumpMsMin: MANUAL_JUMP_MS_MIN }, false)
+  }
+  const { index, timeMs, databases } = catalog
   return {
     timeline: layout.id,
     clusterId: layout.clusterId,
@@ -79,16 +92,45 @@ function hasLeader(client: Client, signal: AbortSignal): Promise<boolean> {
   )
 }
 
+/** Resolves with a catalog that has been verified. @throws HistoryDiverged */
+async function writeInto(
+  shared: Omit<TimelineContext, 'signal' | 'changes'>,
+  options: BackupOptions,
+): Promise<ArchiveCatalog> {
+  using scope = new Scope(shared.source.signal)
+  const { signal } = scope
+  const changes = new Condition(shared.clock, signal)
+  const context = { ...shared, source: { ...shared.source, signal }, signal, changes }
+  const log = new LogWriter(context)
+  // The commits since the last backup are added if the nodes still have them. A gap instead could
+  // interrupt the log of an archiver.
+  const isStale = shared.source.consistency === 'stale'
+  const logTasks = isStale ? [] : [log.follow(() => undefined), writeSegments(context, log)]
+  const tasks = [writeRound(context, log, options), ...logTasks]
+  return await Promise.race(tasks).finally(() => {
+    scope.abort()
+    return Promise.allSettled(tasks)
+  })
+}
+
 async function writeRound(
   context: TimelineContext,
   log: LogWriter,
-  { stale, onProgress }: BackupOptions,
+  { keep = DEFAULT_KEEP, quick, onProgress }: BackupOptions,
 ): Promise<ArchiveCatalog> {
   const rounds = new Rounds(context, log)
-  if (!stale) await context.changes.until(() => log.isFollowing)
-  for (;;) {
-    const catalog = await rounds.run({ filesMax: Infinity, onProgress })
-    if (catalog) return catalog
+  const verifier = new Verifier(context, rounds)
+  if (context.source.consistency !== 'stale') await context.changes.until(() => log.isFollowing)
+  for (let repairs = 0; ;) {
+    const catalog = await rounds.run({
+      filesMax: Infinity,
+      keepMs: parseDuration(keep),
+      onProgress,
+    })
+    if (!catalog) continue
+    await verifier.checkAll(catalog, !quick, onProgress)
+    if (!rounds.damage) return catalog
+    if (++repairs > REPAIRS_MAX) throw rounds.damage
   }
 }
 

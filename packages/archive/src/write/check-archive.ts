@@ -3,6 +3,7 @@ import type { CheckOptions } from '../api/options.ts'
 import { RULES } from '../check-options.ts'
 import { checkNewestKeys, claimArchive } from '../encryption/check-keys.ts'
 import { README, README_KEY } from '../encryption/readme-object.ts'
+import { listHistories } from '../objects/histories.ts'
 import { NODES_FOLDER } from '../objects/layout.ts'
 import { isAuthentic, readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
@@ -23,6 +24,20 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
   await checkStore(store)
   await checkNewestKeys(store)
   if (options.node) await store.create(NODES_FOLDER + options.node, new Uint8Array(0))
+}
+
+/**
+ * Returns the ids of the timelines at `url` from which something can be restored. It writes nothing.
+ *
+ * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT
+ */
+export async function findHistories(url: string, options: CheckOptions = {}): Promise<string[]> {
+  checkOptions(options, RULES.check)
+  using scope = new Scope(options.signal)
+  const ids: string[] = []
+  for (const layout of await listHistories(openStore(url, options, scope.signal)))
+    if (await layout.hasCatalog()) ids.push(layout.id)
+  return ids
 }
 
 /** A store checks its own properties when it first creates an object. */

@@ -1,5 +1,5 @@
-import type { CommitEvent } from '@quorumlite/client'
-import type { QuorumliteError } from '@quorumlite/wire'
+import type { Catalog, CommitEvent } from '@quorumlite/client'
+import type { QuorumliteError, TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ClockStep } from '../objects/catalog.ts'
@@ -8,11 +8,13 @@ import {
   CLOCK_STEP_MS_MIN,
   clockStepsOf,
   encodeSegment,
+  momentsOf,
   readSegment,
   type Contents,
 } from '../objects/segment.ts'
 import { collect, mapAhead, nextTurn } from '../waiting.ts'
-import { hasChanged } from './has-changed.ts'
+import { hasChanged } from './missing-changes.ts'
+import { HistoryDiverged, isInHistory, type HistoryPoint } from './own-history.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 /** What rounds need to know of a segment. */
@@ -38,6 +40,8 @@ export class LogWriter {
   #end: Moment = { index: 0, timeMs: 0 }
   /** `#pending` has all changes from `#end` up to here. */
   #read: Moment = this.#end
+  /** The term of `#read`, or a later one. */
+  #termStart: TermStart | undefined
   #pending: CommitEvent[] = []
   #pendingBytes = 0
   #waitingSinceMs = 0
@@ -58,6 +62,11 @@ export class LogWriter {
   /** The end of the chain in the store. */
   get end(): Moment {
     return this.#end
+  }
+
+  /** The latest state that this writer knows, from the cluster or from the store. */
+  get latest(): HistoryPoint {
+    return { ...this.#read, termStart: this.#termStart }
   }
 
   /** The chain has all commits from this index to its end. */
@@ -110,8 +119,13 @@ export class LogWriter {
       try {
         const after = { group: GROUP, timelineId, index: this.#read.index, term: 0 }
         const timeoutMs = source.timeoutMs ?? STREAM_TIMEOUT_MS
-        for await (const event of client.commits({ after, timeoutMs, signal })) {
-          this.#add(event)
+        const stream = client.commits({ after, timeoutMs, signal })
+        let term = this.#termStart
+        for await (const event of stream) {
+          // The nodes may have been set back, and have reached the same index on another way.
+          if (!isSameTerm(stream.termStart, term)) await this.#assertOwn(this.latest)
+          term = stream.termStart
+          this.#add(event, term)
           onEvent()
           if (this.#pendingBytes >= PENDING_BYTES_MAX)
             await changes.until(() => this.#pendingBytes < PENDING_BYTES_MAX)
@@ -134,16 +148,27 @@ export class LogWriter {
           bytes += bytesOf(this.#pending[count++]!)
         const events = this.#pending.slice(0, count)
         const through = count < this.#pending.length ? momentOf(events.at(-1)!) : this.#read
-        await this.#append(through, events, false)
+        await this.#append({ ...through, termStart: this.#termStart }, events, false)
       }
     })
   }
 
   /** Resolves when the chain has this index. Other tasks call `follow` and `flush`. */
   async reach(index: number): Promise<void> {
-    this.#wantedIndex = Math.max(this.#wantedIndex, index)
-    this.#context.changes.notify()
+    this.want(index)
     await this.#context.changes.until(() => this.#end.index >= index)
+  }
+
+  /** Makes a flush urgent as soon as this index has been read. */
+  want(index: number): void {
+    if (index <= this.#wantedIndex) return
+    this.#wantedIndex = index
+    this.#context.changes.notify()
+  }
+
+  /** Makes a flush of what has been read urgent. */
+  hurry(): void {
+    if (this.#pending.length > 0) this.want(this.#read.index)
   }
 
   /** Continues the chain with a gap up to the present, unless another writer has continued it. */
@@ -152,23 +177,24 @@ export class LogWriter {
       const { index } = this.#read
       await this.#resume()
       if (this.#read.index > index) return
-      const present = await probeTimeline(this.#context)
+      const present = await this.#assertOwn(this.latest)
       if (present.position.index <= this.#end.index) return
       const isFirst = this.#end.index === 0
       // A node that restarts forgets its last entries, which usually changed no database.
       const isGap = isFirst || (await hasChanged(this.#context.layout, this.#end, present))
       const { position, timeMs } = present
       const settings = { kind: 'settings', position, timeMs, database: undefined } as const
-      const isNew = await this.#append(momentOf(present), isGap ? [] : [settings], isGap)
+      const isNew = await this.#append(pointOf(present), isGap ? [] : [settings], isGap)
       if (isNew && isGap && !isFirst) this.#gaps++
     })
   }
 
   /** For a backup without a leader, which gets no commits. */
-  skipTo(moment: Moment): Promise<void> {
+  skipTo(state: Catalog): Promise<void> {
+    const point = pointOf(state)
     return this.#inTurn(async () => {
       await this.#resume()
-      while (this.#end.index < moment.index) await this.#append(moment, [], true)
+      while (this.#end.index < point.index) await this.#append(point, [], true)
     })
   }
 
@@ -183,9 +209,10 @@ export class LogWriter {
     this.#notes = this.#notes.filter(({ through }) => through.index > index)
   }
 
-  #add(event: CommitEvent): void {
+  #add(event: CommitEvent, termStart: TermStart | undefined): void {
     this.#heardMs = this.#context.clock.nowMs()
     this.#isFollowing = true
+    if (event.position.index >= this.#read.index) this.#termStart = termStart
     if (event.position.index > this.#read.index) {
       // Before cluster version 3, each node has its own times.
       const backMs = this.#read.timeMs - event.timeMs
@@ -199,11 +226,15 @@ export class LogWriter {
     this.#context.changes.notify()
   }
 
-  async #append(through: Moment, events: readonly CommitEvent[], isGap: boolean): Promise<boolean> {
+  async #append(
+    { termStart, ...through }: HistoryPoint,
+    events: readonly CommitEvent[],
+    isGap: boolean,
+  ): Promise<boolean> {
     const { layout, clock } = this.#context
     const after = this.#end
     const key = layout.segment(after.index)
-    const range = { after, through, isGap }
+    const range = { after, through, isGap, termStart }
     const { bytes, contents } = await encodeSegment(key, range, events, () => nextTurn(clock))
     const isNew = await createObject(this.#context, key, bytes)
     if (isNew) this.#advance(contents)
@@ -218,7 +249,7 @@ export class LogWriter {
     const name = (await layout.listCatalogs(this.#end.index)).catalogs.at(-1)
     const catalog = name && (await readCatalog(layout, name).catch(unlessDamaged))
     if (catalog && catalog.segment > this.#end.index)
-      this.#moveTo({ index: catalog.segment, timeMs: catalog.timeMs })
+      this.#moveTo({ index: catalog.segment, timeMs: catalog.timeMs }, catalog.termStart)
     const names = await collect(layout.listSegments(this.#end.index))
     // Without a catalog, nothing can be restored from the segments.
     await this.#catchUp(this.#end.index === 0 ? names.slice(-1) : names)
@@ -226,34 +257,59 @@ export class LogWriter {
 
   /** Reads segments that are in the store. A missing or damaged one is a gap. */
   async #catchUp(names: readonly number[]): Promise<void> {
-    const { layout } = this.#context
+    const { layout, source } = this.#context
     const read = (after: number): Promise<Contents | undefined> =>
       readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
-    for await (const segment of mapAhead(names, layout.store.concurrency, read)) {
+    const segments = await collect(mapAhead(names, layout.store.concurrency, read))
+    const last = segments.findLast((segment) => segment !== undefined)
+    // A copy of this cluster may write to the same URL. It has begun a term of its own.
+    if (last && !isSameTerm(last.termStart, this.#termStart) && source.consistency !== 'stale')
+      await this.#assertOwn({ ...last.through, termStart: last.termStart })
+    for (const segment of segments) {
       if (!segment || segment.after.index < this.#end.index) continue
       if (segment.after.index > this.#end.index) this.#skip(segment.after)
+      if (this.#contradicts(segment)) throw new HistoryDiverged(layout)
       this.#advance(segment)
     }
     // The last one cannot be read, so its end is unknown. The chain begins again.
     if (names.length > 0 && names.at(-1)! >= this.#end.index)
-      this.#skip(momentOf(await probeTimeline(this.#context)))
+      this.#skip(pointOf(await probeTimeline(this.#context)))
   }
 
-  #skip(through: Moment): void {
-    this.#advance({ after: this.#end, through, isGap: true, events: [], times: [], sections: [] })
+  /** Returns the present state of the cluster. @throws HistoryDiverged if it has not passed through `point` */
+  async #assertOwn(point: HistoryPoint): Promise<Catalog> {
+    const present = await probeTimeline(this.#context)
+    if (!isInHistory(present, point)) throw new HistoryDiverged(this.#context.layout)
+    return present
+  }
+
+  /**
+   * Whether another writer has given the next commit of this one another time. A virtual machine that
+   * was set back with its memory begins no new term, and is noticed only by this.
+   */
+  #contradicts(segment: Contents): boolean {
+    const [next] = this.#pending
+    if (!next || !segment.termStart || segment.isGap) return false
+    const moment = [...momentsOf(segment)].find(({ index }) => index >= next.position.index)
+    return moment !== undefined && moment.timeMs !== next.timeMs
+  }
+
+  #skip({ termStart, ...through }: HistoryPoint): void {
+    const empty = { events: [], times: [], sections: [] }
+    this.#advance({ after: this.#end, through, isGap: true, termStart, ...empty })
   }
 
   #advance(contents: Contents): void {
     const { after, through, isGap, events } = contents
     this.#notes.push({ after, through, isGap, events, clockSteps: clockStepsOf(contents) })
     if (isGap) this.#gapEnd = through.index
-    this.#moveTo(through)
+    this.#moveTo(through, contents.termStart)
   }
 
-  #moveTo(end: Moment): void {
+  #moveTo(end: Moment, termStart: TermStart | undefined): void {
     this.#end = end
     this.#waitingSinceMs = this.#context.clock.nowMs()
-    if (end.index > this.#read.index) this.#read = end
+    if (end.index > this.#read.index) [this.#read, this.#termStart] = [end, termStart]
     this.#pending = this.#pending.filter(({ position }) => position.index > end.index)
     this.#pendingBytes = this.#pending.reduce((sum, event) => sum + bytesOf(event), 0)
     this.#context.changes.notify()
@@ -269,4 +325,12 @@ export class LogWriter {
 function bytesOf(event: CommitEvent): number {
   if (event.kind === 'created') return EVENT_BYTES + event.page1.length
   return EVENT_BYTES + (event.kind === 'commit' ? event.data.length : 0)
+}
+
+function pointOf(state: Catalog): HistoryPoint {
+  return { ...momentOf(state), termStart: state.termStarts.at(-1) }
+}
+
+function isSameTerm(a: TermStart | undefined, b: TermStart | undefined): boolean {
+  return a?.index === b?.index && a?.timeMs === b?.timeMs
 }

@@ -19,19 +19,22 @@ export class LtxUpload {
   readonly #database: StoredDatabase
   readonly #previous: Base | undefined
   readonly #timeMs: number
+  readonly #isRepair: boolean
   readonly #name: LtxName
   readonly #holes: [number, number][] = []
   #lockPage: string | undefined
   #bytes = 0
   #checksum = 0n
 
-  /** Without `previous`, the file is a snapshot. */
+  /** Without `previous`, the file is a snapshot. A repair overwrites a file of the same name. */
   constructor(
     context: TimelineContext,
     database: StoredDatabase,
     previous: Base | undefined,
     timeMs: number,
+    isRepair: boolean,
   ) {
+    this.#isRepair = isRepair
     this.#context = context
     this.#database = database
     this.#previous = previous
@@ -76,7 +79,11 @@ export class LtxUpload {
     const { sequence, pageCount, checksum } = this.#database
     const key = this.#context.layout.ltx(this.#database, this.#name)
     // A file of this name by another writer leads to the same state.
-    const options = { timeMs: this.#timeMs, bytesMax: pageCount * PAGE_BYTES }
+    const options = {
+      timeMs: this.#timeMs,
+      bytesMax: pageCount * PAGE_BYTES,
+      replace: this.#isRepair,
+    }
     await createObject(this.#context, key, body, options)
     const previous = this.#previous
     return {
@@ -89,6 +96,10 @@ export class LtxUpload {
       snapshotBytes: previous?.snapshotBytes ?? this.#bytes,
       increments: previous ? previous.increments + 1 : 0,
       incrementBytes: previous ? previous.incrementBytes + this.#bytes : 0,
+      firstIncrementMs:
+        previous?.increments === 0
+          ? Math.floor(this.#context.clock.wallMs())
+          : previous?.firstIncrementMs,
     }
   }
 

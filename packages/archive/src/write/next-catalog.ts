@@ -1,6 +1,6 @@
 import type { Catalog } from '@quorumlite/client'
 import type { Moment, RestorableRange } from '../api/results.ts'
-import type { ArchiveCatalog, Base, CatalogEntry } from '../objects/catalog.ts'
+import type { ArchiveCatalog, Base, CatalogEntry, Verification } from '../objects/catalog.ts'
 import { clip, lifetimesOf } from '../objects/lifetimes.ts'
 import type { SegmentNote } from './log-writer.ts'
 import { momentOf } from './timeline-context.ts'
@@ -17,6 +17,7 @@ export interface RoundOutcome {
   readonly notes: readonly SegmentNote[]
   /** Of the first catalog that retention has left. */
   readonly oldest: Moment
+  readonly verification: Verification | undefined
 }
 
 /** Only for listings: what is beyond them can still be restored by its time. */
@@ -58,20 +59,28 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
     segment,
     databases,
     lastDatabaseId: head.nextDatabaseId - 1,
-    databasePagesMax: head.databasePagesMax,
-    policy: head.policy,
-    principals: head.principals,
-    tokens: head.tokens.map((token) => ({
-      ...token,
-      storedKey: Buffer.from(token.storedKey).toString('hex'),
-      serverKey: Buffer.from(token.serverKey).toString('hex'),
-    })),
+    ...settingsOf(head),
+    termStart: head.termStarts.at(-1),
+    verification: outcome.verification,
     ranges: clip(extend(parent?.ranges ?? [], gap, now), oldest).slice(-RANGES_MAX),
     dropped: dropped.slice(-DROPPED_MAX),
     clockSteps: [...(parent?.clockSteps ?? []), ...newSteps]
       .filter(({ after }) => after.index > oldest.index)
       .slice(-RANGES_MAX),
   }
+}
+
+/** The parts of the state that only a catalog has, and no segment. */
+export function settingsOf(
+  state: Catalog,
+): Pick<ArchiveCatalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'> {
+  const { databasePagesMax, policy, principals } = state
+  const tokens = state.tokens.map((token) => ({
+    ...token,
+    storedKey: Buffer.from(token.storedKey).toString('hex'),
+    serverKey: Buffer.from(token.serverKey).toString('hex'),
+  }))
+  return { databasePagesMax, policy, principals, tokens }
 }
 
 function extend(

@@ -1,25 +1,42 @@
 import type { Catalog, PageBatch, StoredDatabase } from '@quorumlite/client'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { unlessDamaged } from '../api/archive-error.ts'
+import { unlessDamaged, type ArchiveError } from '../api/archive-error.ts'
 import type { ArchiveProgress, Moment } from '../api/results.ts'
-import { encodeCatalog, readCatalog, type ArchiveCatalog, type Base } from '../objects/catalog.ts'
+import {
+  encodeCatalog,
+  readCatalog,
+  type ArchiveCatalog,
+  type Base,
+  type CatalogEntry,
+  type Verification,
+} from '../objects/catalog.ts'
 import type { CatalogName } from '../objects/layout.ts'
 import { collect, mapAhead } from '../waiting.ts'
 import type { LogWriter } from './log-writer.ts'
 import { LtxUpload } from './ltx-upload.ts'
 import { nextCatalog } from './next-catalog.ts'
+import { HistoryDiverged, isInHistory } from './own-history.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 export interface RoundOptions {
   /** For databases whose commits are in the segments. All others get a file in any case. */
   readonly filesMax: number
+  /** How far back states are kept. It determines how often a changed database gets a snapshot. */
+  readonly keepMs: number
   readonly onProgress?: ((progress: ArchiveProgress) => void) | undefined
 }
 
 const INCREMENTS_MAX = 500
+/**
+ * A snapshot and its increments have values that were overwritten since. So they are replaced when the
+ * first increment is this part of `keep` old. Retention deletes them after another `keep`.
+ */
+const SNAPSHOT_AGE_RATIO = 1 / 4
 
 /** A round writes LTX files for changed databases, and then a catalog. One runs at a time. */
 export class Rounds {
+  /** The progress of the verifier, which the next catalog records. */
+  verification: Verification | undefined
   readonly #context: TimelineContext
   readonly #log: LogWriter
   #catalog: ArchiveCatalog | undefined
@@ -30,6 +47,12 @@ export class Rounds {
   #bases = new Map<number, Base>()
   /** Databases with a file that no catalog names yet. A round that fails does not upload them again. */
   readonly #unnamed = new Set<number>()
+  /** Databases whose files are missing or damaged. */
+  readonly #unusable = new Set<number>()
+  /** Databases that get a snapshot in the running round, also if they have not changed. */
+  #renewed = new Set<number>()
+  #damage: ArchiveError | undefined
+  #isRequested = false
 
   constructor(context: TimelineContext, log: LogWriter) {
     this.#context = context
@@ -48,12 +71,22 @@ export class Rounds {
 
   /** The end of the log cannot be restored before the next round. */
   get isBridging(): boolean {
-    return !this.#catalog || this.#log.gapEnd > this.#catalog.index
+    return !this.#catalog || this.#log.gapEnd > this.#catalog.index || !!this.#damage
+  }
+
+  /** What the next round has to repair. */
+  get damage(): ArchiveError | undefined {
+    return this.#damage
+  }
+
+  /** Whether `request` was called, and no round has ended since. */
+  get isRequested(): boolean {
+    return this.#isRequested
   }
 
   /** Also after a change that only a catalog has, or after a draft whose start may be in a gap. */
   get isUrgent(): boolean {
-    if (this.isBridging) return true
+    if (this.isBridging || this.#isRequested) return true
     const { index: known } = this.#catalog!
     return this.#log.notes.some(({ events }) =>
       events.some(({ kind, index, database }) => {
@@ -69,21 +102,48 @@ export class Rounds {
     this.#oldest = { index, timeMs }
   }
 
+  /** Makes the next round urgent. */
+  request(): void {
+    this.#isRequested = true
+    this.#context.changes.notify()
+  }
+
+  /**
+   * Makes the next round write a catalog that does without a damaged object. If that is a file of
+   * `entry`, the database gets a new snapshot. Otherwise it is a segment or a catalog, and all changed
+   * databases get their files.
+   */
+  repair(damage: ArchiveError, entry?: CatalogEntry): void {
+    // Retention may have deleted files that a later snapshot has replaced since.
+    if (entry && this.#bases.get(entry.id)?.snapshotTxid !== entry.base.snapshotTxid) return
+    if (entry) this.#unusable.add(entry.id)
+    this.#damage = damage
+    this.#context.changes.notify()
+  }
+
   /** Resolves with undefined if a gap or another writer came between: the next call then has less to do. */
   async run(options: RoundOptions): Promise<ArchiveCatalog | undefined> {
     const { clock, layout, source } = this.#context
     await this.#refresh()
-    const parent = this.#catalog
+    const [parent, latest, damage] = [this.#catalog, this.#log.latest, this.#damage]
     const askedMs = clock.wallMs()
     let head = await probeTimeline(this.#context)
-    if (parent && head.position.index < parent.index) throw this.#ahead(head, parent)
+    const isStale = source.consistency === 'stale'
+    if (isStale && parent && head.position.index < parent.index) throw behind(head, parent)
+    if (!isStale && !(isInHistory(head, latest) && isInHistory(head, parent ?? latest)))
+      throw new HistoryDiverged(layout)
     const isNew = head.position.index !== parent?.index
-    const deferred = this.#defer(head, options.filesMax)
+    this.#renewed = this.#chooseRenewed(head, askedMs, options.keepMs)
+    const deferred = this.#defer(head, damage ? Infinity : options.filesMax)
     const hasWork = head.databases.some((each) => this.#needsFile(each) && !deferred.has(each.id))
     if (hasWork) head = await this.#writeFiles(head, deferred, options)
-    const isStale = source.consistency === 'stale'
-    await (isStale ? this.#log.skipTo(momentOf(head)) : this.#log.reach(head.position.index))
-    if ((isNew || this.#unnamed.size > 0) && !(await this.#writeCatalog(head))) return undefined
+    await (isStale ? this.#log.skipTo(head) : this.#log.reach(head.position.index))
+    const hasVerified = this.verification !== parent?.verification
+    const hasNews = isNew || this.#unnamed.size > 0 || !!damage || hasVerified
+    if (hasNews && !(await this.#writeCatalog(head))) return undefined
+    if (this.#damage === damage) this.#damage = undefined
+    this.#isRequested = false
+    this.#context.changes.notify()
     // Without this mark, a reader could not tell an idle cluster from an archiver that has stopped.
     if (askedMs > head.timeMs && !isStale) {
       const key = layout.idleMark({ index: head.position.index, timeMs: askedMs })
@@ -115,12 +175,12 @@ export class Rounds {
     for (const id of this.#unnamed) {
       const [own, named] = [this.#bases.get(id)!, bases.get(id)]
       // Retention may have deleted the files of an older snapshot, or of a database that is gone.
-      const isAhead = named
-        ? own.sequence > named.sequence && own.snapshotTxid >= named.snapshotTxid
-        : id > (catalog?.lastDatabaseId ?? 0)
+      const isAhead = named ? isLaterThan(own, named) : id > (catalog?.lastDatabaseId ?? 0)
       if (isAhead) bases.set(id, { ...own, segment: named?.segment ?? catalog?.segment ?? 0 })
       else this.#unnamed.delete(id)
     }
+    // Unless this writer has made progress of its own, it continues that of the other one.
+    if (this.verification === this.#catalog?.verification) this.verification = catalog?.verification
     this.#latest = name
     this.#catalog = catalog
     this.#bases = bases
@@ -128,8 +188,22 @@ export class Rounds {
     this.#context.changes.notify()
   }
 
-  #needsFile({ id, sequence, draftOf }: StoredDatabase): boolean {
+  #hasChanged({ id, sequence, draftOf }: StoredDatabase): boolean {
     return draftOf === undefined && this.#bases.get(id)?.sequence !== sequence
+  }
+
+  #needsFile(database: StoredDatabase): boolean {
+    return this.#hasChanged(database) || this.#renewed.has(database.id)
+  }
+
+  #chooseRenewed({ databases }: Catalog, nowMs: number, keepMs: number): Set<number> {
+    const isAged = ({ increments, firstIncrementMs = 0 }: Base): boolean =>
+      increments > 0 && Math.abs(nowMs - firstIncrementMs) >= keepMs * SNAPSHOT_AGE_RATIO
+    const isDue = (id: number): boolean => {
+      const base = this.#bases.get(id)
+      return this.#unusable.has(id) || (base !== undefined && isAged(base))
+    }
+    return new Set(databases.map(({ id }) => id).filter(isDue))
   }
 
   /** The segments do not lead from these files to the present. */
@@ -137,11 +211,14 @@ export class Rounds {
     return !base || base.segment < this.#log.gapEnd
   }
 
-  /** The changed databases that have to wait for a later round: those that had their turn last. */
+  /** The databases that have to wait for a later round: those that had their turn last. */
   #defer({ databases }: Catalog, filesMax: number): Set<number> {
+    // The index of an unchanged database advances with each catalog, so its turn would never come.
+    const rank = ({ id }: StoredDatabase): number =>
+      this.#renewed.has(id) ? 0 : this.#bases.get(id)!.index
     const waiting = databases
       .filter((each) => this.#needsFile(each) && !this.#isCutOff(this.#bases.get(each.id)))
-      .toSorted((a, b) => this.#bases.get(a.id)!.index - this.#bases.get(b.id)!.index)
+      .toSorted((a, b) => rank(a) - rank(b))
     return new Set(waiting.slice(filesMax).map(({ id }) => id))
   }
 
@@ -157,8 +234,7 @@ export class Rounds {
       // Next to nothing is sent of these, and ignored.
       if (deferred.has(database.id) || database.draftOf !== undefined)
         since.set(database.id, probe.position.index)
-      else if (base && !(this.#needsFile(database) && isSnapshotDue(base)))
-        since.set(database.id, base.index)
+      else if (base && !this.#needsSnapshot(database, base)) since.set(database.id, base.index)
     }
     // The same node can use the same checkpoint again.
     const again = {
@@ -176,6 +252,10 @@ export class Rounds {
     return head
   }
 
+  #needsSnapshot(database: StoredDatabase, base: Base): boolean {
+    return this.#renewed.has(database.id) || (this.#hasChanged(database) && isSnapshotDue(base))
+  }
+
   async *#startUploads(
     batches: AsyncIterator<PageBatch>,
     { position: { index }, timeMs }: Catalog,
@@ -188,7 +268,8 @@ export class Rounds {
       if (!isWanted(database)) continue
       const base = bases.get(database.id)
       const previous = since.has(database.id) ? base : undefined
-      const upload = new LtxUpload(this.#context, database, previous, timeMs)
+      const isRepair = !previous && this.#unusable.has(database.id)
+      const upload = new LtxUpload(this.#context, database, previous, timeMs, isRepair)
       const { stored } = await upload.start(next.value, batches)
       const segment = base?.segment ?? this.#catalog?.segment ?? 0
       yield {
@@ -198,6 +279,7 @@ export class Rounds {
           if (bases !== this.#bases || bases.get(database.id) !== base) return
           bases.set(database.id, { ...files, index, segment })
           this.#unnamed.add(database.id)
+          if (isRepair) this.#unusable.delete(database.id)
         },
       }
     }
@@ -210,7 +292,7 @@ export class Rounds {
     if (await this.#refresh()) return false
     const segment = this.#log.segmentAt(index) ?? this.#catalog?.segment
     const isUnreachable = (each: StoredDatabase): boolean =>
-      this.#needsFile(each) && this.#isCutOff(this.#bases.get(each.id))
+      this.#hasChanged(each) && this.#isCutOff(this.#bases.get(each.id))
     if (segment === undefined || this.#log.gapEnd > index || head.databases.some(isUnreachable))
       return false
     const catalog = nextCatalog({
@@ -221,6 +303,7 @@ export class Rounds {
       bases: this.#bases,
       notes: this.#log.notes,
       oldest: this.#oldest ?? momentOf(head),
+      verification: this.verification,
     })
     const key = layout.catalog(catalog)
     const isNew = await createObject(this.#context, key, encodeCatalog(layout, catalog))
@@ -229,15 +312,17 @@ export class Rounds {
     else await this.#refresh()
     return isNew
   }
+}
 
-  #ahead({ position, nodeId }: Catalog, { index }: Moment): QuorumliteError {
-    const message = `the archive has log index ${index} of this timeline, but node ${nodeId} has only ${position.index}`
-    const hint =
-      this.#context.source.consistency === 'stale'
-        ? 'The archive has a newer state than this node. Restore that, or ask another node.'
-        : 'The data directories were set back, or a copy of this cluster writes to the same URL. Use another URL.'
-    return new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
-  }
+function behind({ position, nodeId }: Catalog, { index }: Moment): QuorumliteError {
+  const message = `the archive has log index ${index} of this timeline, but node ${nodeId} has only ${position.index}`
+  const hint = 'The archive has a newer state than this node. Restore that, or ask another node.'
+  return new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+}
+
+function isLaterThan(a: Base, b: Base): boolean {
+  const [commits, snapshot] = [a.sequence - b.sequence, a.snapshotTxid - b.snapshotTxid]
+  return commits >= 0 && snapshot >= 0 && commits + snapshot > 0
 }
 
 /** Bounds the work of a restore, and lets retention delete the older files. */

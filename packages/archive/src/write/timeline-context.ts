@@ -28,7 +28,8 @@ export async function probeCluster(client: Client, source: PageStreamOptions): P
 /** @throws QuorumliteError TIMELINE_CHANGED */
 export async function probeTimeline({ client, source, layout }: TimelineContext): Promise<Catalog> {
   const catalog = await probeCluster(client, source)
-  if (timelineIdOf(catalog.clusterId, catalog.position.timelineId) === layout.id) return catalog
+  if (layout.id.startsWith(timelineIdOf(catalog.clusterId, catalog.position.timelineId)))
+    return catalog
   throw new QuorumliteError('TIMELINE_CHANGED', 'the cluster has begun another timeline')
 }
 

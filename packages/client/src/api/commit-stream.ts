@@ -1,4 +1,4 @@
-import type { LogPosition } from '@quorumlite/wire'
+import type { LogPosition, TermStart } from '@quorumlite/wire'
 import type { ReadFrom } from './options.ts'
 import type { StoredDatabase } from './page-stream.ts'
 
@@ -54,6 +54,11 @@ export interface CommitStreamOptions {
  */
 export interface CommitStream<Event = CommitEvent>
   extends AsyncIterable<Event, undefined>, AsyncDisposable {
+  /**
+   * The last item of `Catalog.termStarts` on the node that has sent the latest event, at that
+   * moment. Undefined before the first event, before cluster version 4, and in a stream of notices.
+   */
+  readonly termStart: TermStart | undefined
   /** Ends the stream, also on the node. A loop that waits for an event ends without an error. Idempotent. */
   close(): Promise<void>
 }

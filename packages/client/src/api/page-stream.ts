@@ -1,4 +1,4 @@
-import type { LogPosition, PrincipalState, TokenState } from '@quorumlite/wire'
+import type { LogPosition, PrincipalState, TermStart, TokenState } from '@quorumlite/wire'
 import type { ChunkedReadOptions } from './options.ts'
 
 /**
@@ -46,6 +46,12 @@ export interface Catalog {
   readonly position: LogPosition
   /** Of the last entry up to `position`, in milliseconds since 1970: as in the events of `Client.commits`. */
   readonly timeMs: number
+  /**
+   * The first index and the time of each of the last 256 Raft terms, the oldest first. They tell two
+   * histories of one timeline apart, which result if nodes are started from older copies of their
+   * disks. Empty before cluster version 4, and with the option `database`.
+   */
+  readonly termStarts: readonly TermStart[]
   readonly clusterId: Uint8Array
   /** The node that answers. */
   readonly nodeId: number

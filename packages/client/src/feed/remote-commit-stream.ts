@@ -6,6 +6,7 @@ import {
   type LogPosition,
   malformed,
   QuorumliteError,
+  type TermStart,
 } from '@quorumlite/wire'
 import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream.ts'
 import type { ChunkStream } from '../reads/chunk-stream.ts'
@@ -35,6 +36,7 @@ const CHECKSUM_AFTER_AT = 24
 
 /** Joins the answers of one node after another into one sequence of events. */
 export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNotice> {
+  termStart: TermStart | undefined
   readonly #source: CommitSource
   /** All events up to here are delivered. */
   #after: LogPosition | undefined
@@ -82,6 +84,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
         if (hasMoved && !isServed) this.#source.onResume?.()
         isServed = true
         this.#chunks.consume()
+        this.termStart = chunk.termStart
         const end = this.#source.observe(chunk.position)
         for (const record of chunk.records) {
           if (this.#chunks.reason) break

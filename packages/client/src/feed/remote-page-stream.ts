@@ -105,8 +105,8 @@ function toCatalog(encoded: Uint8Array, position: LogPosition, nodeId: number): 
   ].sort((a, b) => a.id - b.id)
   const policy = roleSettings && { voters: state.voterTarget, ...roleSettings }
   const settings = { databasePagesMax, policy, principals, tokens }
-  const { nextDatabaseId } = state
-  return { position, timeMs, clusterId, nodeId, databases, nextDatabaseId, ...settings }
+  const { nextDatabaseId, termStarts = [] } = state
+  return { position, timeMs, termStarts, clusterId, nodeId, databases, nextDatabaseId, ...settings }
 }
 
 function toBatch(run: PageRun, database: StoredDatabase | undefined): PageBatch {

@@ -104,14 +104,16 @@ async function openAsAdministrator({ client, cluster, gateway, signal }: Call<un
   const clusterId = Buffer.from(status.clusterId).toString('hex')
   const timelineId = Buffer.from(status.timelineId).toString('hex')
   const timelines = await archive.list({ timeline: clusterId, signal })
+  // A timeline has several folders if its nodes were started from older copies of their disks.
+  const current = timelines.findLast((timeline) => timeline.timelineId === timelineId)
   const entries = timelines
     .filter((timeline) => timeline.clusterId === clusterId)
     .toReversed()
     .flatMap((timeline) =>
       timeline.databases.map((database) => ({
-        id: `${timeline.timelineId}-${database.id}`,
+        id: `${timeline.id.slice(clusterId.length + 1)}-${database.id}`,
         timeline: timeline.id,
-        isCurrentTimeline: timeline.timelineId === timelineId,
+        isCurrentTimeline: timeline === current,
         database,
       })),
     )

@@ -56,6 +56,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   keyNotRotated: 'warn',
   archiveFailed: 'error',
   archiveRecovered: 'info',
+  archiveRestored: 'warn',
 }
 
 export interface LeaderChangedEvent {
@@ -212,9 +213,12 @@ export interface RoleChangedEvent extends RoleChange {
   readonly message: string
 }
 
-/** The archive cannot be written, or works again. The node continues to serve. See docs/archive.md. */
+/**
+ * The archive cannot be written, or works again; the node continues to serve. Or this node has restored
+ * the cluster from it, because all directories were empty. See docs/archive.md.
+ */
 export interface ArchiveEvent {
-  readonly kind: 'archiveFailed' | 'archiveRecovered'
+  readonly kind: 'archiveFailed' | 'archiveRecovered' | 'archiveRestored'
   readonly message: string
 }
 

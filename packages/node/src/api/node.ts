@@ -29,6 +29,12 @@ export interface Node extends AsyncDisposable {
   /** May never resolve after the node has ended. */
   collectMetrics(): Promise<NodeMetrics>
   /**
+   * If this node is the only voter, it refuses new work from other processes, and waits at most
+   * `drainMs` for their open writes. Its archiver can then upload the very last commit before `stop`.
+   * With several voters it does nothing, since the next leader archives what follows.
+   */
+  endRemoteWrites(drainMs: number): Promise<void>
+  /**
    * Prepares `stop`, so that no call of a client fails: transfers the leadership, and waits for
    * transactions and reads.
    *
@@ -118,3 +124,22 @@ export interface LocalPointRows extends PointRows {
 
 /** A position in the log of the node's group. */
 export type LocalLogPosition = Omit<LogPosition, 'group'>
+
+export interface FoundingContext {
+  /** Whether this node founds the cluster next. Otherwise one of its peers will. */
+  readonly isFounder: boolean
+  /** Reports what the start waits for, to the log, `onWaiting` and the health of the node. */
+  readonly onWaiting: (reason: string) => void
+  readonly emit: (event: NodeEvent) => void
+  /** A path for temporary files, on the disk of the node. The next start deletes it. */
+  readonly scratchDirectory: string
+}
+
+/**
+ * Called, perhaps several times, when all listed nodes have empty directories and are about to found
+ * a cluster. It rejects to fail the start. For the founder it may instead resolve with a function that
+ * fills the data directory: the node releases the directory, calls that function, and starts again.
+ */
+export type BeforeFounding = (
+  context: FoundingContext,
+) => Promise<(() => Promise<void>) | undefined>

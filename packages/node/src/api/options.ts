@@ -240,3 +240,6 @@ export function resolveTiming(
   )
   return { tickMs, heartbeatMs, electionTimeoutMs }
 }
+
+/** In the data directory: the temporary files of a restore that a starting node runs by itself. */
+export const SEED_SCRATCH_DIRECTORY = 'restoring-at-start.tmp'

@@ -30,7 +30,11 @@ export interface FormationOptions {
   readonly size: number
   readonly signal: AbortSignal | undefined
   readonly onWaiting: (reason: string) => void
-  readonly assertMayFound: () => Promise<void>
+  /**
+   * Rejects if no cluster may be founded. Every listed node calls it when it has found all others
+   * empty, and tells them that it is ready only afterwards. `isFounder`: this node founds next.
+   */
+  readonly assertMayFound: (isFounder: boolean) => Promise<void>
 }
 
 const PAUSE_MIN_MS = 50
@@ -48,8 +52,8 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
   let waiting = { reason: '', sinceMs: 0 }
   while (!signal?.aborted) {
     const step = await plan(options)
-    if (step.kind === 'found' || (step.kind === 'wait' && step.isReady))
-      await options.assertMayFound()
+    if (step.kind === 'found') await options.assertMayFound(true)
+    else if (step.kind === 'wait' && step.isReady) await assertMayBeFounded(options)
     const outcome =
       step.kind === 'wait' ? step : await claim(options, step, clock.nowMs() - startMs)
     if ('nodeId' in outcome) {
@@ -66,6 +70,19 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
     await pause(clock, Math.min(PAUSE_MIN_MS + backoffMs, PAUSE_MAX_MS))
   }
   throw startAborted(waiting.reason)
+}
+
+/**
+ * After a refusal, this node answers the next surveys of the others before it ends. They then refuse
+ * for the same reason, instead of waiting for a node that does not answer.
+ */
+async function assertMayBeFounded({ assertMayFound, caller }: FormationOptions): Promise<void> {
+  try {
+    await assertMayFound(false)
+  } catch (error) {
+    await pause(caller.clock, 2 * PAUSE_MAX_MS)
+    throw error
+  }
 }
 
 async function plan({ discovery, size }: FormationOptions): Promise<FormationStep> {

@@ -96,6 +96,10 @@ export class InlineNode implements Node {
     return Promise.resolve(this.#databases)
   }
 
+  endRemoteWrites(drainMs: number): Promise<void> {
+    return this.server.endRemoteWrites(drainMs)
+  }
+
   drain(options?: StopOptions): Promise<void> {
     return this.server.drain(resolveStopOptions(options))
   }

@@ -12,7 +12,7 @@ import {
   type SqlCommand,
   type SqlReport,
 } from '@quorumlite/sql'
-import { errorToFailure, type Failure, type NodeMetrics } from '@quorumlite/wire'
+import { errorToFailure, failureToError, type Failure, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
@@ -32,6 +32,10 @@ export type HostCommand =
   | { readonly kind: 'collectMetrics' }
   /** Answers `openBlocks`, with the error of LevelDB if it has failed. */
   | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
+  /** Answers `mayFound`. */
+  | { readonly kind: 'foundingDecided'; readonly refusal: Failure | undefined }
+  /** Answered by `remoteWritesEnded`. */
+  | { readonly kind: 'endRemoteWrites'; readonly drainMs: number }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
   | { readonly kind: 'drain'; readonly options: ResolvedStopOptions }
@@ -41,6 +45,8 @@ export type HostCommand =
 export type HostReport =
   /** The host thread opens the blocks first, since it outlives all workers: see `openBlockLevel`. */
   | { readonly kind: 'openBlocks'; readonly location: string }
+  | { readonly kind: 'mayFound'; readonly isFounder: boolean }
+  | { readonly kind: 'remoteWritesEnded' }
   | { readonly kind: 'ready'; readonly info: NodeInfo }
   | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
   | { readonly kind: 'health'; readonly health: NodeHealth }
@@ -96,6 +102,12 @@ export function startReplicaWorker({
     const error = await new Promise<object | undefined>((resolve) => (onBlocksOpened = resolve))
     if (error) throw Object.assign(new Error(), error)
   }
+  let onFoundingDecided: (refusal: Failure | undefined) => void = () => undefined
+  const assertMayFound = async (isFounder: boolean): Promise<void> => {
+    host.post({ kind: 'mayFound', isFounder })
+    const refusal = await new Promise<Failure | undefined>((done) => (onFoundingDecided = done))
+    if (refusal) throw failureToError(refusal)
+  }
   const openStorage = () => openNodeStorage(options, openInHost)
   const platform = { ...systemPlatform, openStorage, openReader }
   const starting = new AbortController()
@@ -104,6 +116,7 @@ export function startReplicaWorker({
     port,
     {
       signal: starting.signal,
+      assertMayFound,
       onFailure: fail,
       onHealth: (health) => host.post({ kind: 'health', health }),
       onProgress: (progress) => host.post({ kind: 'progress', ...progress }),
@@ -123,9 +136,14 @@ export function startReplicaWorker({
 
   async function handle(command: HostCommand): Promise<void> {
     if (command.kind === 'blocksOpened') return onBlocksOpened(command.error)
+    if (command.kind === 'foundingDecided') return onFoundingDecided(command.refusal)
     if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started
+    if (command.kind === 'endRemoteWrites') {
+      await server?.endRemoteWrites(command.drainMs)
+      return host.post({ kind: 'remoteWritesEnded' })
+    }
     if (command.kind === 'drain') {
       const failure = await server?.drain(command.options).then(() => undefined, errorToFailure)
       return host.post({ kind: 'drained', failure })

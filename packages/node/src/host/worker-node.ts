@@ -3,7 +3,7 @@ import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
 import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
+import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import {
@@ -19,7 +19,7 @@ import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worke
 import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
-type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent' | 'onHealth' | 'signal'>
+type Listeners = Omit<NodeServerEvents, 'onFailure' | 'onApplied'>
 
 /**
  * Opens a node in two worker threads, one for the replica and one for SQL. So neither a busy
@@ -65,6 +65,7 @@ class WorkerNode implements Node {
   #fail: (cause: Error) => void = () => undefined
   #onStopped: (isClosed: boolean) => void = () => undefined
   #onDrained: (error: Error | undefined) => void = () => undefined
+  #onRemoteWritesEnded: () => void = () => undefined
   #draining: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
@@ -137,6 +138,12 @@ class WorkerNode implements Node {
     this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
   }
 
+  async endRemoteWrites(drainMs: number): Promise<void> {
+    const ended = new Promise<void>((resolve) => (this.#onRemoteWritesEnded = resolve))
+    this.#hostPort.postMessage([{ kind: 'endRemoteWrites', drainMs } satisfies HostCommand])
+    await this.#heartbeat.unlessStalled(Promise.race([ended, this.failed]), undefined)
+  }
+
   drain(options?: StopOptions): Promise<void> {
     this.#draining ??= this.#drain(resolveStopOptions(options))
     return this.#draining
@@ -185,6 +192,10 @@ class WorkerNode implements Node {
       case 'openBlocks':
         this.#blocks = this.#openBlocks(report.location)
         return
+      case 'mayFound':
+        return void this.#decideFounding(report.isFounder)
+      case 'remoteWritesEnded':
+        return this.#onRemoteWritesEnded()
       case 'ready':
         this.#info = report.info
         return onReady()
@@ -203,6 +214,12 @@ class WorkerNode implements Node {
       case 'event':
         return this.#listeners.onEvent?.(report.event)
     }
+  }
+
+  async #decideFounding(isFounder: boolean): Promise<void> {
+    const decided = this.#listeners.assertMayFound?.(isFounder)
+    const refusal = await decided?.then(() => undefined, errorToFailure)
+    this.#hostPort.postMessage([{ kind: 'foundingDecided', refusal } satisfies HostCommand])
   }
 
   async #openBlocks(location: string): Promise<OpenBlocks | undefined> {

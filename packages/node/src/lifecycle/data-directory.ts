@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import {
@@ -10,7 +10,7 @@ import {
   storeSecrets,
 } from '@quorumlite/transport'
 import { QuorumliteError, type TokenUse } from '@quorumlite/wire'
-import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
+import { SECRET_FILE, SEED_SCRATCH_DIRECTORY, type ResolvedNodeOptions } from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { TokenUseFile } from '../server/access/token-uses.ts'
 
@@ -18,6 +18,8 @@ import type { TokenUseFile } from '../server/access/token-uses.ts'
 export const STORAGE_DIRECTORY = 'storage'
 /** The storage while a restore writes it. */
 export const SEED_DIRECTORY = 'restoring'
+/** The same for a restore that a starting node runs by itself. After a crash, the node begins again. */
+export const OWN_SEED_DIRECTORY = 'restoring-at-start'
 /** With a number: the data of the node before `recover --rejoin`. */
 export const SET_ASIDE_PREFIX = 'set-aside-'
 export const KEY_FILE = 'node.key'
@@ -35,7 +37,12 @@ export async function openNodeStorage(
       hint: `Run it again, or delete the subdirectory '${SEED_DIRECTORY}'.`,
     })
   }
-  return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY), beforeBlocksOpen })
+  const location = joinPath(dataDir, STORAGE_DIRECTORY)
+  const storage = await openStorage({ location, beforeBlocksOpen })
+  // A restore that is still running would hold the lock of the storage.
+  for (const name of [OWN_SEED_DIRECTORY, SEED_SCRATCH_DIRECTORY])
+    await rm(joinPath(dataDir, name), { recursive: true, force: true })
+  return storage
 }
 
 /** If the data of all nodes was set aside, they would found an empty cluster. @throws QuorumliteError NOT_A_MEMBER */

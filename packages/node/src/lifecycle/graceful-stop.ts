@@ -44,6 +44,23 @@ export async function stopGracefully(
   })
 }
 
+/** Implements `Node.endRemoteWrites`. Ends early if the replica fails. */
+export async function endRemoteWrites(
+  replica: Replica,
+  listener: StreamListener,
+  drainMs: number,
+): Promise<void> {
+  const { state, writes, clock } = replica
+  if (state.confState.voters.length > 1) return
+  listener.refuseRemoteWork()
+  const deadlineMs = clock.nowMs() + drainMs
+  const wait = async (): Promise<void> => {
+    while ((writes.isBusy || listener.transactions.count > 0) && clock.nowMs() < deadlineMs)
+      await pause(clock, POLL_MS)
+  }
+  await Promise.race([new Promise((resolve) => replica.beforeClose(resolve)), wait()])
+}
+
 async function drainClients(
   { raft, leadership, writes, clock }: Replica,
   listener: StreamListener,

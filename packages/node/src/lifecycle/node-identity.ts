@@ -102,7 +102,9 @@ export function withRecordedPort(listen: readonly string[], { identity }: NodeSt
   return listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`))
 }
 
-async function foundAlone({ discovery, storage, caller }: FormationOptions): Promise<NodeIdentity> {
+async function foundAlone(formation: FormationOptions): Promise<NodeIdentity> {
+  const { discovery, storage, caller, assertMayFound } = formation
+  await assertMayFound(true)
   const self = { ...discovery.self, ...toPlacement(undefined) }
   const founding = createFounding([self], discovery.foundingVersion, caller.random)
   const identity = toFounderIdentity(founding, self)

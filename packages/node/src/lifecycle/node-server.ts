@@ -28,7 +28,7 @@ import { TokenUses } from '../server/access/token-uses.ts'
 import { UploadDisk } from '../server/quotas/upload-disk.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import { convertDirectory } from './convert-directory.ts'
-import { stopGracefully } from './graceful-stop.ts'
+import { endRemoteWrites, stopGracefully } from './graceful-stop.ts'
 import {
   assertCanStart,
   establishIdentity,
@@ -47,6 +47,8 @@ export interface NodeServerEvents {
   readonly onApplied?: (state: StateMachine) => void
   readonly onEvent?: NodeEventListener
   readonly onHealth?: (health: NodeHealth) => void
+  /** Lets the host refuse the founding of a cluster: see `FormationOptions`. */
+  readonly assertMayFound?: ((isFounder: boolean) => Promise<void>) | undefined
   /** Ends the wait of a node with an empty directory for the others. */
   readonly signal?: AbortSignal | undefined
 }
@@ -138,7 +140,10 @@ export class NodeServer implements AsyncDisposable {
     await discovery.listen()
     const onWaiting = (reason: string): void =>
       onHealth({ live: true, ready: false, leader: false, reason })
-    const assertMayFound = async (): Promise<void> => platform.assertMayFound?.(options)
+    const assertMayFound = async (isFounder: boolean): Promise<void> => {
+      if (!options.bootstrap) await platform.assertMayFound?.(options)
+      await events.assertMayFound?.(isFounder)
+    }
     const formation = { caller, discovery, storage, size, signal, onWaiting, assertMayFound }
     const identity = await establishIdentity(formation, options)
     if (awaitsFirstStart(storage)) {
@@ -260,6 +265,10 @@ export class NodeServer implements AsyncDisposable {
   /** Serves a client of this process, which proves the cluster secret like any other. */
   async serveLocal(channel: Channel): Promise<void> {
     await this.listener.serve(channel, true)
+  }
+
+  endRemoteWrites(drainMs: number): Promise<void> {
+    return endRemoteWrites(this.replica, this.listener, drainMs)
   }
 
   async drain(options: ResolvedStopOptions): Promise<void> {

@@ -77,7 +77,7 @@ export class ArchiveMonitor {
     const { isLeader, onEvent } = this.#options
     const error = this.#check?.error || (isLeader() && this.#status?.error) || ''
     // Messages of one outage differ, for example by the object that they name.
-    if ((error === '') === (this.#loggedError === '')) return
+    if (kindOf(error) === kindOf(this.#loggedError)) return
     this.#loggedError = error
     if (error) onEvent({ kind: 'archiveFailed', message: `the archive fails: ${error}` })
     else if (!this.#status?.error)
@@ -105,10 +105,20 @@ export class ArchiveMonitor {
       ({ from }) => from && from.timeMs / 1e3,
     )
     gauge('newest_timestamp_seconds', 'Time of the newest one.', ({ to }) => to && to.timeMs / 1e3)
+    gauge(
+      'verified_timestamp_seconds',
+      'When the objects that the latest state needs were last read and found intact.',
+      ({ verifiedAtMs }) => (verifiedAtMs ? verifiedAtMs / 1e3 : undefined),
+    )
     gauge('pending_bytes', 'Commits that wait for their upload.', (it) => it.pendingBytes)
     counter('written_bytes', 'Bytes that the archiver has written.', (it) => it.writtenBytes)
     counter('gaps', 'Intervals whose commits were not archived.', (it) => it.gaps)
   }
+}
+
+/** The code in the text of an error, or else whether there is an error. */
+function kindOf(error: string): string | boolean {
+  return /\(([A-Z_]+)\)\. /.exec(error)?.[1] ?? error !== ''
 }
 
 /** The texts are part of every status. */

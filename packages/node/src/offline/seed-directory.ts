@@ -5,6 +5,7 @@ import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { openStorage, type NodeStorage, type SnapshotStaging } from '@quorumlite/storage'
 import { loadOrCreateIdentity } from '@quorumlite/transport'
 import {
+  CLUSTER_FAMILY_BYTES,
   CLUSTER_VERSION,
   QuorumliteError,
   type ReplicatedState,
@@ -15,14 +16,23 @@ import { FIRST_GROUP, FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { KEY_FILE, SEED_DIRECTORY, STORAGE_DIRECTORY } from '../lifecycle/data-directory.ts'
+import {
+  KEY_FILE,
+  OWN_SEED_DIRECTORY,
+  SEED_DIRECTORY,
+  STORAGE_DIRECTORY,
+} from '../lifecycle/data-directory.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
+
+const DISCARDED_DIRECTORY = 'discarded'
 
 /** The content with which a new cluster begins. Databases are in the order of their ids. */
 export interface Seed extends Pick<
   ReplicatedState,
   'appliedIndex' | 'databases' | 'databasePagesMax' | 'principals' | 'tokens'
 > {
+  /** The id of the new cluster ends as this one does: see `CLUSTER_FAMILY_BYTES`. */
+  readonly originalClusterId: Uint8Array
   /** Undefined: the default policy for roles. */
   readonly policy: (RoleSettings & { readonly voters: number }) | undefined
   /** The verified pages of the database with this id, in ascending order. No batch is empty. */
@@ -36,20 +46,25 @@ interface SeedPage {
   readonly hash: Uint8Array
 }
 
+export interface SeedOptions extends InstallOptions {
+  /**
+   * The node itself has begun this restore, because it was about to found a cluster. If the restore is
+   * interrupted, the node may start, and then begins it again.
+   */
+  readonly isAtStart?: boolean | undefined
+}
+
 /** The storage gets its name when it is complete. A node does not start beside an incomplete one. */
 export async function seedDirectory(
   dataDir: string,
   seed: Seed,
-  options: InstallOptions,
+  options: SeedOptions,
 ): Promise<string> {
   await mkdir(dataDir, { recursive: true, mode: 0o700 })
   await syncDirectory(dirname(dataDir))
-  if ((await readdir(dataDir)).includes(STORAGE_DIRECTORY)) {
-    throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} has the data of a node`, {
-      hint: "Name a new directory, or set this data aside with 'quorumlite recover --rejoin'.",
-    })
-  }
-  const location = join(dataDir, SEED_DIRECTORY)
+  const target = join(dataDir, STORAGE_DIRECTORY)
+  await using unused = await lockUnusedStorage(dataDir)
+  const location = join(dataDir, options.isAtStart ? OWN_SEED_DIRECTORY : SEED_DIRECTORY)
   // Fails if another restore is running. What an interrupted one has left is deleted.
   await openStorage({ location }).then(
     (left) => left.close(),
@@ -61,9 +76,32 @@ export async function seedDirectory(
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
   const clusterId = await found(storage, peerId, seed, options).finally(() => storage.close())
-  await rename(location, join(dataDir, STORAGE_DIRECTORY))
+  // A crash while the unused storage is deleted in place would leave one that looks damaged.
+  const discarded = join(dataDir, DISCARDED_DIRECTORY)
+  await rm(discarded, { recursive: true, force: true })
+  await unused?.close()
+  if (unused) await rename(target, discarded)
+  await rename(location, target)
   await syncDirectory(dataDir)
+  await rm(discarded, { recursive: true, force: true })
   return clusterId
+}
+
+/**
+ * A node that has refused to found a cluster, or has waited for its peers, leaves a storage without
+ * any data. Returns it, open, so that no node starts meanwhile.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the storage belongs to a cluster, or cannot be opened
+ */
+async function lockUnusedStorage(dataDir: string): Promise<NodeStorage | undefined> {
+  if (!(await readdir(dataDir)).includes(STORAGE_DIRECTORY)) return undefined
+  const location = join(dataDir, STORAGE_DIRECTORY)
+  const storage = await openStorage({ location }).catch(() => undefined)
+  if (storage && !storage.identity && !storage.group(FIRST_GROUP).checkpoint) return storage
+  await storage?.close()
+  throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} has the data of a node`, {
+    hint: "Name a new directory, or stop the node and set this data aside with 'quorumlite recover --rejoin'.",
+  })
 }
 
 async function found(
@@ -73,6 +111,7 @@ async function found(
   options: InstallOptions,
 ): Promise<string> {
   const id = systemRandom.bytes(CLUSTER_ID_BYTES)
+  id.set(seed.originalClusterId.subarray(-CLUSTER_FAMILY_BYTES), id.length - CLUSTER_FAMILY_BYTES)
   const state = new StateMachine(id, id)
   state.clusterVersion = CLUSTER_VERSION
   // Principals and sessions have log indexes as their ids. New ones must differ from those of the

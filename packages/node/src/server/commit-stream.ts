@@ -69,7 +69,8 @@ export class CommitStream extends CreditStream {
       if (isProgress) [progressAtMs, progressIndex] = [nowMs, index]
       if (isProgress || records.length > 0 || nowMs >= sentAtMs + 2 * PROGRESS_MS) {
         sentAtMs = nowMs
-        const value = { records, position: reads.positionAt(index), isProgress, timeMs }
+        const termStart = pages ? state.termStarts.at(-1) : undefined
+        const value = { records, position: reads.positionAt(index), isProgress, timeMs, termStart }
         await this.send({ kind: 'commitsChunk', value })
       }
       if (end === 'full') {

@@ -51,6 +51,7 @@ export class StreamListener {
   readonly #archive: ArchiveMonitor
   #nextStreamId: number
   #isDraining = false
+  #refusesRemoteWork = false
   #closed: Error | undefined
 
   constructor(options: StreamListenerOptions) {
@@ -145,7 +146,7 @@ export class StreamListener {
       isInProcess,
     }
     const connection = new ClientConnection(options)
-    if (this.#isDraining) connection.refuseNewWork()
+    if (this.#isDraining || (this.#refusesRemoteWork && !isInProcess)) connection.refuseNewWork()
     this.#connections.add(connection)
     void connection.ended.then(() => this.#connections.delete(connection))
   }
@@ -161,6 +162,13 @@ export class StreamListener {
   refuseNewWork(): void {
     this.#isDraining = true
     for (const connection of this.#connections) connection.refuseNewWork()
+  }
+
+  /** As `refuseNewWork`, but the clients in the process of this node are still served. */
+  refuseRemoteWork(): void {
+    this.#refusesRemoteWork = true
+    for (const connection of this.#connections)
+      if (!connection.responses.isInProcess) connection.refuseNewWork()
   }
 
   /** Closes the client streams after their queued responses, which `close` would drop. */

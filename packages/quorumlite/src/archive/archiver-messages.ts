@@ -3,7 +3,8 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import type { NodeInfo } from '@quorumlite/node'
-import type { LeaderArchiverOptions } from './leader-archiver.ts'
+import type { Failure } from '@quorumlite/wire'
+import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
 
 export interface ArchiverThreadData extends Pick<LeaderArchiverOptions, 'secret'> {
   readonly info: NodeInfo
@@ -16,8 +17,10 @@ export type ArchiverRequest =
   /** Its frames then travel on `port`, without the host thread. */
   | { readonly kind: 'connect'; readonly peerId: string; readonly port: MessagePort }
   | { readonly kind: 'credentials'; readonly id: number }
+  /** The last message of the thread. */
+  | { readonly kind: 'ended'; readonly failure: Failure | undefined }
 
 export type ArchiverCommand =
   | { readonly kind: 'credentials'; readonly id: number; readonly value: S3Credentials }
   | { readonly kind: 'noCredentials'; readonly id: number; readonly message: string }
-  | { readonly kind: 'stop' }
+  | { readonly kind: 'stop'; readonly value: ArchiverStop }

@@ -3,6 +3,7 @@
 import { MessageChannel, parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import { openPortChannel } from '@quorumlite/node/thread-channel'
+import { errorToFailure } from '@quorumlite/wire'
 import type { LocalNode } from '../local-transport.ts'
 import type { ArchiverCommand, ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
 import { runLeaderArchiver } from './leader-archiver.ts'
@@ -14,7 +15,7 @@ const waiting = new Map<number, (answer: Exclude<ArchiverCommand, { kind: 'stop'
 let nextId = 1
 
 host.on('message', (command: ArchiverCommand) => {
-  if (command.kind === 'stop') return stop.abort()
+  if (command.kind === 'stop') return stop.abort(command.value)
   waiting.get(command.id)?.(command)
   waiting.delete(command.id)
 })
@@ -39,6 +40,8 @@ const node: LocalNode = {
 }
 
 const credentials = asksForCredentials ? askForCredentials : archive.credentials
-await runLeaderArchiver({ node, secret, archive: { ...archive, credentials }, signal: stop.signal })
+const task = { node, secret, archive: { ...archive, credentials }, signal: stop.signal }
+const failure = await runLeaderArchiver(task).then(() => undefined, errorToFailure)
+host.postMessage({ kind: 'ended', failure } satisfies ArchiverRequest)
 // In a worker this ends only the thread, also if a socket of the store is still open.
 process.exit()

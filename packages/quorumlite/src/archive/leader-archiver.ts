@@ -2,49 +2,72 @@
 
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type ArchiveSettings, checkArchive } from '@quorumlite/archive'
+import { type ArchiveSettings, checkArchive, type DrainPlan } from '@quorumlite/archive'
 import { type Client, connect, type ConnectOptions, nodeRequestsOf } from '@quorumlite/client'
 import { createIdentity } from '@quorumlite/transport'
-import { type ArchiveCheck, type NodeStatus, OptionError } from '@quorumlite/wire'
+import {
+  type ArchiveCheck,
+  type LogPosition,
+  type NodeStatus,
+  OptionError,
+  type QuorumliteError,
+} from '@quorumlite/wire'
 import { type LocalNode, LocalTransport } from '../local-transport.ts'
+import { storeOptionsOf } from './archive-options.ts'
 import { describeFailure, runReportingArchiver, sendReport } from './reporting-archiver.ts'
 
 export interface LeaderArchiverOptions {
   readonly node: LocalNode
   readonly secret: ConnectOptions['secret']
   readonly archive: ArchiveSettings
-  /** The archiver then uploads what is acknowledged, for some seconds at most. */
+  /** Stops the archiver. Its reason is an `ArchiverStop`. */
   readonly signal: AbortSignal
+}
+
+export interface ArchiverStop {
+  /** How long it may take until the archive has the commits of this node. With 0, nothing is awaited. */
+  readonly drainMs: number
+  /** The last write of this process, which the node may not have applied yet. */
+  readonly position: LogPosition | undefined
 }
 
 const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
-/** A leader that was replaced notices that within 2 s, and its archiver then uploads for 3 s more. */
-const HANDOVER_MS = 6_000
+/** A former leader uploads its last commits for so long. Its successor does so, too. */
+const HANDOVER_MS = 3_000
+/** A leader that was replaced notices that within 2 s, and then has its time for the handover. */
+const PREDECESSOR_MS = HANDOVER_MS + 3_000
 
-/** Resolves after `signal` has aborted. @throws as `connect` and `runArchiver` */
+/**
+ * Resolves after `signal` has aborted, when the archive has all commits of the node.
+ *
+ * @throws as `connect` and `runArchiver`
+ */
 export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise<void> {
   const { node, secret, signal } = options
   const { addresses, members, nodeId } = node.info
   const others = members.filter((member) => member.nodeId !== nodeId)
   const transport = new LocalTransport(node, await createIdentity())
-  const failed = new AbortController()
+  // A job that opens a node and closes it at once asks for the stop before this client has connected.
+  const ended = new AbortController()
+  const endLater = (): void =>
+    void wait((signal.reason as ArchiverStop).drainMs, ended.signal).then(() => ended.abort())
+  if (signal.aborted) endLater()
+  signal.addEventListener('abort', endLater, { signal: ended.signal })
   try {
     await using client = await connect({
       addresses: [...addresses, ...others.flatMap((member) => member.addresses)],
       secret,
       transport,
-      signal,
+      signal: ended.signal,
       timeoutMs: 60_000,
       waitForMajority: true,
       tracing: false,
     })
-    const task = { ...options, signal: AbortSignal.any([signal, failed.signal]) }
-    await Promise.all([checkStore(client, task), archiveWhileLeading(client, task)])
-  } catch (error) {
-    failed.abort()
-    if (!signal.aborted) throw error
+    const checking = { ...options, signal: AbortSignal.any([signal, ended.signal]) }
+    await Promise.all([checkStore(client, checking), archiveWhileLeading(client, options)])
   } finally {
+    ended.abort()
     await transport.close()
   }
 }
@@ -61,9 +84,8 @@ async function checkStore(
   await report({ name: '', error: '' })
   while (!signal.aborted) {
     const check = await checkArchive(archive.url, {
-      credentials: archive.credentials,
+      ...storeOptionsOf(archive),
       singleArchiver: archive.singleArchiver,
-      keys: archive.keys,
       node: name,
       signal,
     }).then(
@@ -93,24 +115,47 @@ async function archiveWhileLeading(
       await wait(ROLE_CHECK_MS, until)
     }
   }
-  for (await waitFor(true, signal); !signal.aborted; await waitFor(true, signal)) {
+  const { ifExists, keepTokens: _keepTokens, closeTimeout: _closeTimeout, ...settings } = archive
+  const options = { ...settings, sharedWith, startAnew: ifExists === 'start-anew' }
+  // Any node runs an archiver when it stops: the leader may be stopping as well.
+  for (let isLast = false; !isLast;) {
+    await waitFor(true, signal)
     const term = new AbortController()
     const end = (): void => term.abort()
     signal.addEventListener('abort', end)
+    if (signal.aborted) end()
     void waitFor(false, term.signal).then(end)
+    const planDrain = (): DrainPlan => {
+      isLast = signal.aborted
+      return isLast
+        ? lastDrain(client, nodeId, signal.reason as ArchiverStop)
+        : { drainMs: HANDOVER_MS }
+    }
     try {
-      // The store may be unable to keep the archivers of two leaders apart.
-      if (archive.singleArchiver && client.members.length > 1) await wait(HANDOVER_MS, term.signal)
-      await runReportingArchiver(client, { ...archive, sharedWith, signal: term.signal }, nodeId)
+      // The store may be unable to keep two archivers apart. Then only an established leader writes.
+      const takesTurns = archive.singleArchiver === true && client.members.length > 1
+      if (takesTurns) await wait(PREDECESSOR_MS, term.signal)
+      const role = { planDrain, onlyChecks: takesTurns && term.signal.aborted }
+      await runReportingArchiver(client, { ...options, signal: term.signal }, nodeId, role)
     } catch (error) {
       // The URL is wrong, which the check has reported.
-      if (!(error instanceof OptionError)) throw error
-      if (!signal.aborted) await once(signal, 'abort')
+      if (error instanceof OptionError && !signal.aborted) await once(signal, 'abort')
+      if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     } finally {
       end()
       signal.removeEventListener('abort', end)
     }
   }
+}
+
+/** The node's own state needs no leader, which the last node of a cluster that shuts down does not have. */
+function lastDrain(client: Client, nodeId: number, { drainMs, position }: ArchiverStop): DrainPlan {
+  const isSpare = client.members.some((member) => member.nodeId === nodeId && member.spare)
+  if (isSpare) return { drainMs }
+  const requirement = position
+    ? ({ consistency: 'session', position } as const)
+    : ({ consistency: 'stale' } as const)
+  return { drainMs, source: { ...requirement, readFrom: nodeId } }
 }
 
 function briefStatus(

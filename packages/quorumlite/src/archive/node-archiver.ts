@@ -3,32 +3,28 @@
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import type { ArchiveSettings } from '@quorumlite/archive'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
 import { workerEntry } from '@quorumlite/runtime'
+import { failureToError, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import type { ArchiveOptions } from './archive-options.ts'
 import type { ArchiverCommand, ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
-import type { LeaderArchiverOptions } from './leader-archiver.ts'
+import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
 
-/** The option `archive` of `open`. */
-export type ArchiveOptions = ArchiveSettings
-
-/** Disposing uploads what is acknowledged, for some seconds at most, and stops it. */
-export type NodeArchiver = AsyncDisposable
+export interface NodeArchiver {
+  /**
+   * Waits until the archive has the commits of the node and those up to `position`, for at most the
+   * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports that
+   * as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
+   */
+  close(drainMs: number, position?: LogPosition): Promise<QuorumliteError | undefined>
+  /** Stops the thread without waiting for the archive. */
+  abort(): Promise<void>
+}
 
 const RESTART_MS = 5_000
-/** More than an archiver takes for its last upload, and its client for closing. */
-const STOP_MS = 6_000
-
-/**
- * A wrong URL is no error here: like a store that is down, it must not keep the node from serving.
- *
- * @throws OptionError
- */
-export async function checkNodeArchive(archive: ArchiveOptions): Promise<void> {
-  const { checkArchiveOptions } = await import('@quorumlite/archive')
-  const { url } = archive
-  checkArchiveOptions({ ...archive, url: typeof url === 'string' ? '.' : url })
-}
+const CLOSE_TIMEOUT = '10s'
+/** Besides its time for the drain, the thread gets this much to end a handover and close its client. */
+const EXIT_MS = 5_000
 
 /** Starts the thread, and again whenever it fails. `archive` has passed `checkNodeArchive`. */
 export function startNodeArchiver(
@@ -39,13 +35,16 @@ export function startNodeArchiver(
   const stop = new AbortController()
   const { signal } = stop
   const secret = options.secret ?? { file: join(options.dataDir, SECRET_FILE) }
-  const run = async (): Promise<void> => {
-    while (!signal.aborted) {
+  // It also starts once more after the stop, if that has come while it was not running.
+  const run = async (): Promise<QuorumliteError | undefined> => {
+    for (;;) {
       try {
         const task = { node, secret, archive, signal }
         if (node.connectPort) await runInThread(task, node.connectPort.bind(node))
         else await (await import('./leader-archiver.ts')).runLeaderArchiver(task)
+        return undefined
       } catch (cause) {
+        if (signal.aborted) return toIncomplete(cause)
         const message = `the archiver has failed, and starts again: ${(cause as Error).message}`
         node.emit({ kind: 'archiveFailed', message })
       }
@@ -53,13 +52,31 @@ export function startNodeArchiver(
     }
   }
   const running = run()
-  void node.failed.then(() => stop.abort())
+  const abort = (): void => stop.abort({ drainMs: 0, position: undefined } satisfies ArchiverStop)
+  // The other nodes archive what a failed one has acknowledged, or it does so after its restart.
+  void node.failed.then(abort)
   return {
-    [Symbol.asyncDispose]() {
-      stop.abort()
-      return running
+    async close(drainMs, position) {
+      if (!signal.aborted) await node.endRemoteWrites(drainMs)
+      const { parseDuration } = await import('@quorumlite/archive')
+      const timeoutMs = parseDuration(archive.closeTimeout ?? CLOSE_TIMEOUT)
+      const hasFailed = signal.aborted
+      stop.abort({ drainMs: timeoutMs, position } satisfies ArchiverStop)
+      const error = (await running) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
+      if (error) node.emit({ kind: 'archiveFailed', message: `${error.message}. ${error.hint}` })
+      return error
+    },
+    async abort() {
+      abort()
+      await running
     },
   }
+}
+
+function toIncomplete(cause: unknown): QuorumliteError {
+  if (cause instanceof QuorumliteError && cause.code === 'ARCHIVE_INCOMPLETE') return cause
+  const message = `the archive may lack the last commits: ${(cause as Error).message}`
+  return new QuorumliteError('ARCHIVE_INCOMPLETE', message, { cause })
 }
 
 /** Compression and hashing would otherwise take time from the application, and a busy application would delay the archive. */
@@ -89,18 +106,23 @@ async function runInThread(
       send({ kind: 'noCredentials', id, message: cause instanceof Error ? cause.message : '' })
     }
   }
+  let failure: Error | undefined = new Error('its thread did not finish in time')
   worker.on('message', (request: ArchiverRequest) => {
     if (request.kind === 'connect') connectPort(request.peerId, request.port)
+    else if (request.kind === 'ended') failure = request.failure && failureToError(request.failure)
     else void answer(request.id)
   })
   let timer: NodeJS.Timeout | undefined
   const stop = (): void => {
-    send({ kind: 'stop' })
-    timer = setTimeout(() => void worker.terminate(), STOP_MS)
+    const value = signal.reason as ArchiverStop
+    send({ kind: 'stop', value })
+    timer = setTimeout(() => void worker.terminate(), value.drainMs + EXIT_MS)
   }
+  if (signal.aborted) stop()
   signal.addEventListener('abort', stop)
   try {
     await new Promise((resolve, reject) => worker.on('error', reject).on('exit', resolve))
+    if (failure) throw failure
   } finally {
     signal.removeEventListener('abort', stop)
     clearTimeout(timer)

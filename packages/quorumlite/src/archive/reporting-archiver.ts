@@ -1,5 +1,6 @@
 import {
   type ArchiverOptions,
+  type ArchiverRole,
   type ArchiverStatus,
   parseDuration,
   runArchiver,
@@ -15,6 +16,7 @@ export async function runReportingArchiver(
   client: Client,
   options: ArchiverOptions,
   nodeId: number,
+  role?: ArchiverRole,
 ): Promise<void> {
   const clock = options.clock ?? systemClock
   let latest: { readonly status: ArchiverStatus; readonly atMs: number } | undefined
@@ -30,14 +32,15 @@ export async function runReportingArchiver(
       if (!member.spare) void sendReport(client, member.nodeId, { status, check: undefined })
   }
   const onStatus = (status: ArchiverStatus): void => {
-    const isNews = latest?.status.state !== status.state || !latest.status.error !== !status.error
+    const isNews =
+      latest?.status.state !== status.state || latest.status.error?.code !== status.error?.code
     latest = { status, atMs: clock.nowMs() }
     if (isNews) timer?.cancel()
     if (isNews) report()
     options.onStatus?.(status)
   }
   try {
-    await runArchiver(client, { ...options, onStatus })
+    await runArchiver(client, { ...options, onStatus }, role)
   } finally {
     timer?.cancel()
   }
@@ -60,7 +63,7 @@ export function describeFailure(error: unknown): string {
 }
 
 function toReport(
-  { state, lagMs, range, error, lastError, retention, ...counts }: ArchiverStatus,
+  { state, lagMs, range, error, lastError, retention, verifiedAtMs, ...counts }: ArchiverStatus,
   { nodeId, intervalMs, overdueMs }: Record<'nodeId' | 'intervalMs' | 'overdueMs', number>,
 ): ArchiveStatus {
   const whole = (number: number): number => Math.max(0, Math.round(number))
@@ -78,6 +81,7 @@ function toReport(
     lastError: lastError ? describeFailure(lastError.error) : '',
     lastErrorAtMs: whole(lastError?.timeMs ?? 0),
     retention,
+    verifiedAtMs: whole(verifiedAtMs ?? 0),
     pendingBytes: counts.pendingBytes,
     writtenBytes: counts.bytesWritten,
     failures: counts.failures,

@@ -34,10 +34,11 @@ export interface RestoredCluster extends ArchivedState {
   readonly damaged: readonly string[]
 }
 
-/** Implements `Archive.restoreCluster`. */
+/** Implements `Archive.restoreCluster`. `isAtStart`: a node restores its own directory, to start on it. */
 export async function restoreCluster(
   read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
   { dataDir, withoutPrincipals, keepTokens, ...options }: RestoreClusterOptions,
+  isAtStart = false,
 ): Promise<RestoredCluster> {
   checkOption('dataDir', dataDir, rule.required(rule.text))
   checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
@@ -60,6 +61,7 @@ export async function restoreCluster(
   bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
   using engine = await createEngine()
   const seed: Seed = {
+    originalClusterId: Buffer.from(clusterId, 'hex'),
     appliedIndex: index,
     databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax }) => {
       return { id, name, pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
@@ -71,6 +73,7 @@ export async function restoreCluster(
     readPages: (id) => withUsableHeader(source.readPages(id), engine),
   }
   const newClusterId = await seedDirectory(dataDir, seed, {
+    isAtStart,
     signal: options.signal,
     onProgress: ({ pages, pagesTotal }) => advance('stored', pages / pagesTotal),
   }).catch((cause: unknown) => {

@@ -14,6 +14,8 @@ docs/archive-stores.md.`
 export const EVERY_HELP = 'how often new commits are uploaded (default: 1s)'
 export const LTX_EVERY_HELP = 'how often changed databases get a file for Litestream (default: 1m)'
 export const KEEP_HELP = 'how far back any state can be restored, or forever (default: 30d)'
+export const VERIFY_EVERY_HELP =
+  'how often all that the latest state needs is read, and repaired if damaged, or never (default: 1d)'
 export const SINGLE_ARCHIVER_HELP =
   'states that nothing else writes to the URL; needed for a store without conditional writes or hard links'
 
@@ -26,7 +28,7 @@ export function keyFile(file: string): { readonly file: string } {
 
 /** The archive checks the unit and the range. */
 export function archiveDuration(text: string): string {
-  if (/^(\d[\d.]* ?[a-z]+|forever)$/.test(text)) return text
+  if (/^(\d[\d.]* ?[a-z]+|forever|never)$/.test(text)) return text
   throw usage('It must be a duration from 10ms to forever, like 1s, 5m or 30d.')
 }
 

@@ -31,3 +31,5 @@ export interface DraftState extends DatabaseState {
 
 /** The context of every configuration change that adds or changes a member. */
 export interface MemberChange extends Omit<pb.MemberChange, keyof RoleRecords>, RoleRecords {}
+
+export type TermStart = pb.TermStart

@@ -68,8 +68,8 @@ function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number):
   const catalog = { ...empty, clusterVersion, databasePagesMax, databases, drafts, timeMs }
   if (name !== '') return catalog
   const tokens = state.tokens.filter((token) => !isJoinToken(token))
-  const { nextDatabaseId } = state
-  return { ...catalog, nextDatabaseId, voterTarget, roleSettings, principals, tokens }
+  const { nextDatabaseId, termStarts } = state
+  return { ...catalog, nextDatabaseId, termStarts, voterTarget, roleSettings, principals, tokens }
 }
 
 async function* readRuns(

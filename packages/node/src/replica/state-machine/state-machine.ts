@@ -32,6 +32,8 @@ import {
   type RequestKey,
   type SetSizeLimit,
   databaseFull,
+  TERM_STARTS_CLUSTER_VERSION,
+  type TermStart,
 } from '@quorumlite/wire'
 import { AccessTable } from './access-table.ts'
 import { DatabaseCatalog, type Database, type Draft } from './database-catalog.ts'
@@ -39,6 +41,7 @@ import { readCommitHeader } from './commit-header.ts'
 import { timeAfter } from './entry-time.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'
+import { termStartsAfter } from './term-starts.ts'
 import { SessionTable } from './session-table.ts'
 
 /** What applying an entry changed, for the components that follow up on it. */
@@ -116,6 +119,8 @@ export class StateMachine {
   logClockMs = 0
   /** Milliseconds since 1970: the time of the last applied entry that has one, or 0. */
   timeMs = 0
+  /** Where the last terms began, the oldest first. It is empty before cluster version 4. */
+  termStarts: readonly TermStart[] = []
   /** The log and the state use only formats of this version. It never decreases. */
   clusterVersion: number = FIRST_CLUSTER_VERSION
 
@@ -147,6 +152,7 @@ export class StateMachine {
     this.confState = state.confState
     this.logClockMs = state.logClockMs
     this.timeMs = state.timeMs ?? 0
+    this.termStarts = state.termStarts ?? []
     this.#setClusterVersion(state.clusterVersion)
   }
 
@@ -158,6 +164,7 @@ export class StateMachine {
       confState: this.confState,
       logClockMs: this.logClockMs,
       timeMs: this.timeMs,
+      termStarts: this.termStarts,
       databases: this.databases.encode(),
       ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
@@ -187,11 +194,16 @@ export class StateMachine {
     payload: EntryPayload | undefined = decodePayload(entry),
   ): ApplyResult {
     this.fragments.enterTerm(entry.term)
+    const isFirstOfTerm = entry.term !== this.appliedTerm
     // Only the leader that began a draft has the rest of it.
-    if (entry.term !== this.appliedTerm) this.databases.endAllDrafts()
+    if (isFirstOfTerm) this.databases.endAllDrafts()
     let result = NONE
     if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
     else if (payload) result = this.#applyPayload(entry, payload)
+    if (this.clusterVersion >= TERM_STARTS_CLUSTER_VERSION) {
+      const applied = { index: entry.index, isFirstOfTerm, timeMs: payload?.timeMs }
+      this.termStarts = termStartsAfter(this.termStarts, applied)
+    }
     this.appliedIndex = entry.index
     this.appliedTerm = entry.term
     return result

@@ -73,10 +73,12 @@ export function describeTolerance({ nodes, domains, criticalNodes }: FaultTolera
 
 export function describeArchive({ archive }: ClusterStatus): string[] {
   if (!archive) return []
-  const { state, lagMs, from, to } = archive
+  const { state, lagMs, from, to, verifiedAtMs } = archive
   const time = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+/, '')
   const range = from && to ? `${time(from.timeMs)} to ${time(to.timeMs)}` : 'nothing yet'
-  return [`archive: ${printable(state)}, ${(lagMs / 1000).toFixed(1)} s behind; restores ${range}`]
+  const behind = `${(lagMs / 1000).toFixed(1)} s behind`
+  const verified = verifiedAtMs ? `verified ${time(verifiedAtMs)}` : 'not verified yet'
+  return [`archive: ${printable(state)}, ${behind}; restores ${range}; ${verified}`]
 }
 
 /** Problems are shown whole or not at all, because their end says what to do. */

@@ -4,14 +4,13 @@ import {
   openNode,
   resolveStopOptions,
   type LimitOptions,
+  type NodeOptions,
   parseLimit,
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import {
-  type ArchiveOptions,
-  checkNodeArchive,
-  startNodeArchiver,
-} from '../../../archive/node-archiver.ts'
+import { type ArchiveOptions, checkNodeArchive } from '../../../archive/archive-options.ts'
+import { checkArchiveBeforeFounding } from '../../../archive/before-founding.ts'
+import { startNodeArchiver } from '../../../archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
 import {
   archiveDuration,
@@ -21,6 +20,7 @@ import {
   KEYS_HELP,
   LTX_EVERY_HELP,
   SINGLE_ARCHIVER_HELP,
+  VERIFY_EVERY_HELP,
 } from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
@@ -53,7 +53,9 @@ export const define: DefineCommand = (command, io) => {
     const http = toHttpOptions(options.http, options)
     const gateway = http && (await serveNodeGateway(http, { logger, archive }))
     await using server = gateway?.server
-    const node = await openNode({
+    const beforeFounding =
+      archive && checkArchiveBeforeFounding(archive, { dataDir, signal: io.signal })
+    const nodeOptions: NodeOptions = {
       dataDir,
       peers,
       advertise,
@@ -75,7 +77,8 @@ export const define: DefineCommand = (command, io) => {
       metrics: options.metrics,
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
-    }).catch((cause: unknown) => {
+    }
+    const node = await openNode(nodeOptions, beforeFounding).catch((cause: unknown) => {
       if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
       throw cause
     })
@@ -101,7 +104,7 @@ export const define: DefineCommand = (command, io) => {
     })
     const failure = await Promise.race([node.failed, stopped])
     await server?.close({ drainMs })
-    await archiver?.[Symbol.asyncDispose]()
+    await archiver?.close(resolveStopOptions({ drainMs }).drainMs)
     await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
     if (failure) throw failure
   })
@@ -216,6 +219,18 @@ once. The exit code is 1 if the node has failed.`)
     .option('--archive-every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--archive-keep <DURATION>', KEEP_HELP, archiveDuration)
+    .option('--archive-verify-every <DURATION>', VERIFY_EVERY_HELP, archiveDuration)
+    .option(
+      '--archive-if-exists <ACTION>',
+      'if all nodes are empty, and the archive has an earlier cluster: refuse (default), restore, or start-anew',
+      oneOf(['refuse', 'restore', 'start-anew'] as const),
+    )
+    .option('--archive-keep-tokens', 'the tokens of clients stay valid after such a restore')
+    .option(
+      '--archive-close-timeout <DURATION>',
+      'how long a node that stops waits until the archive has its last commits (default: 10s)',
+      archiveDuration,
+    )
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
     .optionsGroup('HTTP gateway (docs/http.md):')
@@ -227,16 +242,19 @@ once. The exit code is 1 if the node has failed.`)
 }
 
 function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {
-  const {
-    archive: url,
-    archiveEvery: every,
-    archiveLtxEvery: ltxEvery,
-    archiveKeep: keep,
-    archiveKeys: keys,
-    singleArchiver,
-  } = options
-  if (url !== undefined) return { url, every, ltxEvery, keep, keys, singleArchiver }
-  if ((every ?? ltxEvery ?? keep ?? keys ?? singleArchiver) === undefined) return undefined
+  const settings = {
+    every: options.archiveEvery,
+    ltxEvery: options.archiveLtxEvery,
+    keep: options.archiveKeep,
+    verifyEvery: options.archiveVerifyEvery,
+    ifExists: options.archiveIfExists,
+    keepTokens: options.archiveKeepTokens,
+    closeTimeout: options.archiveCloseTimeout,
+    keys: options.archiveKeys,
+    singleArchiver: options.singleArchiver,
+  }
+  if (options.archive !== undefined) return { url: options.archive, ...settings }
+  if (Object.values(settings).every((value) => value === undefined)) return undefined
   throw usage('the options of the archive need --archive URL')
 }
 

@@ -12,6 +12,7 @@ import {
   keyFile,
   KEYS_HELP,
   LTX_EVERY_HELP,
+  VERIFY_EVERY_HELP,
   showProgress,
   SINGLE_ARCHIVER_HELP,
   URL_HELP,
@@ -119,17 +120,24 @@ function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void
     .description(`Archives a cluster from this process, until it is stopped. It needs the secret, or
 a token with the role admin for all databases. It outlasts failovers, and outages of the cluster
 and of the store. 'quorumlite status' and the metrics of the nodes show its lag. It exits if the
-store refuses it at the start, or if the cluster does not accept it any more, as after a restore.`)
+store refuses it at the start, or if the cluster does not accept it any more, as after a restore. When
+it is stopped, it uploads the last commits; the exit code is 1 if the archive still lacks any.`)
     .argument('<URL>')
     .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--every <DURATION>', EVERY_HELP, archiveDuration)
     .option('--ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
     .option('--keep <DURATION>', KEEP_HELP, archiveDuration)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
+    .option('--verify-every <DURATION>', VERIFY_EVERY_HELP, archiveDuration)
+    .option(
+      '--start-anew',
+      'accepts that the URL also has a history that this cluster does not continue',
+    )
     .action(async (url, options) => {
-      const { every, ltxEvery, keep, keys, singleArchiver } = options
+      const { every, ltxEvery, keep, verifyEvery, keys, singleArchiver, startAnew } = options
       const { signal } = io
-      checkArchiveOptions({ url, every, ltxEvery, keep, keys })
+      const archive = { url, every, ltxEvery, keep, verifyEvery, keys, singleArchiver }
+      checkArchiveOptions(archive)
       const settings = { ...connectOptions(options), waitForMajority: true, signal }
       // A store that is down may come back, unlike one that refuses the credentials.
       await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {
@@ -137,13 +145,13 @@ store refuses it at the start, or if the cluster does not accept it any more, as
       })
       await using client = await connect(settings)
       const onStatus = logChanges(isJson(), io)
-      await runArchiver(client, { url, every, ltxEvery, keep, keys, singleArchiver, signal, onStatus })
+      await runArchiver(client, { ...archive, startAnew, signal, onStatus })
     })
 }
 
 const STATES: Readonly<Record<ArchiverStatus['state'], string>> = {
   starting: 'the archiver starts',
-  bridging: 'the nodes no longer have some commits: reading the changed pages instead',
+  bridging: 'some commits or objects are missing: uploading the pages of their databases instead',
   following: 'every commit is archived from now on',
 }
 

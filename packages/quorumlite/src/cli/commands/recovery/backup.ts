@@ -1,7 +1,7 @@
 import { Option } from '@commander-js/extra-typings'
 import { describeMoment } from '@quorumlite/archive'
 import { backup } from '../../../archive/archive.ts'
-import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
+import { archiveDuration, keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { counted, toJson } from '../../output.ts'
@@ -11,7 +11,8 @@ import { toMib } from '../../size.ts'
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
     .description(`Adds all databases as of one log position to the archive at URL, with size limits
-and principals. Only pages that it lacks are read, and writers are not blocked. 'quorumlite restore'
+and principals. Only pages that it lacks are uploaded, and writers are not blocked. It then reads
+back all that this state needs, and writes again what is missing or damaged. 'quorumlite restore'
 reads it. To restore any second, use 'quorumlite archive run' or 'quorumlite start --archive'. For
 a plain SQLite file, use 'quorumlite export'.
 
@@ -20,11 +21,16 @@ ${URL_HELP}`)
     .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--node <ID>', 'the node that is read (default: a follower)', integer(1))
     .option('--stale', 'needs no majority; the last writes may be missing')
+    .option('--quick', 'checks only that the files exist, without downloading them')
+    .option(
+      '--keep <DURATION>',
+      'then deletes what no state of this long a past needs, like 30d',
+      archiveDuration,
+    )
     .addOption(new Option('--every <DURATION>').hideHelp())
-    .addOption(new Option('--keep <N>').hideHelp())
     .action(async (url, options) => {
-      const { node: readFrom, stale, timeoutMs, keys } = options
-      if ((options.every ?? options.keep) !== undefined)
+      const { node: readFrom, stale, timeoutMs, keys, quick, keep } = options
+      if (options.every !== undefined)
         throw usage("schedules are replaced by 'quorumlite archive run URL --keep DURATION'")
       await using client = await connectBy(options)
       const result = await backup(client, url, {
@@ -33,6 +39,8 @@ ${URL_HELP}`)
         readFrom,
         timeoutMs,
         keys,
+        quick,
+        keep,
       })
       const { databases, bytesWritten } = result
       if (options.json) return io.out(toJson({ ...result, databases: databases.length }))

@@ -1,0 +1,49 @@
+// One URL can have several histories, each in a folder of its own. A recovery or a restore continues
+// an earlier history on purpose, so the later folder simply succeeds it. Two other kinds come from a
+// mishap as often as not, and are called foreign to each other: that of an unrelated cluster, and that
+// of the same cluster after it was started from older copies of its disks. The archiver reports a
+// foreign history until an operator has accepted it.
+
+import { unlessDamaged } from '../api/archive-error.ts'
+import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { ACCEPTED_FOLDER, Layout, TIMELINE_ID } from './layout.ts'
+
+/** Returns the folders of all histories, also those without a catalog. */
+export async function listHistories(store: ObjectStore): Promise<Layout[]> {
+  const layouts: Layout[] = []
+  for await (const folder of store.list('')) {
+    const id = folder.slice(0, -1)
+    if (TIMELINE_ID.test(id)) layouts.push(new Layout(store, id))
+  }
+  return layouts
+}
+
+/** Whether two folders have histories of one timeline that have diverged. */
+export function areBranches(a: Layout, b: Layout): boolean {
+  return a.clusterId === b.clusterId && a.timelineId === b.timelineId && a.branch !== b.branch
+}
+
+/** Returns the histories that can be restored, are foreign to `own`, and were not accepted. */
+export async function findForeignHistories(own: Layout): Promise<Layout[]> {
+  const foreign: Layout[] = []
+  for (const other of await listHistories(own.store)) {
+    if (other.family === own.family && !areBranches(own, other)) continue
+    if (!(await isAccepted(own, other)) && (await other.hasCatalog())) foreign.push(other)
+  }
+  return foreign
+}
+
+/** Records in the store that an operator knows of both histories. */
+export async function accept(own: Layout, other: Layout): Promise<void> {
+  await own.store.create(acceptanceKey(own, other), new Uint8Array(0))
+}
+
+export async function isAccepted(a: Layout, b: Layout): Promise<boolean> {
+  return (await readBytes(a.store, acceptanceKey(a, b)).catch(unlessDamaged)) !== undefined
+}
+
+/** For unrelated clusters the key names their families, so that it also covers their successors. */
+function acceptanceKey(a: Layout, b: Layout): string {
+  const names = a.family === b.family ? [a.id, b.id] : [a.family, b.family]
+  return ACCEPTED_FOLDER + names.toSorted().join('_')
+}

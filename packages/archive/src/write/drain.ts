@@ -1,0 +1,139 @@
+// The end of an archiver: it waits until the store has all acknowledged writes. Its verdict comes from
+// reading the store, so it also holds if another archiver has written them, or if this one cannot run
+// because the cluster has no leader any more.
+
+import type { Client, PageStreamOptions } from '@quorumlite/client'
+import type { Clock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { isDamage } from '../api/archive-error.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
+import type { Layout } from '../objects/layout.ts'
+import { checkFilesExist } from '../read/check-catalog.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { collect, mapAhead, pause, type Condition } from '../waiting.ts'
+import type { LogWriter } from './log-writer.ts'
+import { findShortfall } from './missing-changes.ts'
+import { chooseFolder } from './own-history.ts'
+import type { Rounds } from './rounds.ts'
+import { momentOf, probeCluster } from './timeline-context.ts'
+import { databasesAfter } from './verifier.ts'
+
+export interface DrainPlan {
+  /** How long the drain may take. With 0, nothing is uploaded or checked. */
+  readonly drainMs: number
+  /** Chooses the state that the archive has to reach. Default: all that the cluster has acknowledged. */
+  readonly source?: PageStreamOptions | undefined
+}
+
+/** The archiver that is being drained. */
+export interface Drained {
+  readonly client: Client
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  /** Notified whenever the archiver makes progress. */
+  readonly changes: Condition
+  /** Undefined while the archiver has not chosen its folder. */
+  readonly writers: () => Writers | undefined
+  /** What keeps the archiver from writing. */
+  readonly error: () => QuorumliteError | undefined
+}
+
+export interface Writers {
+  readonly layout: Layout
+  readonly log: LogWriter
+  readonly rounds: Rounds
+}
+
+/** The store is read again after this time, also if this archiver has made no progress. */
+const RECHECK_MS = 500
+/** The files of so many databases are listed. The verifier looks after all others. */
+const DATABASES_CHECKED_MAX = 16
+
+/** @throws QuorumliteError ARCHIVE_INCOMPLETE, which says what the archive lacks */
+export async function drain(archiver: Drained, { drainMs, source }: DrainPlan): Promise<void> {
+  if (drainMs === 0) return
+  const attempt = new Drain(archiver)
+  const done = attempt.run(source).catch((cause: unknown) => attempt.fail(cause))
+  const late = pause(drainMs, archiver.clock, archiver.signal).then(() => attempt.fail())
+  await Promise.race([done, late])
+}
+
+class Drain {
+  readonly #archiver: Drained
+  /** Completes a sentence about the archive. */
+  #lack = 'may lack the last commits, because the cluster did not answer'
+  #readError: QuorumliteError | undefined
+
+  constructor(archiver: Drained) {
+    this.#archiver = archiver
+  }
+
+  async run(source: PageStreamOptions | undefined): Promise<void> {
+    const { client, store, signal, changes, writers, error } = this.#archiver
+    // What has been read is uploaded also if the cluster does not answer any more.
+    writers()?.log.hurry()
+    const present = await probeCluster(client, { ...source, signal })
+    const { index } = present.position
+    const end = writers()?.log.end
+    const after = end ? `after ${describeMoment(end)} and ` : ''
+    this.#lack = `may lack the commits ${after}up to ${describeMoment(momentOf(present))}`
+    const isWritten = (): boolean => {
+      const { log, rounds } = writers() ?? {}
+      log?.want(index)
+      return !!log && log.end.index >= index && !rounds!.isBridging && !rounds!.isRequested
+    }
+    if (writers()) await changes.until(isWritten, RECHECK_MS)
+    for (;;) {
+      const wasWritten = isWritten()
+      try {
+        const layout = writers()?.layout ?? (await chooseFolder(store, { present }, new Set()))
+        const known = writers()?.rounds.catalog?.index ?? 0
+        const { lack, needsRound, catalog } = await findShortfall(layout, present, known)
+        this.#readError = undefined
+        if (lack === undefined && (await this.#hasFiles(layout, catalog!))) return
+        if (lack !== undefined) this.#lack = lack
+        if (needsRound) writers()?.rounds.request()
+      } catch (cause) {
+        if (!(cause instanceof QuorumliteError) || signal.aborted) throw cause
+        this.#readError = cause
+        if (isDamage(cause)) this.#repair(cause)
+        else if (!cause.retryable) throw cause
+      }
+      // Waiting does not help against wrong credentials.
+      if (error()?.code === 'ARCHIVE_REFUSED') this.fail()
+      await changes.until(() => !wasWritten && isWritten(), RECHECK_MS)
+    }
+  }
+
+  fail(cause: unknown = this.#archiver.error() ?? this.#readError): never {
+    const why = cause instanceof Error ? `: ${cause.message}` : ''
+    const message = `the archive at ${this.#archiver.store.urlOf('')} ${this.#lack}${why}`
+    throw new QuorumliteError('ARCHIVE_INCOMPLETE', message, cause ? { cause } : {})
+  }
+
+  async #hasFiles(layout: Layout, catalog: ArchiveCatalog): Promise<boolean> {
+    const { databases, index } = catalog
+    const firstId = databases[index % databases.length]?.id ?? 0
+    const check = (entry: CatalogEntry): Promise<boolean> =>
+      checkFilesExist(layout, catalog, entry).then(
+        () => true,
+        (cause: unknown) => {
+          if (!isDamage(cause)) throw cause
+          this.#lack = `cannot restore '${entry.name}'`
+          this.#readError = cause
+          this.#repair(cause, entry)
+          return false
+        },
+      )
+    const entries = databasesAfter(catalog, firstId, DATABASES_CHECKED_MAX)
+    return (await collect(mapAhead(entries, layout.store.concurrency, check))).every(Boolean)
+  }
+
+  #repair(...damage: Parameters<Rounds['repair']>): void {
+    const rounds = this.#archiver.writers()?.rounds
+    // Otherwise the round that is running may be about to replace that object.
+    if (rounds && !rounds.isBridging) rounds.repair(...damage)
+  }
+}

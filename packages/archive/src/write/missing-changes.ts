@@ -1,0 +1,89 @@
+// Compares what can be restored from the store with the state of the cluster.
+
+import { isDeepStrictEqual } from 'node:util'
+import type { Catalog } from '@quorumlite/client'
+import { ArchiveError } from '../api/archive-error.ts'
+import { describeMoment } from '../api/parse-time.ts'
+import type { Moment } from '../api/results.ts'
+import type { ArchiveCatalog } from '../objects/catalog.ts'
+import type { Layout } from '../objects/layout.ts'
+import { PastState } from '../read/past-state.ts'
+import { TimelineReader } from '../read/timeline-reader.ts'
+import { settingsOf } from './next-catalog.ts'
+
+export interface Shortfall {
+  /** Completes a sentence about the archive. Undefined if the archive lacks nothing. */
+  readonly lack: string | undefined
+  /** Whether only a new catalog can add what is missing. */
+  readonly needsRound?: boolean
+  /** The last catalog in the store. */
+  readonly catalog?: ArchiveCatalog
+}
+
+const NAMES_SHOWN_MAX = 10
+
+/** False if it is certain that no database was written, created or dropped between the end of the log and the present. */
+export async function hasChanged(layout: Layout, end: Moment, present: Catalog): Promise<boolean> {
+  try {
+    const reader = await TimelineReader.open(layout)
+    const name = reader.catalogs.findLast(({ index }) => index <= end.index)
+    if (!name) return true
+    const past = await PastState.at(reader, name, { index: end.index })
+    if (past.lastDatabaseId !== present.nextDatabaseId - 1) return true
+    return (await changedDatabases(past, present)).length > 0
+  } catch (error) {
+    if (error instanceof ArchiveError) return true
+    throw error
+  }
+}
+
+/**
+ * Reads the end of the archive as a restore does, and tells what it lacks of `present`. Catalogs before
+ * `fromIndex` are not listed.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED
+ */
+export async function findShortfall(
+  layout: Layout,
+  present: Catalog,
+  fromIndex: number,
+): Promise<Shortfall> {
+  const reader = await TimelineReader.open(layout, fromIndex)
+  const name = reader.catalogs.at(-1)
+  if (!name) return { lack: 'has no copy of the databases yet', needsRound: true }
+  const past = await PastState.at(reader, name, {})
+  const { catalog, moment } = past
+  const { index } = present.position
+  const changed = moment.index < index ? await changedDatabases(past, present) : []
+  if (changed.length > 0) {
+    const names = changed.slice(0, NAMES_SHOWN_MAX).map((each) => `'${each}'`)
+    if (changed.length > names.length) names.push(`${changed.length - names.length} more databases`)
+    return {
+      lack: `ends at ${describeMoment(moment)}, without the later changes of ${names.join(', ')}`,
+    }
+  }
+  const { databasePagesMax, policy, principals, tokens } = catalog
+  const archived = { databasePagesMax, policy, principals, tokens }
+  if (catalog.index >= index || isSameJson(archived, settingsOf(present)))
+    return { lack: undefined, catalog }
+  const lack = `lacks the changes of principals, tokens and settings after ${describeMoment(catalog)}`
+  return { lack, needsRound: true }
+}
+
+/** The names of the databases that were written, created or dropped since `past`. */
+async function changedDatabases(past: PastState, present: Catalog): Promise<string[]> {
+  const databases = present.databases.filter(({ draftOf }) => draftOf === undefined)
+  const ids = new Set(databases.map(({ id }) => id))
+  const names = [...past.databases.values()].filter(({ id }) => !ids.has(id)).map((it) => it.name)
+  for (const { id, name, sequence, checksum, pagesMax } of databases) {
+    const known = past.databases.has(id) ? await past.describe(id) : undefined
+    if (known?.sequence !== sequence || known.checksum !== checksum || known.pagesMax !== pagesMax)
+      names.push(name)
+  }
+  return [...new Set(names)]
+}
+
+/** A catalog is stored as JSON, which leaves out what is undefined. */
+function isSameJson(a: object, b: object): boolean {
+  return isDeepStrictEqual(JSON.parse(JSON.stringify(a)), JSON.parse(JSON.stringify(b)))
+}

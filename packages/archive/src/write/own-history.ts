@@ -1,0 +1,106 @@
+// A cluster that is started from older copies of its disks keeps its ids, and writes other entries at
+// log indexes that the archive already has. So a writer continues a folder only if the cluster has
+// really passed through the last state in it. Otherwise it begins a branch: a new folder of the same
+// timeline.
+
+import type { Catalog } from '@quorumlite/client'
+import { QuorumliteError, TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
+import { unlessDamaged } from '../api/archive-error.ts'
+import type { Moment } from '../api/results.ts'
+import { readCatalog } from '../objects/catalog.ts'
+import { listHistories } from '../objects/histories.ts'
+import { Layout, timelineIdOf } from '../objects/layout.ts'
+import { readSegment } from '../objects/segment.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { collect } from '../waiting.ts'
+
+/** A state, with what identifies the history that it belongs to. */
+export interface HistoryPoint extends Moment {
+  /** The term of that state, or a later one. Absent if it was written before cluster version 4. */
+  readonly termStart?: TermStart | undefined
+}
+
+export interface Probe {
+  readonly present: Catalog
+  /**
+   * Reads the state of the cluster again, with all that was committed before the call. Absent if
+   * `present` is from a node that may be behind.
+   */
+  readonly again?: (() => Promise<Catalog>) | undefined
+}
+
+/** The folder that is being written has turned out to have another history. */
+export class HistoryDiverged extends QuorumliteError {
+  constructor({ id }: Layout) {
+    super('TIMELINE_CHANGED', `the cluster does not have the history of ${id}`)
+  }
+}
+
+/** Returns the folder that the cluster continues, or a new one. It writes nothing. */
+export async function chooseFolder(
+  store: ObjectStore,
+  probe: Probe,
+  diverged: ReadonlySet<string>,
+): Promise<Layout> {
+  const id = timelineIdOf(probe.present.clusterId, probe.present.position.timelineId)
+  const branches = (await listHistories(store))
+    .filter((layout) => layout.id.startsWith(id))
+    .toSorted((a, b) => b.branch - a.branch)
+  for (const layout of branches)
+    if (!diverged.has(layout.id) && (await hasPassed(probe, await lastPointsOf(layout))))
+      return layout
+  return new Layout(store, branches[0] ? `${id}-${branches[0].branch + 1}` : id)
+}
+
+/** Another writer may have added the points after `present` was read. So only a new probe can refute them. */
+async function hasPassed({ present, again }: Probe, points: HistoryPoint[]): Promise<boolean> {
+  if (!again) return points.every((point) => mayReach(present, point))
+  if (points.every((point) => isInHistory(present, point))) return true
+  const latest = await again()
+  return points.every((point) => isInHistory(latest, point))
+}
+
+/** Whether the cluster has passed through `point`, which was known before `present` was read. */
+export function isInHistory({ position, termStarts }: Catalog, point: HistoryPoint): boolean {
+  const { index, termStart } = point
+  if (index > position.index) return false
+  if (!termStart) return true
+  const at = termStarts.findIndex((each) => each.index === termStart.index)
+  // The cluster has forgotten that term. If it has diverged, the verification of the files finds that.
+  if (at < 0) return termStarts.length >= TERM_STARTS_MAX && termStart.index < termStarts[0]!.index
+  if (termStart.timeMs > 0 && termStart.timeMs !== termStarts[at]!.timeMs) return false
+  return index < (termStarts[at + 1]?.index ?? Infinity)
+}
+
+/** The same for a node that may be behind: a later point is its future, unless the node has a later time. */
+export function mayReach(present: Catalog, point: HistoryPoint): boolean {
+  const { position, termStarts, timeMs } = present
+  if (point.index > position.index) return timeMs <= point.timeMs
+  const { index = 0, timeMs: termMs = 0 } = point.termStart ?? {}
+  const last = termStarts.at(-1)
+  const isTermUnseen = index > position.index || (index === last?.index && last.timeMs === 0)
+  return (isTermUnseen && (termMs === 0 || timeMs <= termMs)) || isInHistory(present, point)
+}
+
+/** The last catalog and the end of the last segment that can be read. */
+async function lastPointsOf(layout: Layout): Promise<HistoryPoint[]> {
+  const { catalogs } = await layout.listCatalogs()
+  const catalog = await findLastIntact(catalogs, (name) => readCatalog(layout, name))
+  const names = await collect(layout.listSegments(catalog?.segment ?? 0))
+  const segment = await findLastIntact(names, (after) =>
+    readSegment(layout.store, layout.segment(after)),
+  )
+  const end = segment && { ...segment.through, termStart: segment.termStart }
+  return [catalog, end].filter((point) => point !== undefined)
+}
+
+async function findLastIntact<Name, Content>(
+  names: readonly Name[],
+  read: (name: Name) => Promise<Content>,
+): Promise<Content | undefined> {
+  for (const name of names.toReversed()) {
+    const content = await read(name).catch(unlessDamaged)
+    if (content) return content
+  }
+  return undefined
+}

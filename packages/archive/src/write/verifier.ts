@@ -1,0 +1,137 @@
+// Objects can disappear or change after they were written: by a lifecycle rule of the bucket, a
+// mistake, or a fault of the store. Later files build on them, so the loss would last for ever. The
+// verifier looks for such damage, and has the rounds write again what the latest state needs.
+
+import { isDamage } from '../api/archive-error.ts'
+import type { ArchiveProgress } from '../api/results.ts'
+import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
+import { checkFiles, checkFilesExist, checkLog, type OnRead } from '../read/check-catalog.ts'
+import { collect, mapAhead, pause } from '../waiting.ts'
+import type { Rounds } from './rounds.ts'
+import type { TimelineContext } from './timeline-context.ts'
+
+/** The slowest pace of the background verification. A larger archive is read in half of `verifyEvery`. */
+const BYTES_PER_SECOND_MIN = 8 << 20
+/** For the pace, the requests for one database count as so many bytes. */
+const DATABASE_BYTES = 1 << 20
+/** A store closes a download that is not read for long, so the pauses within one are short. */
+const PAUSE_MS_MIN = 20
+
+export class Verifier {
+  readonly #context: TimelineContext
+  readonly #rounds: Rounds
+  /** The id of the last database whose files were listed. */
+  #listedId = 0
+
+  constructor(context: TimelineContext, rounds: Rounds) {
+    this.#context = context
+    this.#rounds = rounds
+  }
+
+  /** Checks that the files of the next `count` databases exist. Successive calls go round all of them. */
+  async checkExistence(count: number): Promise<void> {
+    const { catalog } = this.#rounds
+    if (!catalog) return
+    const { layout } = this.#context
+    // A process that runs only briefly must not look at the same databases each time.
+    this.#listedId ||= catalog.databases[catalog.index % catalog.databases.length]?.id ?? 0
+    const entries = databasesAfter(catalog, this.#listedId, count)
+    const check = (entry: CatalogEntry): Promise<boolean> =>
+      this.#isIntact(checkFilesExist(layout, catalog, entry), entry)
+    await collect(mapAhead(entries, layout.store.concurrency, check))
+    this.#listedId = entries.at(-1)?.id ?? 0
+  }
+
+  /** Reads all that one catalog needs, at full speed. Without `reads`, it only lists the files. */
+  async checkAll(
+    catalog: ArchiveCatalog,
+    reads: boolean,
+    onProgress: ((progress: ArchiveProgress) => void) | undefined,
+  ): Promise<void> {
+    const { layout } = this.#context
+    const bytesTotal = fileBytesOf(catalog)
+    let bytes = 0
+    const onRead = (count: number): void => {
+      bytes = Math.min(bytes + count, bytesTotal)
+      onProgress?.({ phase: 'verifying', bytes, bytesTotal })
+    }
+    await this.#isIntact(
+      checkLog(layout, catalog, () => undefined),
+      catalog,
+    )
+    const check = (entry: CatalogEntry): Promise<boolean> =>
+      this.#isIntact(
+        reads
+          ? checkFiles(layout, catalog, entry, onRead)
+          : checkFilesExist(layout, catalog, entry),
+        entry,
+      )
+    await collect(mapAhead(catalog.databases, layout.store.concurrency, check))
+    if (reads) onRead(bytesTotal)
+  }
+
+  /**
+   * Reads all that the latest state needs, slowly, one database after the other. Catalogs record how
+   * far that has come, so that the next archiver continues there. Damage is repaired, and read again.
+   */
+  async verify(everyMs: number): Promise<void> {
+    const { layout, clock, changes } = this.#context
+    const rounds = this.#rounds
+    const { verifiedAtMs, pass: resumed } = rounds.verification ?? {}
+    let pass = resumed ?? { beganMs: Math.floor(clock.wallMs()), throughId: -1 }
+    await changes.until(() => !rounds.isBridging)
+    const onRead = this.#pace(rounds.catalog!, everyMs)
+    for (;;) {
+      await changes.until(() => !rounds.isBridging)
+      const catalog = rounds.catalog!
+      const entry = catalog.databases.find(({ id }) => id > pass.throughId)
+      if (pass.throughId < 0) {
+        if (await this.#isIntact(checkLog(layout, catalog, onRead), catalog))
+          pass = { ...pass, throughId: 0 }
+      } else if (!entry) break
+      else if (await this.#isIntact(checkFiles(layout, catalog, entry, onRead), entry))
+        pass = { ...pass, throughId: entry.id }
+      rounds.verification = { verifiedAtMs, pass }
+      await onRead(DATABASE_BYTES)
+    }
+    rounds.verification = { verifiedAtMs: pass.beganMs }
+  }
+
+  #pace(catalog: ArchiveCatalog, everyMs: number): OnRead {
+    const { clock, signal } = this.#context
+    const bytesTotal = fileBytesOf(catalog) + catalog.databases.length * DATABASE_BYTES
+    const bytesPerMs = Math.max(BYTES_PER_SECOND_MIN / 1000, bytesTotal / (everyMs / 2))
+    let owedMs = 0
+    return async (bytes) => {
+      owedMs += bytes / bytesPerMs
+      if (owedMs < PAUSE_MS_MIN) return
+      await pause(owedMs, clock, signal)
+      owedMs = 0
+    }
+  }
+
+  /** Requests a repair if the check of this catalog or database finds damage. */
+  async #isIntact(check: Promise<void>, subject: ArchiveCatalog | CatalogEntry): Promise<boolean> {
+    try {
+      await check
+      return true
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      if ('base' in subject) this.#rounds.repair(error, subject)
+      // Retention may have deleted what only an earlier catalog needs.
+      else if (subject === this.#rounds.catalog) this.#rounds.repair(error)
+      return false
+    }
+  }
+}
+
+/** Up to `count` databases, beginning after that id, and continuing with the first one. */
+export function databasesAfter(catalog: ArchiveCatalog, id: number, count: number): CatalogEntry[] {
+  const { databases } = catalog
+  const start = databases.findLastIndex((each) => each.id <= id) + 1
+  return [...databases.slice(start, start + count), ...databases.slice(0, start)].slice(0, count)
+}
+
+function fileBytesOf({ databases }: ArchiveCatalog): number {
+  return databases.reduce((sum, { base }) => sum + base.snapshotBytes + base.incrementBytes, 0)
+}

@@ -1,0 +1,22 @@
+// A cluster that is started from older copies of its disks keeps its ids, and uses the same log
+// indexes and terms a second time. The index and the time at which each term began tell the two
+// histories apart, much as the timeline history of PostgreSQL does. The archive compares them.
+
+import { TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
+
+interface AppliedEntry {
+  readonly index: number
+  readonly isFirstOfTerm: boolean
+  /** By the clock of the leader. The empty entry with which a leader begins has none. */
+  readonly timeMs: number | undefined
+}
+
+/** Returns the starts of the last terms after this entry, the oldest first. */
+export function termStartsAfter(
+  starts: readonly TermStart[],
+  { index, isFirstOfTerm, timeMs = 0 }: AppliedEntry,
+): readonly TermStart[] {
+  const last = starts.at(-1)
+  if (isFirstOfTerm || !last) return [...starts, { index, timeMs }].slice(-TERM_STARTS_MAX)
+  return last.timeMs === 0 && timeMs > 0 ? starts.with(-1, { index: last.index, timeMs }) : starts
+}

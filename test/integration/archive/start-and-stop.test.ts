@@ -1,0 +1,214 @@
+// What nodes with the option `archive` do when they found a cluster, and when they stop.
+
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import {
+  connect,
+  freeAddresses,
+  generateSecret,
+  type NodeEvent,
+  open,
+  openArchive,
+  type OpenOptions,
+  type Quorumlite,
+} from 'quorumlite'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { FakeS3 } from '../../support/fake-s3.ts'
+import { serveS3 } from '../../support/serve-s3.ts'
+import { temporaryDirectory } from './archived-cluster.ts'
+
+type ArchiveOptions = NonNullable<OpenOptions['archive']>
+
+const secret = generateSecret()
+/** A busy machine must not make a stop report an incomplete archive. */
+const PATIENT = { closeTimeout: '2m' }
+
+class Service {
+  readonly directory = temporaryDirectory()
+  readonly dataDir = join(this.directory, 'node')
+  readonly events: NodeEvent[] = []
+  archive: ArchiveOptions = { url: join(this.directory, 'archive'), ...PATIENT }
+
+  start(
+    archive: Partial<ArchiveOptions> = {},
+    more: Partial<OpenOptions> = {},
+  ): Promise<Quorumlite> {
+    return open({
+      dataDir: this.dataDir,
+      secret,
+      bootstrap: !more.peers,
+      client: { timeoutMs: 120_000, waitForMajority: true },
+      archive: { ...this.archive, ...archive },
+      onEvent: (event) => this.events.push(event),
+      ...more,
+    })
+  }
+
+  async useS3(): Promise<FakeS3> {
+    const s3 = new FakeS3()
+    this.archive = { url: await serveS3(s3.fetch), credentials: s3.options.credentials, ...PATIENT }
+    return s3
+  }
+
+  /** As a cron job does. */
+  async runJob(value: number, archive: Partial<ArchiveOptions> = {}): Promise<void> {
+    const ql = await this.start(archive)
+    await insert(ql, value)
+    expect(await ql.close()).toEqual({})
+  }
+
+  loseDisk(): void {
+    fs.rmSync(this.dataDir, { recursive: true })
+  }
+
+  async restored(timeline?: string): Promise<unknown[]> {
+    const { url, credentials } = this.archive
+    using past = await (await openArchive(url, { credentials })).open('main', { timeline })
+    return past.query('select a from t order by a').map(({ a }) => a)
+  }
+}
+
+async function insert({ db }: Quorumlite, value: number): Promise<void> {
+  await db.execute(`create table if not exists t (a); insert into t values (${value})`)
+}
+
+async function valuesOf({ db }: Quorumlite): Promise<unknown[]> {
+  return (await db.query('select a from t order by a')).map(({ a }) => a)
+}
+
+const problemsOf = async ({ cluster }: Quorumlite): Promise<string> =>
+  (await cluster.status()).problems.join('\n')
+
+describe('after the loss of its disk, a node', () => {
+  test('refuses to found an empty cluster, and its directory takes a restore', async () => {
+    const service = new Service()
+    await service.runJob(1)
+    service.loseDisk()
+    await expect(service.start()).rejects.toMatchObject({
+      code: 'ARCHIVE_IN_USE',
+      hint: expect.stringMatching(/'restore'.*'start-anew'/),
+    })
+    await (await openArchive(service.archive.url)).restoreCluster({ dataDir: service.dataDir })
+    await using ql = await service.start()
+    expect(await valuesOf(ql)).toEqual([1])
+  })
+
+  test('restores by itself each time, also after a crash in the restore, and waits for the store', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    for (const value of [1, 2]) {
+      await service.runJob(value, { ifExists: 'restore' })
+      service.loseDisk()
+    }
+    for (const left of ['restoring-at-start', 'restoring-at-start.tmp'])
+      fs.mkdirSync(join(service.dataDir, left, 'partial'), { recursive: true })
+    s3.fault = () => '500'
+    const onWaiting = (reason: string): void => {
+      if (reason.includes('waits for its archive')) s3.fault = () => undefined
+    }
+    await using ql = await service.start({ ifExists: 'restore' }, { onWaiting })
+    expect(await valuesOf(ql)).toEqual([1, 2])
+    expect(service.events.filter(({ kind }) => kind === 'archiveRestored')).toHaveLength(2)
+    await expect.poll(async () => (await ql.cluster.status()).archive?.verifiedAtMs).toBeTruthy()
+    expect(await problemsOf(ql)).not.toContain('archive')
+    expect(await ql.metrics('prometheus')).toMatch(
+      /^quorumlite_archive_verified_timestamp_seconds \d/m,
+    )
+  })
+
+  test('reports the other cluster later if the store was out of reach, until it is told to start anew', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    await service.runJob(1)
+    const lost = s3.keys(/\.json\.gz$/)[0]!.split('/')[0]
+    service.loseDisk()
+    s3.fault = () => '500'
+    {
+      await using ql = await service.start()
+      s3.fault = () => undefined
+      await insert(ql, 2)
+      await expect.poll(() => problemsOf(ql)).toMatch(/history of another cluster.*ARCHIVE_IN_USE/)
+    }
+    await service.runJob(3, { ifExists: 'start-anew' })
+    await using ql = await service.start()
+    await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
+    expect(await problemsOf(ql)).not.toContain('archive')
+    await expect(service.restored()).rejects.toMatchObject({ code: 'ARCHIVE_AMBIGUOUS' })
+    expect(await service.restored(lost)).toEqual([1])
+    expect(await service.restored(ql.node.clusterId)).toEqual([2, 3])
+  })
+})
+
+test('three nodes stop one by one, all refuse after the loss of their disks, and then heal', async () => {
+  const service = new Service()
+  const peers = await freeAddresses(3)
+  const startAll = (archive: Partial<ArchiveOptions>): Promise<Quorumlite>[] =>
+    peers.map((address, i) => {
+      const dataDir = join(service.dataDir, String(i))
+      return service.start({ every: '1h', ...archive }, { dataDir, peers, listen: [address] })
+    })
+  const first = await Promise.all(startAll({}))
+  for (const [i, ql] of first.entries()) {
+    // The last one has no majority any more.
+    if (i < 2) await insert(ql, i)
+    expect(await ql.close()).toEqual({})
+  }
+  service.loseDisk()
+  for (const refused of await Promise.allSettled(startAll({})))
+    expect(refused).toMatchObject({ reason: { code: 'ARCHIVE_IN_USE' } })
+
+  const healed = await Promise.all(startAll({ ifExists: 'restore' }))
+  onTestFinished(async () => void (await Promise.all(healed.map((ql) => ql.close()))))
+  expect(new Set(healed.map(({ node }) => node.clusterId)).size).toBe(1)
+  for (const ql of healed) expect(await valuesOf(ql)).toEqual([0, 1])
+})
+
+describe('a node that stops', () => {
+  test('archives the last write of a client in another process', async () => {
+    const service = new Service()
+    const ql = await service.start()
+    await insert(ql, 0)
+    const client = await connect({ addresses: ql.node.addresses, secret, timeoutMs: 120_000 })
+    const stop = new AbortController()
+    let last = 0
+    const write = async (): Promise<never> => {
+      for (; ; last++) await client.execute(`insert into t values (${last + 1})`, [], stop)
+    }
+    const writing = write().catch(() => undefined)
+    await expect.poll(() => last).toBeGreaterThan(5)
+    expect(await ql.close()).toEqual({})
+    stop.abort()
+    await Promise.all([writing, client.close({ drainMs: 0 })])
+    expect(await service.restored()).toContain(last)
+  })
+
+  test('warns if the store fails, and the next run adds what was missing', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warn.mockRestore())
+    const service = new Service()
+    const s3 = await service.useS3()
+    await service.runJob(1)
+    const archive = { ...service.archive, closeTimeout: '500ms' }
+    const ql = await open({ dataDir: service.dataDir, secret, archive })
+    s3.fault = () => '500'
+    await insert(ql, 2)
+    const { archiveError } = await ql.close()
+    expect(archiveError).toMatchObject({ code: 'ARCHIVE_INCOMPLETE' })
+    expect(JSON.stringify(warn.mock.calls)).toContain(archiveError!.hint)
+    s3.fault = () => undefined
+    await service.runJob(3)
+    expect(await service.restored()).toEqual([1, 2, 3])
+  })
+
+  test('waits for a revocation to be archived', async () => {
+    const service = new Service()
+    const ql = await service.start({ ltxEvery: '1h' })
+    await ql.cluster.access.grant('ann', 'read', 'main')
+    await expect.poll(async () => (await ql.cluster.status()).archive?.state).toBe('following')
+    await ql.cluster.access.revokeGrant('ann', 'main')
+    await ql.close()
+    service.loseDisk()
+    await using restored = await service.start({ ifExists: 'restore' })
+    expect(await restored.cluster.access.principals()).toMatchObject([{ name: 'ann', grants: [] }])
+  })
+})
