@@ -16,7 +16,7 @@ export interface ListingQuirks {
   readonly repeatsFolders: boolean
 }
 
-export const NO_QUIRKS: ListingQuirks = {
+const NO_QUIRKS: ListingQuirks = {
   pageKeys: 1_000,
   truncation: 'token',
   ignores: [],

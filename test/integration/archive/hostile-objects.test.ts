@@ -26,10 +26,10 @@ import { ArchivedCluster } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
 
 const MUTATIONS = Number(process.env['QUORUMLITE_ARCHIVE_MUTATIONS'] ?? 100)
-const ODD_VALUES = [
-  ...[null, undefined, true, '', '../../etc', 'main', 'created', 'copied', [], {}, [[]], [null]],
-  ...[-1, 0, 1, 2, 0.5, 2 ** 28 - 1, 2 ** 32, 2 ** 53 - 1, 1e300, [[1, 2 ** 28 - 2]]],
-]
+const ODD_NUMBERS = [-1, 0, 1, 2, 0.5, 2 ** 28 - 1, 2 ** 32, 2 ** 53 - 1, 1e300]
+const ODD_TEXTS = ['', '../../etc', 'main', 'created', 'copied']
+const ODD_OTHERS = [null, undefined, true, [], {}, [[]], [null], [[1, 2 ** 28 - 2]]]
+const ODD_VALUES = [...ODD_NUMBERS, ...ODD_TEXTS, ...ODD_OTHERS]
 
 // oxlint-disable-next-line typescript/no-explicit-any
 type Json = any
@@ -38,7 +38,7 @@ type OpenSegment = { table: Json; sections: Buffer[] }
 
 /** The last commits are only in segments, and the catalogs have every kind of field. */
 async function record(): Promise<ArchivedCluster> {
-  const world = await ArchivedCluster.start({ limits: SMALL_LIMITS })
+  const world = await ArchivedCluster.start({ node: { limits: SMALL_LIMITS } })
   const { cluster, client } = world
   await cluster.run(clusterOf(client).access.grant('shop', 'read', 'main'))
   await cluster.run(clusterOf(client).access.createToken('shop'))

@@ -4,6 +4,7 @@
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import type { RestoreOptions } from '@quorumlite/archive'
 import {
   backup,
   open,
@@ -11,7 +12,6 @@ import {
   type OpenOptions,
   type Quorumlite,
   QuorumliteError,
-  type RestoreOptions,
 } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'

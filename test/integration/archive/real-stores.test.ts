@@ -27,13 +27,14 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
       return openStore(server.url('odd (path)+ä~%2541&'), options, new AbortController().signal)
     }, 1_000)
 
-    test.runIf(singleArchiver)('is refused unless there is a single archiver', async () => {
-      await expect(
-        checkArchive(server.url('strict'), { credentials: server.credentials }),
-      ).rejects.toMatchObject({
-        code: 'ARCHIVE_REFUSED',
-        hint: expect.stringContaining('singleArchiver'),
-      })
+    test(`${singleArchiver ? 'needs' : 'does not need'} a single archiver`, async () => {
+      const hint = await checkArchive(server.url('strict'), {
+        credentials: server.credentials,
+      }).then(
+        () => 'accepted',
+        (error: { hint: string }) => error.hint,
+      )
+      expect(hint).toContain(singleArchiver ? 'singleArchiver' : 'accepted')
     })
 
     test('takes backups and a continuous archive', async () => {
@@ -44,7 +45,7 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
       })
       const restored = async (): Promise<unknown> => {
         const archive = await openArchive(url, { credentials })
-        await using past = await archive.open('main')
+        using past = await archive.open('main')
         return past.query('select count(*) as n from note')[0]!['n']
       }
       await node.db.execute('create table note (what)')

@@ -182,6 +182,17 @@ describe('credentials', () => {
     expect([...tokens]).toEqual(['file', 'env'])
   })
 
+  test('of a profile are read again when they have expired', async () => {
+    const { url, tokens } = await startStore()
+    const keys =
+      '[default]\naws_access_key_id = KEY\naws_secret_access_key = S\naws_session_token ='
+    write('credentials', `${keys} expired`)
+    await expect(checkArchive(url, { clock })).rejects.toThrow(/session token has expired/)
+    write('credentials', `${keys} renewed`)
+    await checkArchive(url)
+    expect([...tokens]).toEqual(['expired', 'renewed'])
+  })
+
   test('that are missing are an error that names the profile and the choices', async () => {
     setEnvironment({ AWS_PROFILE: 'typo' })
     expect(await failureOf(checkArchive((await startStore()).url))).toMatch(

@@ -38,7 +38,7 @@ test('the lock page is left out of LTX files, and the catalog keeps what it has'
       const hash = new Uint8Array(BigUint64Array.of(await hashPage(pgno, data)).buffer)
       pages.push({ pgno, data, hash })
     }
-    const upload = new LtxUpload(context, database, base, 1e12)
+    const upload = new LtxUpload(context, database, base, 1e12, false)
     const { stored } = await upload.start(
       { database, pages, holes, last: true },
       undefined as never,

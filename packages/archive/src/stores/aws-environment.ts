@@ -79,7 +79,12 @@ async function loadChain(region: string): Promise<Provider> {
   const { defaultProvider } = await import('@quorumlite/archive/vendor/aws')
   // The SDK ignores proxies. It uses this handler for STS and SSO, and not for the local services of an instance or container.
   const requestHandler = { handle: sendForSdk }
-  return defaultProvider({ clientConfig: { requestHandler }, parentClientConfig: { region } })
+  // Another program may renew the keys in the files of a profile.
+  return defaultProvider({
+    ignoreCache: true,
+    clientConfig: { requestHandler },
+    parentClientConfig: { region },
+  })
 }
 
 async function sendForSdk(request: SdkRequest): Promise<{ response: object }> {
