@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
 // A read returns a log position. Another read with that position, on any node, has to see
-// everything that the first one saw.
+// everything that the first one saw, and the commits after it have to be those that it has not seen.
 
 let cluster: InlineCluster
 let client: Client
@@ -20,7 +20,7 @@ afterAll(async () => {
 })
 
 test.each(['stale', 'session', 'linearizable', 'streamed'] as const)(
-  'the position of a %s read covers every concurrent write that it saw',
+  'the position of a %s read covers exactly the concurrent writes that it saw',
   async (kind) => {
     await cluster.run(client.execute(`create table ${kind} (id integer primary key)`))
     const positions = new Map<number, number>()
@@ -52,6 +52,9 @@ test.each(['stale', 'session', 'linearizable', 'streamed'] as const)(
       ids.filter((id) => positions.get(id)! > index).map((id) => ({ id, index })),
     )
     expect(missing).toEqual([])
+    const countUpTo = (index: number): number =>
+      [...positions.values()].filter((at) => at <= index).length
+    expect(seen.filter(({ ids, index }) => ids.length !== countUpTo(index))).toEqual([])
     // Some reads must have been ahead of the position that their node had published.
     expect(new Set(seen.map(({ ids }) => ids.length)).size).toBeGreaterThan(3)
   },

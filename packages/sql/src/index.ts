@@ -55,6 +55,7 @@ export type {
 } from './protocol/request-messages.ts'
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'
+export { VersionHistory } from './execution/version-history.ts'
 export { PointReaderCache } from './reader/point-reader-cache.ts'
 export { POINT_READ, type PointRows } from './reader/point-reader.ts'
 export type { SqlOptions } from './service/sql-options.ts'

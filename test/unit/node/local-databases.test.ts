@@ -2,7 +2,8 @@ import { MessageChannel, Worker } from 'node:worker_threads'
 import { createEngine, createMemory, type Engine, type PageStore } from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
 import { openSharedMemoryDatabases } from '../../../packages/node/src/host/local-databases.ts'
-import type { AddressReport } from '@quorumlite/sql'
+import { SharedTimeline } from '../../../packages/node/src/host/shared-timeline.ts'
+import { type AddressReport, VersionHistory } from '@quorumlite/sql'
 import { sql, TestWorker } from '../sql/support/sql-worker.ts'
 import { TestDisk } from '../sql/support/test-disk.ts'
 
@@ -38,7 +39,10 @@ test('a read of a database that is being replaced waits for its new address', as
   })
   const report = (...batch: AddressReport[]): void => reportPort.postMessage(batch)
   const attached = { requestId: 1, sharing: engine.sharing!, reader: engine.attachReader() }
-  report({ kind: 'readerAttached', ...attached }, addressOf(first))
+  report(
+    { kind: 'readerAttached', ...attached, versions: new VersionHistory().memory },
+    addressOf(first),
+  )
   const databases = await openSharedMemoryDatabases(port2, { timeLimitMs: 30_000 })
   expect(databases.connect('main').cached('SELECT v FROM t').get()).toEqual([1])
 
@@ -74,8 +78,9 @@ test('a point read never reads the disk, and other reads do', async () => {
     ...worker.of('databaseAddress'),
     { ...worker.of('readerAttached')[0], requestId: 1 },
   ])
-  const applied = { position: { index: 1, term: 1 } } as never
-  const databases = await openSharedMemoryDatabases(port2, {}, applied, [], disk.pages())
+  const timeline = new SharedTimeline()
+  timeline.update(new Uint8Array(16))
+  const databases = await openSharedMemoryDatabases(port2, {}, timeline, [], disk.pages())
   const select = sql('SELECT id FROM t WHERE id = 7')
   for (let i = 0; i < 5; i++) expect(databases.pointRead('name 1', select)).toBeUndefined()
   expect(disk.reads).toBe(0)

@@ -1,4 +1,5 @@
 import { MessageChannel } from 'node:worker_threads'
+import { VersionHistory } from '@quorumlite/sql'
 import { createEngine } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
@@ -245,7 +246,12 @@ describe('the local copy of a node with threads', () => {
   test('is refused by a node without shared memory', async () => {
     const engine = await createEngine()
     const { port1, port2 } = new MessageChannel()
-    connectHostThread(createThreadPort(port1, systemClock), engine, () => undefined)
+    connectHostThread(
+      createThreadPort(port1, systemClock),
+      engine,
+      new VersionHistory(),
+      () => undefined,
+    )
     close = () => {
       port1.close()
       engine[Symbol.dispose]()

@@ -65,6 +65,7 @@ const COMMANDS: readonly SqlCommand[] = [
   { kind: 'abortSpeculation', database: 1, epoch: 4 },
   { kind: 'applyCommit', database: 9, pages: bytes(300) },
   { kind: 'applyCommit', database: 9, pages: bytes(17_000) },
+  { kind: 'beginEntry', index: 2 ** 40 },
   { kind: 'markApplied', index: 2 ** 40 },
   { kind: 'query', requestId: 5, database: 2, statement: bytes(30), stream: 4, principal: 3 },
   {
@@ -131,9 +132,33 @@ const REPORTS: readonly SqlReport[] = [
   { ...EXECUTED, pages: bytes(0), isFragmented: true },
   { kind: 'applied', index: 12 },
   { kind: 'rolledBack', requestId: 4 },
-  { kind: 'rows', requestId: 1, columns: ['a', 'ä'], rowCount: 3, cells: bytes(64), last: true },
-  { kind: 'rows', requestId: 1, columns: [], rowCount: 0, cells: bytes(0), last: false },
-  { kind: 'rows', requestId: 2, columns: ['a'], rowCount: 1, cells: bytes(17_000), last: false },
+  {
+    kind: 'rows',
+    requestId: 1,
+    index: 2 ** 40,
+    columns: ['a', 'ä'],
+    rowCount: 3,
+    cells: bytes(64),
+    last: true,
+  },
+  {
+    kind: 'rows',
+    requestId: 1,
+    index: 2 ** 40,
+    columns: [],
+    rowCount: 0,
+    cells: bytes(0),
+    last: false,
+  },
+  {
+    kind: 'rows',
+    requestId: 2,
+    index: 2 ** 40,
+    columns: ['a'],
+    rowCount: 1,
+    cells: bytes(17_000),
+    last: false,
+  },
 ]
 
 describe('a port between threads', () => {

@@ -40,7 +40,10 @@ export type Rows<T = Row> = T[] & {
   readonly columns: readonly string[]
   /** With the option `columnTypes`. */
   readonly columnTypes?: ColumnTypes
-  /** The log position that the rows reflect. */
+  /**
+   * The rows reflect exactly the commits up to this log position, so `commits({ after: position })`
+   * has all later ones. In a transaction that writes, they may also reflect later commits.
+   */
   readonly position: LogPosition
   /** The node that answered. */
   readonly nodeId: number

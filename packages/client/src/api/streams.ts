@@ -8,7 +8,7 @@ export interface StreamHead {
   readonly columns: readonly string[]
   /** With the option `columnTypes`. */
   readonly columnTypes?: ColumnTypes
-  /** The log position that all rows reflect. */
+  /** All rows reflect exactly the commits up to this log position. */
   readonly position: LogPosition
   /** The node that answers. */
   readonly nodeId: number
@@ -40,7 +40,7 @@ export interface RowStream<T = Row> extends AsyncIterable<T, undefined>, AsyncDi
 /** What an export reports with its first bytes. */
 export interface ExportHead {
   readonly bytesTotal: number
-  /** The log position that the file reflects. */
+  /** The file has exactly the commits up to this log position. */
   readonly position: LogPosition
   /** The node that answers. */
   readonly nodeId: number

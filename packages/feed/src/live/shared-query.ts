@@ -2,8 +2,8 @@
 //
 // Each run is a linearizable read. So it sees every commit whose notice has arrived before it
 // began, on whichever node it runs, and no result is older than the one before it. A notice that
-// arrives later causes another run. The position of a result cannot spare that run: it may be newer
-// than the rows.
+// arrives later causes another run. The position of a result does not spare that run: a node of
+// release 0.3 may report one that is newer than the rows.
 //
 // Only a digest of the rows is kept, so a query that waits takes no memory for them.
 

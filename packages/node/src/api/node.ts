@@ -118,7 +118,7 @@ export interface LocalDatabases {
 }
 
 export interface LocalPointRows extends PointRows {
-  /** A log position that is not older than the rows. */
+  /** The rows reflect exactly the commits up to this position. */
   readonly position: LocalLogPosition
 }
 

@@ -12,6 +12,7 @@ import { systemClock } from '@quorumlite/runtime'
 import {
   POINT_READ,
   PointReaderCache,
+  VersionHistory,
   openReader,
   type AddressCommand,
   type AddressReport,
@@ -20,7 +21,7 @@ import {
 import type { StoreListener, StoreState } from '@quorumlite/sql/service'
 import { QuorumliteError, type Statement } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, LocalPointRows } from '../api/node.ts'
-import { AppliedPosition } from './applied-position.ts'
+import { SharedTimeline } from './shared-timeline.ts'
 
 const TIME_LIMIT_MS = 1_000
 /** Between two checks whether the report of a replaced database has arrived. */
@@ -31,16 +32,16 @@ const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 
 /**
  * Opens the databases of the SQL worker at the other end of `port` in this thread. Without a
- * position in `applied` there are no point reads. @throws QuorumliteError UNAVAILABLE
+ * known `timeline` there are no point reads. @throws QuorumliteError UNAVAILABLE
  */
 export async function openSharedMemoryDatabases(
   port: MessagePort,
   { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
-  applied: AppliedPosition = new AppliedPosition(),
+  timeline: SharedTimeline = new SharedTimeline(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
 ): Promise<LocalDatabases> {
-  const databases = new AttachedDatabases(port, applied, timeLimitMs, functions, pageSource)
+  const databases = new AttachedDatabases(port, timeline, timeLimitMs, functions, pageSource)
   try {
     await databases.attach()
   } finally {
@@ -53,7 +54,7 @@ export async function openSharedMemoryDatabases(
 /** Keeps a reader engine attached to the SQL worker: starts a new one when this one or that of the worker has failed. */
 class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   readonly #port: MessagePort
-  readonly #applied: AppliedPosition
+  readonly #timeline: SharedTimeline
   readonly #timeLimitMs: number
   readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
@@ -66,7 +67,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
 
   constructor(
     port: MessagePort,
-    applied: AppliedPosition,
+    timeline: SharedTimeline,
     timeLimitMs: number,
     functions: readonly FunctionDefinition[],
     pageSource: PageSource | undefined,
@@ -74,7 +75,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     this.#pageSource = pageSource
     this.#functions = functions
     this.#port = port
-    this.#applied = applied
+    this.#timeline = timeline
     this.#timeLimitMs = timeLimitMs
     port.on('message', (batch: AddressReport[]) => this.#receive(batch))
     port.on('close', () => this.#onAnswer(undefined))
@@ -101,9 +102,10 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     this.#current = new SharedMemoryDatabases(
       engine,
       answer.reader,
+      new VersionHistory(answer.versions),
       this.#directory,
       this,
-      this.#applied,
+      this.#timeline,
       this.#timeLimitMs,
     )
   }
@@ -191,7 +193,7 @@ class SharedMemoryDatabases {
   readonly #reader: number
   readonly #directory: StoreDirectory
   readonly #worker: SqlWorkerPort
-  readonly #applied: AppliedPosition
+  readonly #timeline: SharedTimeline
   readonly #timeLimitMs: number
   readonly #opened = new Map<string, { id: number; store: ReaderStore }>()
   readonly #points: PointReaderCache<string>
@@ -200,18 +202,19 @@ class SharedMemoryDatabases {
   constructor(
     engine: ReaderEngine,
     reader: number,
+    versions: VersionHistory,
     directory: StoreDirectory,
     worker: SqlWorkerPort,
-    applied: AppliedPosition,
+    timeline: SharedTimeline,
     timeLimitMs: number,
   ) {
     this.#engine = engine
     this.#reader = reader
     this.#directory = directory
     this.#worker = worker
-    this.#applied = applied
+    this.#timeline = timeline
     this.#timeLimitMs = timeLimitMs
-    this.#points = new PointReaderCache(engine, () => systemClock.nowMs())
+    this.#points = new PointReaderCache(engine, versions, () => systemClock.nowMs())
   }
 
   get isClosed(): boolean {
@@ -254,9 +257,9 @@ class SharedMemoryDatabases {
     this.#engine.setPageSource(undefined)
     try {
       const rows = this.#points.query(database, address, statement)
-      // Read after the rows, which may be newer than the position before them.
-      const position = rows && this.#applied.position
-      return position && Object.assign(rows, { position })
+      // Read after the rows, which may be of a timeline that has begun meanwhile.
+      const timelineId = rows && this.#timeline.id
+      return timelineId && Object.assign(rows, { position: { timelineId, index: rows.index } })
     } finally {
       this.#engine.setPageSource(pageSource)
       if (!this.#engine.closed) this.#engine.setStepLimit(undefined)

@@ -20,7 +20,7 @@ import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
-import { AppliedPosition } from './applied-position.ts'
+import { SharedTimeline } from './shared-timeline.ts'
 import { openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
@@ -63,8 +63,8 @@ export interface ReplicaWorkerData {
   readonly options: ResolvedNodeOptions
   readonly sqlPort: MessagePort
   readonly hostPort: MessagePort
-  /** Memory of an `AppliedPosition`. */
-  readonly appliedMemory: SharedArrayBuffer
+  /** Memory of a `SharedTimeline`. */
+  readonly timelineMemory: SharedArrayBuffer
   /** Memory of a `ThreadHeartbeat`. */
   readonly heartbeatMemory: SharedArrayBuffer
 }
@@ -74,7 +74,7 @@ export function startReplicaWorker({
   options,
   sqlPort,
   hostPort,
-  appliedMemory,
+  timelineMemory,
   heartbeatMemory,
 }: ReplicaWorkerData): void {
   startBufferCollector(systemClock)
@@ -95,7 +95,7 @@ export function startReplicaWorker({
     out: SQL_COMMAND_PACKING,
     in: SQL_REPORT_PACKING,
   })
-  const applied = new AppliedPosition(appliedMemory)
+  const timeline = new SharedTimeline(timelineMemory)
   let onBlocksOpened: (error: object | undefined) => void = () => undefined
   const openInHost = async (location: string): Promise<void> => {
     host.post({ kind: 'openBlocks', location })
@@ -120,7 +120,7 @@ export function startReplicaWorker({
       onFailure: fail,
       onHealth: (health) => host.post({ kind: 'health', health }),
       onProgress: (progress) => host.post({ kind: 'progress', ...progress }),
-      onApplied: (state) => applied.update(state),
+      onApplied: (state) => timeline.update(state.timelineId),
       onEvent: (event) => host.post({ kind: 'event', event }),
     },
     platform,

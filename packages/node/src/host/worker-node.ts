@@ -12,7 +12,7 @@ import {
   type StopOptions,
 } from '../api/stop-options.ts'
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
-import { AppliedPosition } from './applied-position.ts'
+import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
@@ -54,7 +54,7 @@ class WorkerNode implements Node {
   readonly #hostPort: MessagePort
   /** To the SQL worker, for reads in this thread. */
   readonly #localPort: MessagePort
-  readonly #applied = new AppliedPosition()
+  readonly #timeline = new SharedTimeline()
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
@@ -81,12 +81,12 @@ class WorkerNode implements Node {
       { options, port: sql.port1, localPort: local.port1 },
       RESOURCE_LIMITS,
     )
-    const { memory: appliedMemory } = this.#applied
+    const { memory: timelineMemory } = this.#timeline
     const data = {
       options,
       sqlPort: sql.port2,
       hostPort: host.port2,
-      appliedMemory,
+      timelineMemory,
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
@@ -126,7 +126,7 @@ class WorkerNode implements Node {
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
     const functions = await importFunctions(this.#functions)
     const pages = (await this.#blocks)?.pages
-    return openSharedMemoryDatabases(this.#localPort, options, this.#applied, functions, pages)
+    return openSharedMemoryDatabases(this.#localPort, options, this.#timeline, functions, pages)
   }
 
   collectMetrics(): Promise<NodeMetrics> {

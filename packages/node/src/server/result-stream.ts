@@ -140,8 +140,10 @@ export class ResultStream {
     const { statement } = request
     const attach = requireAttached(this.#replica.state, request.attach)
     const rows = !attach && this.#replica.points.query(database, statement)
-    if (rows)
-      return this.#sendRows({ ...rows, last: true, unfinished: false, ...this.#getOrigin() })
+    if (rows) {
+      const origin = this.#originAt(rows.index)
+      return this.#sendRows({ ...rows, last: true, unfinished: false, ...origin })
+    }
     if (this.#clientGrantsCredit) {
       this.#countAsOpen(database)
       return this.#queryWorker(database, statement, attach)
@@ -173,7 +175,14 @@ export class ResultStream {
       if (report.kind !== 'rows') return
       const { columns, columnTypes, rowCount, cells, last } = report
       if (last && !attach) points.noteAnswered(statement)
-      const rows = { columns, rowCount, cells, last, unfinished: false, ...this.#getOrigin() }
+      const rows = {
+        columns,
+        rowCount,
+        cells,
+        last,
+        unfinished: false,
+        ...this.#originAt(report.index),
+      }
       this.#sendRows(columnTypes ? { ...rows, columnTypes } : rows)
     })
   }
@@ -188,19 +197,15 @@ export class ResultStream {
       const offset = this.#bytesSent
       this.#bytesSent += data.length
       const bytesTotal = pageCount * PAGE_BYTES
-      const value = { offset, data, last, bytesTotal, ...this.#getOrigin() }
+      const value = { offset, data, last, bytesTotal, ...this.#originAt(report.index) }
       this.#send({ kind: 'exportChunk', value })
     })
   }
 
-  /**
-   * The position is that of the applied state. The result may be older, if commits wait for the
-   * installation of a snapshot or for an evicted database, but never newer: a client that reads
-   * this position elsewhere sees at least the same.
-   */
-  #getOrigin(): ResultOrigin {
-    const { reads, state, nodeId } = this.#replica
-    this.#origin ??= { position: reads.positionAt(state.appliedIndex), nodeId }
+  /** `index` is that of the snapshot. This node may have applied later commits since. */
+  #originAt(index: number): ResultOrigin {
+    const { reads, nodeId } = this.#replica
+    this.#origin ??= { position: reads.positionAt(index), nodeId }
     return this.#origin
   }
 

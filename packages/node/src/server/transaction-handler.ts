@@ -257,7 +257,7 @@ export class TransactionHandler {
         timer.cancel()
         open.beginning = 0
         if (report.kind === 'begun') {
-          const position = reads.positionAt(state.appliedIndex)
+          const position = reads.positionAt(report.index ?? state.appliedIndex)
           return responder.send({ kind: 'begun', value: { transaction, position, nodeId } })
         }
         this.#forget(transaction)

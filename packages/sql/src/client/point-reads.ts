@@ -1,6 +1,7 @@
 import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
 import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
+import { VersionHistory } from '../execution/version-history.ts'
 import { POINT_READ, TEXT_UNITS_MAX, type PointRows } from '../reader/point-reader.ts'
 import { PointReaderCache } from '../reader/point-reader-cache.ts'
 import type { ReaderAttached } from '../protocol/page-messages.ts'
@@ -113,7 +114,8 @@ export class PointReads {
       engine.setStepLimit(POINT_READ.stepsMax)
       engine.setMemoryLimit(MEMORY_BYTES_MAX)
       this.#engine = engine
-      this.#readers = new PointReaderCache(engine, () => this.#env.clock.nowMs())
+      const versions = new VersionHistory(attached.versions)
+      this.#readers = new PointReaderCache(engine, versions, () => this.#env.clock.nowMs())
       this.#number = attached.reader
     } catch (cause) {
       if (attached && generation === this.#generation)

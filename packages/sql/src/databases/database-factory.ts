@@ -73,7 +73,7 @@ export class DatabaseFactory {
   adopt({ database, draft, checksum }: AdoptDraftCommand): void {
     const source = this.#databases.get(draft).store
     verifyChecksum(database, source.checksum, checksum)
-    const { store } = this.#databases.get(database)
+    const { store } = this.#databases.beginChange(database)
     this.#services.memory.retry(() => store.adopt(source))
   }
 

@@ -3,12 +3,14 @@ import type { PageStore } from '@quorumlite/sqlite'
 import type { Failure } from '@quorumlite/wire'
 import { diverged, failure } from '../execution/errors.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
 import { CheckpointPins } from './checkpoint-pins.ts'
 import type { Database } from './database.ts'
 import type { PageAddresses } from './page-addresses.ts'
 
 export interface DatabasesOptions {
   readonly sizeLimits: SizeLimits
+  readonly versions: VersionHistory
   readonly addresses: PageAddresses
   /** Databases with open connections. */
   readonly connectedMax: number
@@ -26,6 +28,7 @@ export class Databases {
   readonly #options: DatabasesOptions
   readonly #connected: ConnectionLru
   readonly #byId = new Map<number, Database>()
+  #entryIndex = 0
 
   constructor(options: DatabasesOptions) {
     this.#options = options
@@ -69,8 +72,26 @@ export class Databases {
     for (const { store } of this.#byId.values()) yield store
   }
 
+  /** The following changes and new databases are those of this log index. */
+  beginEntry(index: number): void {
+    this.#entryIndex = index
+  }
+
+  /** All changes up to this log index are made. */
+  markApplied(index: number): void {
+    this.#options.versions.record(index)
+  }
+
+  /** As `get`. Called before the committed version of the database is replaced. */
+  beginChange(id: number): Database {
+    const database = this.get(id)
+    this.#endVersion(database.store, this.#entryIndex)
+    return database
+  }
+
   add(id: number, database: Database): void {
     assert(!this.#byId.has(id), `database ${id} is new`)
+    this.#options.versions.record(this.#entryIndex)
     this.#byId.set(id, database)
     this.#options.addresses.onOpened(id, database.name, database.store)
   }
@@ -79,6 +100,8 @@ export class Databases {
     const found = this.#byId.get(id)
     assert(found, `database ${id} exists`)
     const { name, store, writer, readers } = found
+    // A read in another thread may have its rows already, which later indexes do not describe.
+    this.#endVersion(store, this.#options.versions.index)
     this.#options.sizeLimits.forget(id)
     this.#options.addresses.onClosing(id, name)
     this.#byId.delete(id)
@@ -103,6 +126,10 @@ export class Databases {
       const corrupt = store.verify()
       if (corrupt.length > 0) throw diverged(id, `page ${corrupt[0]} does not match its hash`)
     }
+  }
+
+  #endVersion({ address, committedVersion }: PageStore, nextIndex: number): void {
+    this.#options.versions.record(nextIndex, { id: address.id, version: committedVersion })
   }
 }
 

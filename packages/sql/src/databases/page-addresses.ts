@@ -1,6 +1,7 @@
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
 import { failure } from '../execution/errors.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
 import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
 
@@ -18,6 +19,7 @@ const DRAFT = ''
 /** Tells the replica and the host thread where the pages of databases are. */
 export class PageAddresses {
   readonly #engine: Engine
+  readonly #versions: VersionHistory
   readonly #report: SendReport
   readonly #hostThread: StoreListener | undefined
   /** By name. A dropped database may exist for a while beside a newer one of the same name. */
@@ -26,8 +28,14 @@ export class PageAddresses {
   /** The log is replayed from the last checkpoint: the host thread must not read older data than before. */
   #isReplaying = false
 
-  constructor(engine: Engine, report: SendReport, hostThread: StoreListener | undefined) {
+  constructor(
+    engine: Engine,
+    versions: VersionHistory,
+    report: SendReport,
+    hostThread: StoreListener | undefined,
+  ) {
     this.#engine = engine
+    this.#versions = versions
     this.#report = report
     this.#hostThread = hostThread
   }
@@ -42,7 +50,7 @@ export class PageAddresses {
       for (const [id, { name, store }] of databases)
         if (name !== DRAFT) this.#report(addressOf(id, name, store))
     }
-    this.#report(attachReader(this.#engine, requestId))
+    this.#report(attachReader(this.#engine, this.#versions, requestId))
   }
 
   /** The database has content. */
@@ -85,9 +93,14 @@ export class PageAddresses {
 }
 
 /** Attaches a reader of another thread to the shared memory. */
-function attachReader(engine: Engine, requestId: number): AddressReport {
+function attachReader(
+  engine: Engine,
+  { memory: versions }: VersionHistory,
+  requestId: number,
+): AddressReport {
   const { sharing } = engine
-  if (sharing) return { kind: 'readerAttached', requestId, sharing, reader: engine.attachReader() }
+  if (sharing)
+    return { kind: 'readerAttached', requestId, sharing, reader: engine.attachReader(), versions }
   const why = failure('UNAVAILABLE', 'the memory of the SQL worker is not shared')
   return { kind: 'refused', requestId, failure: why }
 }
@@ -96,12 +109,13 @@ function attachReader(engine: Engine, requestId: number): AddressReport {
 export function connectHostThread(
   port: Port<AddressReport, AddressCommand>,
   engine: Engine,
+  versions: VersionHistory,
   loadDatabase: (database: number) => void,
 ): StoreListener {
   // The host thread may still detach a reader of an engine that has failed.
   const readers = new Set<number>()
   const attach = (requestId: number): void => {
-    const answer = attachReader(engine, requestId)
+    const answer = attachReader(engine, versions, requestId)
     if (answer.kind === 'readerAttached') readers.add(answer.reader)
     port.post(answer)
   }

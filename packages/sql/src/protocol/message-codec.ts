@@ -25,6 +25,7 @@ const Tag = {
   step: 9,
   commit: 10,
   stepped: 11,
+  beginEntry: 12,
 } as const
 
 export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
@@ -52,8 +53,9 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.database)
         writer.bytes(command.pages)
         return true
+      case 'beginEntry':
       case 'markApplied':
-        writer.u8(Tag.markApplied)
+        writer.u8(Tag[command.kind])
         writer.number(command.index)
         return true
       case 'step':
@@ -107,6 +109,8 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           database: reader.number(),
           pages: reader.bytes(),
         }
+      case Tag.beginEntry:
+        return { kind: 'beginEntry', index: reader.number() }
       case Tag.markApplied:
         return { kind: 'markApplied', index: reader.number() }
       case Tag.step:
@@ -171,6 +175,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         if (report.columnTypes && !areShort(report.columnTypes)) return false
         writer.u8(Tag.rows)
         writer.number(report.requestId)
+        writer.number(report.index)
         writer.texts(report.columns)
         writer.flag(report.columnTypes !== undefined)
         if (report.columnTypes) writer.texts(report.columnTypes)
@@ -214,6 +219,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         return {
           kind: 'rows',
           requestId: reader.number(),
+          index: reader.number(),
           columns: reader.texts(),
           columnTypes: reader.flag() ? reader.texts() : undefined,
           rowCount: reader.number(),

@@ -174,6 +174,8 @@ export interface ReaderAttached {
   readonly requestId: number
   readonly sharing: EngineSharing
   readonly reader: number
+  /** The memory of the `VersionHistory` of the SQL worker. */
+  readonly versions: SharedArrayBuffer
 }
 /**
  * The pages of a database have a new address, or none. The order among all reports holds: when

@@ -13,6 +13,7 @@ export type ReplicationCommand =
   | EncodeDraftPartCommand
   | EndDraftCommand
   | AllowDraftsCommand
+  | BeginEntryCommand
   | MarkAppliedCommand
   | AbortSpeculationCommand
   | SetLeadershipCommand
@@ -83,6 +84,11 @@ export interface AllowDraftsCommand {
 /** All entries up to `index` were sent before. Answer: `applied`. */
 export interface MarkAppliedCommand {
   readonly kind: 'markApplied'
+  readonly index: number
+}
+/** The following commands change the databases to their state at this log index. Reads report it with their results. */
+export interface BeginEntryCommand {
+  readonly kind: 'beginEntry'
   readonly index: number
 }
 /**

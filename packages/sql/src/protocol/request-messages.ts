@@ -260,6 +260,8 @@ export interface Begun {
   readonly kind: 'begun'
   readonly requestId: number
   readonly transaction: number
+  /** For a read-only transaction: the log index of its snapshot. */
+  readonly index?: number
 }
 export interface Stepped {
   readonly kind: 'stepped'
@@ -286,6 +288,8 @@ export interface ReadDelayed {
 export interface RowsReport {
   readonly kind: 'rows'
   readonly requestId: number
+  /** The rows reflect exactly the commits up to this log index. */
+  readonly index: number
   readonly columns: readonly string[]
   /** If the statement asks for them. */
   readonly columnTypes?: readonly string[] | undefined
@@ -296,6 +300,8 @@ export interface RowsReport {
 export interface ExportChunkReport {
   readonly kind: 'exportChunk'
   readonly requestId: number
+  /** The file has exactly the commits up to this log index. */
+  readonly index: number
   /** The pages of the whole file. */
   readonly pageCount: number
   readonly data: Uint8Array

@@ -21,6 +21,8 @@ interface RunningExport extends OpenSnapshot {
   openedAtMs: number
   readonly requestId: number
   readonly pin: PinnedVersion
+  /** The log index of the pinned version. */
+  readonly index: number
   nextPgno: number
   /** Chunks that may be sent before the reader grants more. */
   credit: number
@@ -47,6 +49,7 @@ export class DatabaseExports {
       requestId,
       stores: [store],
       pin: this.#memory.retry(() => store.pin()),
+      index: this.#services.versions.index,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
       ageLimit: 'exportAgeMaxMs',
       nextPgno: 1,
@@ -80,7 +83,7 @@ export class DatabaseExports {
   }
 
   #sendChunk(running: RunningExport): void {
-    const { requestId, pin, nextPgno } = running
+    const { requestId, pin, index, nextPgno } = running
     const { pageCount } = pin
     const pages = Math.min(CHUNK_PAGES, pageCount - nextPgno + 1)
     let data: Uint8Array
@@ -95,7 +98,10 @@ export class DatabaseExports {
     running.credit--
     running.openedAtMs = this.#services.scheduler.clock.nowMs()
     const last = running.nextPgno > pageCount
-    this.#report({ kind: 'exportChunk', requestId, pageCount, data, last }, transferable(data))
+    this.#report(
+      { kind: 'exportChunk', requestId, index, pageCount, data, last },
+      transferable(data),
+    )
     if (last) this.#end(running)
     else if (running.credit > 0) this.#sendLater(running)
   }

@@ -6,6 +6,7 @@ import {
 } from '@quorumlite/sqlite'
 import type { Statement } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
+import type { VersionHistory } from '../execution/version-history.ts'
 import { PointReader, type PointRows } from './point-reader.ts'
 
 /** Databases with an open connection. */
@@ -19,6 +20,7 @@ interface CachedReader {
 /** The point readers of one engine, by the names that their thread uses for databases. */
 export class PointReaderCache<Name extends string | number> {
   readonly #engine: ReaderEngine
+  readonly #versions: VersionHistory
   readonly #nowMs: () => number
   readonly #readers = new LRUCache<Name, CachedReader>({
     max: READERS_MAX,
@@ -28,8 +30,9 @@ export class PointReaderCache<Name extends string | number> {
   })
 
   /** `engine` needs a step limit whenever `query` is called. */
-  constructor(engine: ReaderEngine, nowMs: () => number) {
+  constructor(engine: ReaderEngine, versions: VersionHistory, nowMs: () => number) {
     this.#engine = engine
+    this.#versions = versions
     this.#nowMs = nowMs
   }
 
@@ -52,7 +55,12 @@ export class PointReaderCache<Name extends string | number> {
     const known = this.#readers.get(name)
     if (known?.storeId === address.id) return known.reader
     this.forget(name)
-    const reader = new PointReader(this.#engine.open(address), this.#nowMs)
+    const reader = new PointReader(
+      this.#engine.open(address),
+      address.id,
+      this.#versions,
+      this.#nowMs,
+    )
     this.#readers.set(name, { storeId: address.id, reader })
     return reader
   }

@@ -11,9 +11,12 @@ import { LRUCache } from 'lru-cache'
 import { isUnreadable } from '../execution/errors.ts'
 import { areNamesShort } from '../execution/result-encoding.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
 
 /** The whole result of a point read. */
 export interface PointRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
+  /** The rows reflect exactly the commits up to this log index. */
+  readonly index: number
   readonly columns: readonly string[]
   /** If the statement asks for them. */
   readonly columnTypes?: readonly string[]
@@ -60,6 +63,8 @@ interface Plan {
  */
 export class PointReader {
   readonly #store: ReaderStore
+  readonly #storeId: number
+  readonly #versions: VersionHistory
   readonly #nowMs: () => number
   #connection: Connection
   readonly #plans = new LRUCache<string, Plan>({ max: PLANS_MAX })
@@ -69,8 +74,10 @@ export class PointReader {
   #skipsSinceStop = 0
 
   /** `store`: of an engine with a step limit. @throws ClosedError, PageStoreError */
-  constructor(store: ReaderStore, nowMs: () => number) {
+  constructor(store: ReaderStore, storeId: number, versions: VersionHistory, nowMs: () => number) {
     this.#store = store
+    this.#storeId = storeId
+    this.#versions = versions
     this.#nowMs = nowMs
     this.#connection = this.#connect()
   }
@@ -114,17 +121,22 @@ export class PointReader {
   #run(statement: Statement, text: StatementText): PointRows | undefined {
     const startedMs = this.#nowMs()
     bindParameters(statement, text.parameters)
+    const mark = this.#versions.mark()
     const { rowCount, cells, done } = statement.stepCells(POINT_READ.rowsMax, POINT_READ.bytesMax)
     if (!done) {
       statement.reset()
       return this.#skip(text.sql)
     }
+    const version = this.#store.committedVersion
+    const index = this.#versions.indexOf(mark, [{ id: this.#storeId, version }])
+    if (index === undefined) return undefined
     const { columns } = statement
     const columnTypes = text.columnTypes ? statement.columnTypes : undefined
     if (!areNamesShort(columns, columnTypes)) return this.#skip(text.sql)
     this.#noteTime(text.sql, this.#nowMs() - startedMs)
-    this.#checkSchema()
-    return columnTypes ? { columns, columnTypes, rowCount, cells } : { columns, rowCount, cells }
+    this.#checkSchema(version)
+    if (columnTypes) return { index, columns, columnTypes, rowCount, cells }
+    return { index, columns, rowCount, cells }
   }
 
   /** Ignores single slow runs, which other threads may have caused. */
@@ -137,7 +149,7 @@ export class PointReader {
   }
 
   #isPointRead(statement: Statement, sql: string): boolean {
-    this.#checkSchema()
+    this.#checkSchema(this.#store.committedVersion)
     const isPointRead = hasBoundedSteps(this.#connection, statement)
     if (isPointRead) this.#plans.set(sql, { isPointRead, skipsLeft: 0, slowRuns: 0 })
     return isPointRead
@@ -147,8 +159,8 @@ export class PointReader {
    * Forgets all plans when the schema has changed. By then one read may have run on the new schema,
    * within the limits of steps and values.
    */
-  #checkSchema(): void {
-    if (this.#store.committedVersion === this.#version) return
+  #checkSchema(lastReadVersion: number): void {
+    if (lastReadVersion === this.#version) return
     const [cookie] = this.#connection.cached('PRAGMA schema_version').get() ?? []
     this.#version = this.#store.committedVersion
     if (cookie === this.#schemaCookie) return

@@ -5,6 +5,7 @@ import {
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
 } from '@quorumlite/wire'
+import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
 import { describeStatement } from '../execution/describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
@@ -41,19 +42,23 @@ export class QueryRunner {
     let connection: Connection | undefined
     try {
       this.#limitTime(time)
-      connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       this.#services.running.begin(requestId, owner.database, owner.principal)
+      const fresh = INTEGRITY_CHECK.test(text.sql)
+      const snapshot = beginSnapshot(this.#services.versions, pool, { fresh })
+      const { index } = snapshot
+      connection = snapshot.connection
       if (text.describe) {
-        this.#describe(requestId, connection, text)
+        this.#describe(requestId, index, connection, text)
         return pool.release(connection)
       }
       const statement = prepareQuery(connection, text)
       const hasTypes = text.columnTypes === true
-      const { done, chunks } = this.#stepSlice(requestId, owner, statement, hasTypes)
+      const { done, chunks } = this.#stepSlice({ requestId, index, owner, statement, hasTypes })
       if (done) return pool.release(connection)
       const creditLeft = credit - chunks
       this.#keepRunning({
         requestId,
+        index,
         owner,
         pool,
         connection,
@@ -70,19 +75,24 @@ export class QueryRunner {
     }
   }
 
-  /** Runs a query that ends within one slice and the engine's time limit. Otherwise returns false, without any report. */
+  /**
+   * Runs a query that ends within one slice and the engine's time limit. Otherwise returns false,
+   * without any report. Only the SQL worker calls it, so no commit is published meanwhile.
+   */
   tryShort(requestId: number, pool: ConnectionSource, text: StatementText): boolean {
     const { sliceRowsMax } = this.#services.limits
+    const { index } = this.#services.versions
     let connection: Connection | undefined
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       if (text.describe) {
-        this.#describe(requestId, connection, text)
+        this.#describe(requestId, index, connection, text)
         return true
       }
       const statement = prepareQuery(connection, text)
       const batch = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
-      if (batch.done) this.#reportRows(requestId, statement, batch, text.columnTypes === true)
+      if (batch.done)
+        this.#reportRows(requestId, index, statement, batch, text.columnTypes === true)
       return batch.done
     } catch (error) {
       if (error instanceof SqliteError && error.interruptedBy === 'time-limit') return false
@@ -156,12 +166,7 @@ export class QueryRunner {
   #advance(query: RunningQuery): void {
     try {
       this.#limitTime(query.time)
-      const { done, chunks } = this.#stepSlice(
-        query.requestId,
-        query.owner,
-        query.statement,
-        query.hasTypes,
-      )
+      const { done, chunks } = this.#stepSlice(query)
       query.credit -= chunks
       if (!done) {
         if (query.credit > 0) this.#makeReady(query)
@@ -176,29 +181,36 @@ export class QueryRunner {
   }
 
   /** Reports the next rows, and returns how many chunks they take on the wire. */
-  #stepSlice(
-    requestId: number,
-    owner: RequestOwner,
-    statement: Statement,
-    hasTypes: boolean,
-  ): { done: boolean; chunks: number } {
+  #stepSlice({ requestId, index, owner, statement, hasTypes }: SteppedQuery): {
+    done: boolean
+    chunks: number
+  } {
     const { running, limits } = this.#services
     running.begin(requestId, owner.database, owner.principal)
     const batch = statement.stepCells(limits.sliceRowsMax, ROWS_CHUNK_BYTES)
     running.end()
-    this.#reportRows(requestId, statement, batch, hasTypes)
+    this.#reportRows(requestId, index, statement, batch, hasTypes)
     return { done: batch.done, chunks: rowChunkCount(batch.cells.length) }
   }
 
-  #describe(requestId: number, connection: Connection, text: StatementText): void {
+  #describe(requestId: number, index: number, connection: Connection, text: StatementText): void {
     const cells = describeStatement(connection, text)
     this.#services.running.end()
     const columns = ['description']
-    this.#services.report({ kind: 'rows', requestId, columns, rowCount: 1, cells, last: true })
+    this.#services.report({
+      kind: 'rows',
+      requestId,
+      index,
+      columns,
+      rowCount: 1,
+      cells,
+      last: true,
+    })
   }
 
   #reportRows(
     requestId: number,
+    index: number,
     statement: Statement,
     { rowCount, cells, done: last }: CellBatch,
     hasTypes: boolean,
@@ -208,7 +220,7 @@ export class QueryRunner {
     const columnTypes = hasTypes ? statement.columnTypes : undefined
     if (!areNamesShort(columns, columnTypes)) throw namesTooLong()
     this.#services.report(
-      { kind: 'rows', requestId, columns, columnTypes, rowCount, cells, last },
+      { kind: 'rows', requestId, index, columns, columnTypes, rowCount, cells, last },
       transferable(cells),
     )
   }
@@ -231,14 +243,19 @@ export class QueryRunner {
  */
 const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 
-interface RunningQuery extends OpenSnapshot {
+interface SteppedQuery {
   readonly requestId: number
+  /** The log index of its snapshot. */
+  readonly index: number
   readonly owner: RequestOwner
-  readonly pool: ConnectionSource
-  readonly connection: Connection
   readonly statement: Statement
   /** Whether the rows are reported with the declared types of their columns. */
   readonly hasTypes: boolean
+}
+
+interface RunningQuery extends SteppedQuery, OpenSnapshot {
+  readonly pool: ConnectionSource
+  readonly connection: Connection
   readonly sql: string
   /** Chunks that may still be sent. Negative after a large row, which is sent as a whole. */
   credit: number

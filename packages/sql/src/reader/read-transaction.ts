@@ -6,6 +6,7 @@ import { encodeStepped, ResultBudget, transferable } from '../execution/result-e
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
+import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
 import { raisedTimeOf, readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
@@ -22,7 +23,7 @@ export function beginReadTransaction(
     const begun = new ReadTransaction(services, owner, transaction, time, pool)
     transactions.add(begun)
     snapshots.add(begun)
-    report({ kind: 'begun', requestId, transaction })
+    report({ kind: 'begun', requestId, transaction, index: begun.index })
   } catch (error) {
     report({ kind: 'refused', requestId, failure: toStatementFailure(error, { readOnly: true }) })
   }
@@ -31,6 +32,8 @@ export function beginReadTransaction(
 /** Blocks no other request, so the age of its snapshot is its only time limit. */
 class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly transaction: number
+  /** The log index of its snapshot. */
+  readonly index: number
   readonly openedAtMs: number
   readonly ageLimit = 'snapshotAgeMaxMs'
   readonly time: TransactionTime | undefined
@@ -54,12 +57,11 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     this.#services = services
     this.#owner = owner
     this.#pool = pool
-    this.#connection = pool.acquire()
+    const { connection, index } = beginSnapshot(services.versions, pool)
+    this.index = index
+    this.#connection = connection
     this.#runner = new StatementRunner(this.#connection, 'interactive')
     try {
-      this.#connection.begin('deferred')
-      // A deferred transaction opens its snapshot with its first read.
-      this.#connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
       this.#connection.allowTemporaryObjects(services.limits.temporaryBytesMax)
     } catch (error) {
       pool.release(this.#connection)

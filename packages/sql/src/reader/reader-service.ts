@@ -13,13 +13,14 @@ import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
+import { VersionHistory } from '../execution/version-history.ts'
 import type { ReaderBegin, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { AttachingPool } from './attaching-pool.ts'
 import { ConnectionPool, type ConnectionSource } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { readerTimeLimit } from './read-time.ts'
 import { beginReadTransaction } from './read-transaction.ts'
-import { SnapshotRegistry, type ReadServices } from './snapshot-registry.ts'
+import { SnapshotRegistry, type ReadableStore, type ReadServices } from './snapshot-registry.ts'
 
 export interface ReaderServiceOptions {
   readonly port: Port<ReaderReport, ReaderCommand>
@@ -30,6 +31,8 @@ export interface ReaderServiceOptions {
   readonly reader: number
   /** The buffer of the `ThreadSignals` of the node. */
   readonly signals: SharedArrayBuffer
+  /** The memory of the `VersionHistory` of the SQL worker. */
+  readonly versions: SharedArrayBuffer
 }
 
 /** Runs queries and read-only transactions in a reader thread, on the pages of the SQL worker. */
@@ -39,7 +42,7 @@ export class ReaderService {
   readonly #queries: QueryRunner
   readonly #stores = new Map<number, { store: ReaderStore; pool: ConnectionPool }>()
 
-  constructor({ port, engine, clock, limits, reader, signals }: ReaderServiceOptions) {
+  constructor({ port, engine, clock, limits, reader, signals, versions }: ReaderServiceOptions) {
     const report: ReadServices['report'] = (message, transfer) => port.post(message, transfer)
     const running = new RunningRequest({
       signals: new ThreadSignals(signals),
@@ -60,7 +63,16 @@ export class ReaderService {
     const transactions = new OpenTransactions(report)
     this.#engine = engine
     const setTimeLimit = ({ ms, name }: TimeLimit): void => engine.setTimeLimit(ms, name)
-    this.#services = { scheduler, running, limits, snapshots, transactions, report, setTimeLimit }
+    this.#services = {
+      scheduler,
+      running,
+      limits,
+      snapshots,
+      transactions,
+      versions: new VersionHistory(versions),
+      report,
+      setTimeLimit,
+    }
     this.#queries = new QueryRunner(this.#services)
     engine.setOnPoll(() => running.isCancelled)
     setTimeLimit(readerTimeLimit(limits))
@@ -122,8 +134,15 @@ export class ReaderService {
     if (known) return known.pool
     const store = this.#engine.open(address)
     // Only the SQL worker can measure the pages that snapshots keep. It evicts them by their pins.
-    const { handle } = store
-    const readable = { handle, connect: store.connect.bind(store), info: () => ({ heldPages: 0 }) }
+    const readable: ReadableStore = {
+      handle: store.handle,
+      address,
+      get committedVersion() {
+        return store.committedVersion
+      },
+      connect: (options) => store.connect(options),
+      info: () => ({ heldPages: 0 }),
+    }
     const pool = new ConnectionPool(readable, this.#services.limits)
     this.#stores.set(address.id, { store, pool })
     return pool

@@ -11,7 +11,7 @@ import type { ReaderSetup } from './reader-threads.ts'
 import { ReaderMemory } from './reader-memory.ts'
 
 const setup = workerData as ReaderSetup
-const { reader, limits, signals } = setup
+const { reader, limits, signals, versions } = setup
 assert(parentPort, 'this runs in a thread')
 startBufferCollector(systemClock)
 
@@ -29,4 +29,5 @@ new ReaderService({
   limits,
   reader,
   signals,
+  versions,
 })

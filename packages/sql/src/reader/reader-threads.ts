@@ -29,6 +29,8 @@ export interface ReaderSetup {
   readonly limits: NodeLimits
   /** The buffer of the `ThreadSignals` of the node. */
   readonly signals: SharedArrayBuffer
+  /** The memory of the `VersionHistory` of the SQL worker. */
+  readonly versions: SharedArrayBuffer
   /** The buffer of the `ReaderMemory` of all threads. */
   readonly memory: SharedArrayBuffer
   readonly functions?: FunctionModule | undefined
@@ -196,6 +198,7 @@ export class ReaderThreads {
       reader,
       limits: this.#services.limits,
       signals: signals.buffer,
+      versions: this.#services.versions.memory,
       memory: this.#memory.buffer,
     })
     const thread = new ReaderThread(this.#services, reader, started)

@@ -3,6 +3,7 @@ import type {
   Connection,
   ConnectOptions,
   PageStore,
+  StoreAddress,
   StoreInfo,
 } from '@quorumlite/sqlite'
 import type { Timer } from '@quorumlite/runtime'
@@ -11,6 +12,7 @@ import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
 import type { SendReaderReport } from '../protocol/messages.ts'
 import type { TransactionTime } from '../protocol/request-messages.ts'
 
@@ -21,6 +23,7 @@ export interface ReadServices {
   readonly limits: NodeLimits
   readonly snapshots: SnapshotRegistry
   readonly transactions: OpenTransactions
+  readonly versions: VersionHistory
   readonly report: SendReaderReport
   /** For the next statements of a reader thread. The SQL worker keeps its own limit. */
   readonly setTimeLimit?: (limit: TimeLimit) => void
@@ -28,6 +31,9 @@ export interface ReadServices {
 
 /** The part of a page store that reads use. The store may belong to another thread. */
 export interface ReadableStore extends AttachableStore {
+  readonly address: StoreAddress
+  /** For a store of another thread: the version that the last read has pinned. */
+  readonly committedVersion: number
   connect(options: ConnectOptions): Connection
   info(): Pick<StoreInfo, 'heldPages'>
 }

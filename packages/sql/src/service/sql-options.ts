@@ -3,6 +3,7 @@ import type { Clock, Port } from '@quorumlite/runtime'
 import type { Failure, NodeLimits } from '@quorumlite/wire'
 import type { StoreListener } from '../databases/page-addresses.ts'
 import type { FunctionModule } from '../execution/function-module.ts'
+import type { VersionHistory } from '../execution/version-history.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderThreadsOptions } from '../reader/reader-threads.ts'
 import type { WriteThreadsOptions } from '../writer/write-threads.ts'
@@ -23,6 +24,8 @@ export interface SqlServiceOptions {
   readonly port: Port<SqlReport, SqlCommand>
   /** The service closes it. */
   readonly engine: Engine
+  /** Given if `storeListener` shares it with another thread. */
+  readonly versions?: VersionHistory
   readonly clock: Clock
   readonly limits: NodeLimits
   /** False: each commit is published before the next request runs. Slow; a reference for tests. */

@@ -25,6 +25,7 @@ import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limits.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
 import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
+import { VersionHistory } from '../execution/version-history.ts'
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
 import type { RequestCommand } from '../protocol/request-messages.ts'
@@ -74,7 +75,7 @@ export class SqlService {
 
   constructor(options: SqlServiceOptions) {
     const { port, engine, clock, limits, pipeline = true, readerThreads, storeListener } = options
-    const { steps } = options
+    const { steps, versions = new VersionHistory() } = options
     const scheduler = new Scheduler(
       clock,
       limits.sliceMs,
@@ -100,9 +101,10 @@ export class SqlService {
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
 
-    this.#addresses = new PageAddresses(engine, report, storeListener)
+    this.#addresses = new PageAddresses(engine, versions, report, storeListener)
     const databases: Databases = new Databases({
       sizeLimits,
+      versions,
       addresses: this.#addresses,
       connectedMax: limits.connectedDatabasesMax,
       isMemoryLow: () => heapCapacity(engine).isLow,
@@ -118,7 +120,7 @@ export class SqlService {
     this.#snapshots = snapshots
     const transactions = new OpenTransactions(report)
     this.#transactions = transactions
-    const readServices = { scheduler, running, limits, snapshots, transactions, report }
+    const readServices = { scheduler, running, limits, snapshots, transactions, versions, report }
     const threads =
       readerThreads && engine.sharing
         ? new ReaderThreads(engine, readServices, readerThreads)
@@ -319,15 +321,15 @@ export class SqlService {
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)
       case 'publishCommit':
-        return databases.get(command.database).writer.publish(command.speculation)
+        return databases.beginChange(command.database).writer.publish(command.speculation)
       case 'applyCommit':
-        databases.get(command.database).writer.apply(command.pages)
+        databases.beginChange(command.database).writer.apply(command.pages)
         return freeBuffer(command.pages)
       case 'stageFragment':
         databases.get(command.database).writer.stageFragment(command.pages, command.first)
         return freeBuffer(command.pages)
       case 'applyStagedCommit':
-        return databases.get(command.database).writer.applyStaged(command.header)
+        return databases.beginChange(command.database).writer.applyStaged(command.header)
       case 'discardStagedCommit':
         return databases.get(command.database).writer.discardStaged()
       case 'encodeFragment':
@@ -341,7 +343,10 @@ export class SqlService {
         )
       case 'allowDrafts':
         return void (this.#leadership.allowsDrafts = true)
+      case 'beginEntry':
+        return databases.beginEntry(command.index)
       case 'markApplied':
+        databases.markApplied(command.index)
         this.#addresses.endReplay()
         return this.#report({ kind: 'applied', index: command.index })
       case 'ping':

@@ -9,6 +9,7 @@ import type { Clock, Random, Port, PortDelay } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
 import { toNodeFailure } from '../execution/errors.ts'
+import { VersionHistory } from '../execution/version-history.ts'
 import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { AttachedReader } from '../reader/open-reader.ts'
@@ -105,9 +106,11 @@ export class SqlSupervisor {
     engine.defineFunctions(this.#options.functions ?? [])
     engine.setPageSource(this.#options.pageSource)
     engine.setMemoryLimit(memoryBytesMax)
+    const versions = new VersionHistory()
     return new SqlService({
       port: this.#port,
       engine,
+      versions,
       clock,
       pipeline,
       limits,
@@ -115,7 +118,7 @@ export class SqlSupervisor {
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       startWriteThread: (setup) => this.#startWriteThread(engine, setup),
       storeListener: this.#hostPort
-        ? connectHostThread(this.#hostPort, engine, (database) =>
+        ? connectHostThread(this.#hostPort, engine, versions, (database) =>
             this.#service.loadDatabase(database),
           )
         : storeListener,

@@ -25,6 +25,28 @@ export function checkJournals(
   })
 }
 
+/** A query has found so many rows in the journal, and its result has this log index. */
+export interface JournalAtIndex {
+  readonly length: number
+  readonly index: number
+}
+
+/** A result has exactly the commits up to its position. `indexes` has that of each write in the final journal, where it is known. */
+export function checkPositions(
+  reads: readonly JournalAtIndex[],
+  indexes: readonly (number | undefined)[],
+): Violations {
+  return reads.flatMap(({ length, index }) => {
+    const isWrong = (at: number | undefined, i: number): boolean =>
+      at !== undefined && at <= index !== i < length
+    const wrong = indexes.findIndex(isWrong)
+    if (wrong < 0) return []
+    return [
+      `a result at index ${index} ${wrong < length ? 'has' : 'lacks'} the commit at index ${indexes[wrong]}`,
+    ]
+  })
+}
+
 /**
  * What a transaction read of a list has to be a prefix of the final list, followed by the transaction's own appends. `committed` has
  * the steps of all committed transactions, in commit order.

@@ -9,7 +9,7 @@ import { checkRegisters, type RegisterOperation } from '../../../checkers/regist
 import { type Addition, checkSet } from '../../../checkers/set.ts'
 import type { History, Write } from '../workload/history.ts'
 import { ACCOUNTS, BALANCE, dumpOf, formatRows, LEDGER, TABLES } from '../workload/schema.ts'
-import { checkJournals, checkTransactionReads } from './committed-reads.ts'
+import { checkJournals, checkPositions, checkTransactionReads } from './committed-reads.ts'
 import { checkClaims, type Claim } from './slot-claims.ts'
 import { runModel } from './sqlite-model.ts'
 
@@ -43,6 +43,10 @@ export async function checkFinalState(history: History, final: FinalState): Prom
   violations.push(
     ...checkHistory(history, final),
     ...checkJournals(history.journals, final.journal),
+    ...checkPositions(
+      history.journalEnds,
+      final.journal.map((number) => byNumber.get(number)?.index),
+    ),
     ...checkTransactionReads(
       history.writes.flatMap((write) => toLists(write, committed)).map(({ steps }) => steps),
       final.journal.flatMap((number) => byNumber.get(number)?.steps ?? []).map((step) => [step]),

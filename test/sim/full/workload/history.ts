@@ -6,7 +6,7 @@ import type { CounterRead } from '../../../checkers/counter.ts'
 import type { ListStep, ListTransaction } from '../../../checkers/list-append.ts'
 import type { RegisterAction, RegisterOperation } from '../../../checkers/register.ts'
 import type { SetRead } from '../../../checkers/set.ts'
-import type { JournalPart } from '../checks/committed-reads.ts'
+import type { JournalAtIndex, JournalPart } from '../checks/committed-reads.ts'
 import type { Refusal } from '../checks/slot-claims.ts'
 import type { CopyRead } from './database-copy.ts'
 
@@ -24,6 +24,8 @@ export interface Write {
   readonly call: number
   return: number
   outcome: 'executed' | 'not executed' | 'unknown'
+  /** The log index of its commit, if its client has learned that. */
+  index?: number
   /** Its statements that change data, in order. */
   statements: Sql[]
   /** It is a concurrent transaction that the cluster has ended: its reads count only if it is committed. */
@@ -46,6 +48,8 @@ export class History {
   readonly sessionReads: SetRead[][] = []
   /** Journal rows that any read returned, also stale reads and transactions that were rolled back. */
   readonly journals: JournalPart[] = []
+  /** The end of the journal as queries have seen it, with the positions of their results. */
+  readonly journalEnds: JournalAtIndex[] = []
   readonly refusals: Refusal[] = []
   readonly copies: CopyRead[] = []
   readonly longReads: CopyRead[] = []

@@ -1,4 +1,4 @@
-import type { Database, QueryOptions, Row } from '@quorumlite/client'
+import type { Database, QueryOptions, Rows } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /** As `query`; undefined if a read that may be stale sees a state from before the schema was created. */
@@ -6,7 +6,7 @@ export async function queryPossiblyStale(
   database: Database,
   sql: string,
   options: QueryOptions,
-): Promise<readonly Row[] | undefined> {
+): Promise<Rows | undefined> {
   try {
     return await database.query(sql, [], options)
   } catch (error) {

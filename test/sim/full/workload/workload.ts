@@ -5,7 +5,7 @@ import {
   type Client,
   type Database,
   type QueryOptions,
-  type Row,
+  type Rows,
   type Transaction,
   OutcomeUnknownError,
 } from '@quorumlite/client'
@@ -351,8 +351,13 @@ export class Workload {
     const where = node === undefined ? this.#readOptions() : { readFrom: node, timeoutMs: READ_MS }
     return this.#read('stale read', async () => {
       const options = { ...where, consistency: 'stale' } as const
-      const tail = await readTail(async (sql) => (await this.#query(database, sql, options)) ?? [])
+      let rows: Rows | undefined
+      const tail = await readTail(
+        async (sql) => (rows = await this.#query(database, sql, options)) ?? [],
+      )
       this.history.journals.push(tail)
+      const length = tail.from - 1 + tail.numbers.length
+      if (rows) this.history.journalEnds.push({ length, index: rows.position.index })
     })
   }
 
@@ -371,14 +376,11 @@ export class Workload {
     const rows = await this.#query(database, sql, { ...this.#readOptions(), consistency })
     const journal = (rows ?? []).map((row) => Number(row['number']))
     this.history.journals.push({ from: 1, numbers: journal })
+    if (rows) this.history.journalEnds.push({ length: journal.length, index: rows.position.index })
     return journal
   }
 
-  async #query(
-    database: Database,
-    sql: string,
-    options: QueryOptions,
-  ): Promise<readonly Row[] | undefined> {
+  async #query(database: Database, sql: string, options: QueryOptions): Promise<Rows | undefined> {
     const rows = await queryPossiblyStale(database, sql, options)
     if (!rows) this.#options.coverage.count('read before the schema')
     return rows
@@ -403,6 +405,7 @@ export class Workload {
   async #batch(database: Database, write: Write, ...more: Sql[]): Promise<number> {
     write.statements = [{ sql: JOURNAL, params: [write.number] }, ...more]
     const results = await database.batch(write.statements)
+    write.index = results[0]!.position.index
     return results.at(-1)!.changes
   }
 

@@ -176,6 +176,8 @@ function onFailure(cause: unknown): never {
 function fakeWorker(): Port<SqlCommand, SqlReport> {
   return {
     post: (command) => {
+      // It changes no database. The tests of log positions cover it.
+      if (command.kind === 'beginEntry') return
       if (!('requestId' in command)) return void sent.push({ ...command })
       const { requestId } = command
       const answer = (message: object): void => report({ requestId, ...message })

@@ -8,7 +8,7 @@ import {
   type PageStore,
 } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
-import type { AddressCommand, AddressReport } from '@quorumlite/sql'
+import { type AddressCommand, type AddressReport, VersionHistory } from '@quorumlite/sql'
 // Internal to their packages: users call open() or openNode().
 import {
   InlineDatabases,
@@ -91,7 +91,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
   const port = createThreadPort<AddressReport, AddressCommand>(port1, systemClock)
   const pages = new Pages(
     engine,
-    connectHostThread(port, engine, () => undefined),
+    connectHostThread(port, engine, new VersionHistory(), () => undefined),
   )
   const databases = await openSharedMemoryDatabases(
     port2,

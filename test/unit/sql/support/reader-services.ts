@@ -29,11 +29,11 @@ export class Readers {
   }
 
   start(setup: ReaderSetup): StartedReader {
-    const { limits, reader, signals } = setup
+    const { limits, reader, signals, versions } = setup
     const [port, its] = createDelayedPorts<ReaderCommand, ReaderReport>(this.#clock, () => 1)
     const engine = this.#engines.shift()
     if (!engine) throw new Error('no more readers were prepared')
-    new ReaderService({ port: its, engine, clock: this.#clock, limits, reader, signals })
+    new ReaderService({ port: its, engine, clock: this.#clock, limits, reader, signals, versions })
     const ended = new Promise<Error>((resolve) => {
       this.kills.push(() => resolve(new Error('killed by the test')))
     })

@@ -27,6 +27,8 @@ interface PostedChanges {
 const AHEAD_BYTES_MAX = 64 * 1024 * 1024
 /** In the header of an encoded commit: see wasm/include/quorumlite.h. */
 const RECORD_COUNT_AT = 8
+/** Besides commits, these give a database new content. */
+const VISIBLE_KINDS: ReadonlySet<ApplyResult['kind']> = new Set(['created', 'copied', 'adopted'])
 
 /**
  * Brings page changes of applied entries to the SQL worker, in log order. If more than
@@ -85,6 +87,13 @@ export class ApplyQueue {
   /** A snapshot has replaced the databases. */
   reset(): void {
     this.#staging.reset()
+  }
+
+  /** Called before the change of an entry is sent, so that reads can name the log index of their snapshots. */
+  beginEntry(index: number, result: ApplyResult): void {
+    const isVisible =
+      result.kind === 'committed' ? result.pages !== undefined : VISIBLE_KINDS.has(result.kind)
+    if (isVisible) this.#sql.send({ kind: 'beginEntry', index })
   }
 
   push(change: DatabaseChange): void {

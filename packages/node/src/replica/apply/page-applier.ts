@@ -24,8 +24,9 @@ export class PageApplier {
   /** Called for every applied entry, in log order. Completes the proposal if this node made it. */
   apply(entry: Entry, result: ApplyResult): void {
     const own = this.#options.proposals.take(entry)
-    this.#applyPages(result, own?.execution)
     const { state, queue } = this.#options
+    queue.beginEntry(entry.index, result)
+    this.#applyPages(result, own?.execution)
     for (const database of state.databases.takeEndedDrafts())
       queue.push({ kind: 'dropped', database })
     own?.onApplied(entry, result)

@@ -91,6 +91,7 @@ export class DatabaseRebuild {
       // The Raft node has applied the configuration changes already.
       const result = replayed.apply(entry, () => confState)
       queue.discardFragments(replayed.fragments.takeDiscarded())
+      queue.beginEntry(entry.index, result)
       if (isDatabaseChange(result)) queue.replay(result)
       for (const database of replayed.databases.takeEndedDrafts())
         queue.replay({ kind: 'dropped', database })

@@ -1,0 +1,41 @@
+import type { Connection } from '@quorumlite/sqlite'
+import type { VersionHistory } from '../execution/version-history.ts'
+import type { ConnectionSource } from './connection-pool.ts'
+
+/** A connection in a read transaction. */
+export interface BegunSnapshot {
+  readonly connection: Connection
+  /** The snapshot has exactly the commits up to this log index. */
+  readonly index: number
+}
+
+/**
+ * Pins the committed version before a read begins: its first rows may take so long that `versions`
+ * no longer has that moment. The caller releases the connection. Throws errors that
+ * `toStatementFailure` converts.
+ */
+export function beginSnapshot(
+  versions: VersionHistory,
+  pool: ConnectionSource,
+  options?: { fresh?: boolean },
+): BegunSnapshot {
+  for (;;) {
+    const mark = versions.mark()
+    const connection = pool.acquire(options)
+    try {
+      connection.begin('deferred')
+      // A deferred transaction opens its snapshot with its first read.
+      connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+      const seen = pool.stores.map((store) => ({
+        id: store.address.id,
+        version: store.committedVersion,
+      }))
+      const index = versions.indexOf(mark, seen)
+      if (index !== undefined) return { connection, index }
+    } catch (error) {
+      pool.release(connection)
+      throw error
+    }
+    pool.release(connection)
+  }
+}
