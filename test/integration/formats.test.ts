@@ -91,7 +91,7 @@ function expectNamed(
 const refusalsOfRows = (change: (rows: Rows) => Promise<void>): ReturnType<typeof refusalsOf> =>
   refusalsOf((copy) => withRows(copy, change))
 
-const OLDER_AND_NEWER = [1, 6]
+const OLDER_AND_NEWER = [1, 7]
 
 describe.each(OLDER_AND_NEWER)('format %i', (format) => {
   test.each(Object.keys(KINDS) as Kind[])('of a %s', async (kind) => {
@@ -111,7 +111,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       const row = (await rows.get(key))!
       const view = new DataView(row.buffer, row.byteOffset)
       const at = 56 + view.getUint32(48, true) + view.getUint32(52, true)
-      expect([row[at], row[at + 1]]).toEqual([0x08, 5])
+      expect([row[at], row[at + 1]]).toEqual([0x08, 6])
       row[at + 1] = format
       await rows.put(key, seal(key, row))
     })

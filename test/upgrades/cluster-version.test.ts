@@ -51,7 +51,7 @@ test('the version rises only while all members are connected and accept it, and 
   await expectHeldBy(3, 'its limit clusterVersionMax is 1')
 
   await restart(3, FREE)
-  await wait({ cluster }, 2 * LONG_MS)
+  await wait({ cluster }, (CLUSTER_VERSION - 1) * LONG_MS)
   expect(versions()).toEqual(Array(4).fill(CLUSTER_VERSION))
   expect(cluster.events.filter(({ event }) => event.kind === 'clusterVersionRaised')).toHaveLength(
     CLUSTER_VERSION - 1,
