@@ -19,6 +19,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'replica/wiring',
     'replica/reporting',
     'replica',
+    'replica/purge',
     'replica/feed',
     'replica/snapshot',
     'replica/integrity',

@@ -83,6 +83,7 @@ export async function run(example: Example, cwd: string, address: string): Promi
   const { outputText } = ts.transpileModule(source, {
     compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },
   })
+  mkdirSync(DIRECTORY, { recursive: true })
   const file = fileOf(example, '.mjs')
   writeFileSync(file, outputText)
   const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd })

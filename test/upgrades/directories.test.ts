@@ -5,11 +5,13 @@ import { dirname, join } from 'node:path'
 import { brotliDecompressSync, crc32 } from 'node:zlib'
 import type { DatabaseInfo, WriteHandle } from '@quorumlite/client'
 import { verifyDirectory } from '@quorumlite/node'
+import { openStorage } from '@quorumlite/storage'
 import { CLUSTER_VERSION } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
 import { changes, open, recover } from 'quorumlite'
 import { expect, test, vi } from 'vitest'
 import { read } from '../architecture/sources.ts'
+import { findInFiles } from '../support/find-markers.ts'
 import { type Rows, Scratch, withRows } from '../support/node-directory.ts'
 
 interface RecordedDirectory {
@@ -74,6 +76,22 @@ test('verify, and recover without a confirmation, do not convert a directory of 
   })
   expect((await recover([scratch.path], { confirm: () => false })).recovered).toBeUndefined()
   expect(await readStorage(scratch.path)).toEqual(before)
+})
+
+test('a purge erases the rows in which release 0.2 had the pages', async () => {
+  await using scratch = await Scratch.create('upgrades')
+  unpack(2, scratch.path)
+  const location = join(scratch.path, 'storage')
+  const findInRows = (): string[] =>
+    findInFiles(location, ['in the checkpoint']).filter((name) => dirname(name) === '.')
+  expect(findInRows()).not.toEqual([])
+  {
+    await using storage = await openStorage({ location })
+    await storage.convert()
+    for await (const _ of storage.group(1).beginPurge().eraseGarbage());
+    expect(findInRows()).toEqual([])
+  }
+  expect((await verifyDirectory(scratch.path)).findings).toEqual([])
 })
 
 test('a conversion that fills the disk changes no row and leaves no blocks', async () => {

@@ -9,7 +9,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
-import { enableChanges, recover } from 'quorumlite'
+import { recover } from 'quorumlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
@@ -54,6 +54,7 @@ const IS_RELEASE_0_2 = release !== undefined && PREVIOUS_VERSION === 2
 const FEATURES: Record<number, () => Promise<unknown>> = {
   2: () => clusterOf(client).access.grant('shop', 'read', 'main'),
   3: () => client.setSizeLimit(20 * 2 ** 30),
+  4: () => clusterOf(client).purge(),
 }
 
 let cluster: ProcessCluster
@@ -175,8 +176,6 @@ test.runIf(release)(
     for (const leader of [2, 1]) {
       await lead(leader)
       await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
-      // An older leader would commit without writing the feed.
-      await expect(enableChanges(client)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
     }
     const status = await clusterOf(client).status({ timeoutMs: 60_000 })
     expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)

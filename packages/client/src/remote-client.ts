@@ -196,6 +196,15 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#askNode(nodeId, options, (node, deadline) => node.request(body, answer, deadline))
   }
 
+  async requestLeader<Kind extends keyof ClientResponseBodies>(
+    body: ClientRequestBody,
+    answer: Kind,
+    options: OperationOptions,
+  ): Promise<ClientResponseBodies[Kind]> {
+    using deadline = this.createDeadline(options)
+    return await this.#options.router.requestLeader(body, answer, deadline)
+  }
+
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
     const { router } = this.#options
     using deadline = this.createDeadline(options, false)
@@ -341,8 +350,10 @@ export async function administer(
   await client.administer(request, options)
 }
 
-/** Requests to one given node. For @quorumlite/cluster. */
-export function nodeRequestsOf(client: Client): Pick<RemoteClient, 'requestNode'> {
+/** Requests to one given node, or to the leader. For @quorumlite/cluster. */
+export function nodeRequestsOf(
+  client: Client,
+): Pick<RemoteClient, 'requestNode' | 'requestLeader'> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   return client
 }

@@ -11,6 +11,7 @@ import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
 import { cancelActivity, type ClusterActivity, collectActivity } from './activity.ts'
 import { learnMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
+import { type MemberPurge, purgeCluster, type PurgeOptions } from './purge.ts'
 import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
@@ -143,6 +144,25 @@ export interface Cluster {
    */
   setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void>
 
+  /**
+   * Erases from the files of every member the databases that were dropped before the call, and all
+   * former versions of pages. Deleted rows need a VACUUM first: see docs/erase-data.md. Resolves with
+   * the members when each has checked that its old files are gone. Writes continue meanwhile. It needs
+   * the role `admin` for all databases.
+   *
+   * Each member rewrites its data once, and deletes its log: a stream of commits that lags by more
+   * than two seconds fails with POSITION_TOO_OLD. A spare with old data first gets the present state.
+   *
+   * @throws PurgeError PURGE_INCOMPLETE, with the members that have not purged and their reasons,
+   *   if one has failed, has been unreachable for ten seconds, or has not finished in time;
+   *   QuorumliteError UPGRADE_REQUIRED below cluster version 4, PERMISSION_DENIED, ABORTED, and the
+   *   errors of a cluster without a leader. It is safe to call it again after any of them.
+   * @example
+   * await client.dropDatabase('customer-17')
+   * await cluster.purge()
+   */
+  purge(options?: PurgeOptions): Promise<readonly MemberPurge[]>
+
   /** Resolves with the node id of the leader, when there is one. */
   waitForLeader(options?: OperationOptions): Promise<number>
 }
@@ -252,6 +272,10 @@ class ClientCluster implements Cluster {
 
   setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void> {
     return this.#client.setSizeLimit(bytes, options)
+  }
+
+  purge(options: PurgeOptions = {}): Promise<readonly MemberPurge[]> {
+    return purgeCluster(this.#client, options)
   }
 
   waitForLeader(options?: OperationOptions): Promise<number> {

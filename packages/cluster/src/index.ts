@@ -19,6 +19,7 @@ export {
   type StatusOptions,
 } from './cluster.ts'
 export type { FaultTolerance } from './fault-tolerance.ts'
+export { type MemberPurge, PurgeError, type PurgeOptions } from './purge.ts'
 export type { RolePolicy } from './role-policy.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
 export type { MemberMetrics } from './metrics.ts'

@@ -26,6 +26,7 @@ export {
   enableChanges,
   type EnableChangesOptions,
 } from './capture/capture-settings.ts'
+export { trimChanges, type TrimChangesOptions } from './trim-changes.ts'
 export { applyChangeset, type ChangesetTarget } from './changeset/apply-changeset.ts'
 export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
 export type {

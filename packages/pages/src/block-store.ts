@@ -140,9 +140,17 @@ export class BlockStore {
 
   /** Resolves when the blocks are durable. Undefined deletes a block. Writes run one at a time, and are never retried. */
   write(blocks: ReadonlyMap<number, Uint8Array | undefined>): Promise<void> {
-    const written = this.#lastWrite.then(() => this.#write(blocks))
-    this.#lastWrite = written.catch(() => undefined)
-    return written
+    return this.#inTurn(() => this.#write(blocks))
+  }
+
+  /** Writes these keys of LevelDB again as they are: with their values, or as deleted. No other write comes in between. */
+  touch(keys: readonly Uint8Array[]): Promise<void> {
+    const blocks = keys.map(blockOf)
+    return this.#inTurn(async () => {
+      // `read` would take a corrupt block for a missing one.
+      const values = await this.#level.getMany(blocks.map(keyOf))
+      await this.#write(new Map(blocks.map((block, i) => [block, values[i]])))
+    })
   }
 
   /** Returns the disk space of deleted blocks in this range. */
@@ -154,6 +162,12 @@ export class BlockStore {
   async close(): Promise<void> {
     this.#refusal ??= new QuorumliteError('CLOSED', 'the storage is closed')
     await this.#lastWrite
+  }
+
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    const written = this.#lastWrite.then(write)
+    this.#lastWrite = written.catch(() => undefined)
+    return written
   }
 
   async #write(blocks: ReadonlyMap<number, Uint8Array | undefined>): Promise<void> {

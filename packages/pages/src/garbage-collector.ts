@@ -37,10 +37,18 @@ const MARKED_PER_STEP = 2
 /** 32 MiB. */
 const SWEPT_PER_STEP = 64
 
+/** A pass of `GarbageCollector.restart`. */
+export interface FullPass {
+  /** `damaged`: a damaged block or table has kept it from finding all garbage. */
+  state: 'running' | 'complete' | 'damaged'
+}
+
 export class GarbageCollector {
   readonly #blocks: BlockStore
   #census: Census | undefined
-  #pass: AsyncGenerator<void> | undefined
+  /** Returns whether it has examined all blocks. */
+  #pass: AsyncGenerator<void, boolean> | undefined
+  #fullPass: FullPass | undefined
   #isRequested = false
   #checkedReleases = -1
 
@@ -68,6 +76,13 @@ export class GarbageCollector {
     this.#isRequested = true
   }
 
+  /** Replaces the running pass by one that deletes all that is garbage now. Must not be called during a step. */
+  restart(): FullPass {
+    this.#pass = undefined
+    this.request()
+    return (this.#fullPass ??= { state: 'running' })
+  }
+
   /** Does a bounded part of a pass, if one is running or due. The caller sets the pace. One call runs at a time. */
   async step(): Promise<void> {
     this.#census ??= decodeCensus((await this.#blocks.read([CENSUS_BLOCK]))[0])
@@ -80,7 +95,10 @@ export class GarbageCollector {
       this.#pass = this.#run(live, this.#isRequested ? 0 : SWEPT_RATIO_MIN)
       this.#isRequested = false
     }
-    if ((await this.#pass.next()).done) this.#pass = undefined
+    const next = await this.#pass.next()
+    if (!next.done) return
+    if (this.#fullPass) this.#fullPass.state = next.value ? 'complete' : 'damaged'
+    this.#pass = this.#fullPass = undefined
   }
 
   #isDue(live: LiveBlocks, last: Census): boolean {
@@ -92,14 +110,15 @@ export class GarbageCollector {
     return written + dropped >= Math.max(blocksMin, last.liveBlocks * GARBAGE_RATIO)
   }
 
-  async *#run(live: LiveBlocks, ratioMin: number): AsyncGenerator<void> {
+  async *#run(live: LiveBlocks, ratioMin: number): AsyncGenerator<void, boolean> {
     const marks = new BlockSet()
     // The blocks below a damaged map block are unknown, and would count as garbage.
     const isComplete = yield* this.#mark(live, marks)
-    if (isComplete) yield* this.#sweep(live, marks, ratioMin)
+    const isSwept = isComplete && (yield* this.#sweep(live, marks, ratioMin))
     const referencedPages = countReferencedPages(live)
     this.#census = { below: live.below, liveBlocks: marks.size, referencedPages }
     if (isComplete) await this.#blocks.write(new Map([[CENSUS_BLOCK, encodeCensus(this.#census)]]))
+    return isSwept
   }
 
   /** Returns false if a map block is damaged. */
@@ -122,7 +141,13 @@ export class GarbageCollector {
     return true
   }
 
-  async *#sweep({ below }: LiveBlocks, marks: BlockSet, ratioMin: number): AsyncGenerator<void> {
+  /** Returns false if it has skipped a damaged table. */
+  async *#sweep(
+    { below }: LiveBlocks,
+    marks: BlockSet,
+    ratioMin: number,
+  ): AsyncGenerator<void, boolean> {
+    let isComplete = true
     const blocks = this.#blocks
     const limit = SWEPT_PER_STEP * blocks.fanOut
     for (let from = CENSUS_BLOCK + 1; from < below;) {
@@ -135,8 +160,10 @@ export class GarbageCollector {
       }
       // A damaged table is skipped: otherwise all later blocks would stay forever. Its keys may be wrong.
       from = found ? Math.max(from, found.at(-1)!) + 1 : from + limit
+      if (!found) isComplete = false
       yield
     }
+    return isComplete
   }
 }
 

@@ -112,6 +112,9 @@ export {
   type ClusterStatus,
   type FaultTolerance,
   type RolePolicy,
+  type MemberPurge,
+  type PurgeOptions,
+  PurgeError,
   openCluster,
 } from '@quorumlite/cluster'
 export type {
@@ -146,6 +149,8 @@ export {
   type ChangeSettings,
   changeSettings,
   disableChanges,
+  trimChanges,
+  type TrimChangesOptions,
   enableChanges,
   type EnableChangesOptions,
 } from '@quorumlite/feed'

@@ -5,9 +5,7 @@ import assert from 'node:assert/strict'
 
 import {
   type BlockSet,
-  type BlockStore,
   decodeRoot,
-  type GarbageCollector,
   type Roots,
   RootWriter,
   type StoredPage,
@@ -22,12 +20,10 @@ import {
   SnapshotTemporarilyUnavailableError,
 } from '@quorumlite/raft'
 
-import type { BackgroundTasks } from './background-tasks.ts'
 import { inspectPages, pinCheckpoint, readPages } from './checkpoint-pages.ts'
 import { checkpointSuperseded } from './errors.ts'
 import type { RecoveredGroup } from './group-recovery.ts'
 import { GroupWriter } from './group-writer.ts'
-import type { Journal } from './journal/journal.ts'
 import { GroupLog } from './log/group-log.ts'
 import { appendToJournal, assertAppend } from './log/log-append.ts'
 import { LogIndex } from './log/log-index.ts'
@@ -36,6 +32,7 @@ import type { RowStore } from './rows/row-store.ts'
 import type { SuperblockChange } from './rows/superblock.ts'
 import type { PagePosition } from './snapshots/staged-ranges.ts'
 import { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
+import { LevelStoragePurge, type PurgedParts } from './storage-purge.ts'
 import type {
   AppendWrite,
   Checkpoint,
@@ -44,6 +41,7 @@ import type {
   InspectedPages,
   PinnedCheckpoint,
   SnapshotStaging,
+  StoragePurge,
 } from './storage.ts'
 import type { WriteSequencer } from './write-sequencer.ts'
 
@@ -56,15 +54,11 @@ const NO_CONF_STATE: ConfState = {
 }
 
 /** The parts of a node's storage that all groups use. */
-export interface SharedStorage {
+export interface SharedStorage extends PurgedParts {
   readonly level: RowStore
   readonly sequencer: WriteSequencer
-  readonly journal: Journal
-  readonly blocks: BlockStore
-  readonly collector: GarbageCollector
   /** False while the directory has the format of release 0.2. */
   readonly isConverted: () => boolean
-  readonly tasks: BackgroundTasks
   readonly logCacheBytes: number
 }
 
@@ -293,6 +287,10 @@ export class LevelGroupStorage implements GroupStorage {
 
   requestCollection(): void {
     this.#shared.collector.request()
+  }
+
+  beginPurge(): StoragePurge {
+    return new LevelStoragePurge(this.#shared, this.writer, this.#installs)
   }
 
   beginInstall(options: { readonly merge?: boolean } = {}): Promise<SnapshotStaging> {

@@ -12,6 +12,7 @@ export type {
   Rival,
   SnapshotStaging,
   StorageLevel,
+  StoragePurge,
 } from './storage.ts'
 export type { DiskQueue } from './disk-queue.ts'
 export type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'

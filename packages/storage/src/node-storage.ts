@@ -38,16 +38,26 @@ export interface BlockLocation {
   onClosed(isInUse: boolean): Promise<void>
 }
 
+/** The directories of a storage on disk. */
+export interface StorageDirectories {
+  list(part: 'rows' | 'blocks'): Promise<string[]>
+  syncAll(): Promise<void>
+}
+
 export interface StorageParts {
   readonly level: StorageLevel
   readonly blocks: BlockLocation
   readonly files: JournalFiles
+  /** Absent if the databases were given. */
+  readonly directories?: StorageDirectories
 }
 
 /** What has to exist before the storage does. */
 interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'blocks'> {
   readonly disk: DiskQueue
   readonly files: JournalFiles
+  readonly blockRows: RowStore
+  readonly directories: StorageDirectories | undefined
   readonly closeBlocks: (isInUse: boolean) => Promise<void>
 }
 
@@ -62,7 +72,7 @@ export class LevelNodeStorage implements NodeStorage {
   #closing: Promise<void> | undefined
 
   private constructor(
-    { disk, level, sequencer, blocks, files, closeBlocks }: OpenedParts,
+    { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }: OpenedParts,
     { owner, journal: recovered, groups }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
@@ -77,6 +87,8 @@ export class LevelNodeStorage implements NodeStorage {
       segmentBytes,
       saveRange,
     })
+    const list = async (part: 'rows' | 'blocks'): Promise<string[]> =>
+      directories ? disk.run('read', () => directories.list(part)) : []
     this.disk = disk
     this.#shared = {
       level,
@@ -87,6 +99,11 @@ export class LevelNodeStorage implements NodeStorage {
       isConverted: () => this.#owner.fanOut !== undefined,
       tasks: new BackgroundTasks(sequencer),
       logCacheBytes,
+      levels: [
+        { level: blockRows, touch: (keys) => blocks.touch(keys), listFiles: () => list('blocks') },
+        { level, touch: (keys) => this.#touchRows(keys), listFiles: () => list('rows') },
+      ],
+      syncDirectories: async () => directories && disk.run('write', () => directories.syncAll()),
     }
     this.#closeBlocks = closeBlocks
     this.#owner = owner
@@ -96,7 +113,7 @@ export class LevelNodeStorage implements NodeStorage {
 
   /** Throws STORAGE_DAMAGED; the caller then closes `parts.level`. */
   static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
-    const { files } = parts
+    const { files, directories } = parts
     const recovered = await recoverStorage(parts.level, files, options)
     const { lastWrite, owner, groups } = recovered
     const disk = new DiskQueue()
@@ -105,20 +122,18 @@ export class LevelNodeStorage implements NodeStorage {
     const blockLevel = await parts.blocks.open(lastWrite > 0 && owner.fanOut !== undefined)
     try {
       const rows = groups.flatMap(({ checkpoint, staging }) => [checkpoint, staging])
-      const blocks = await BlockStore.open(
-        toBlockLevel(queuedRowStore(blockLevel, disk), sequencer),
-        {
-          fanOut: owner.fanOut ?? options.fanOut,
-          nextBlock: Math.max(1, ...rows.map((row) => row?.nextBlock ?? 0)),
-          onWriteFailed: (cause) => sequencer.fail(cause),
-        },
-      )
+      const blockRows = toBlockLevel(queuedRowStore(blockLevel, disk), sequencer)
+      const blocks = await BlockStore.open(blockRows, {
+        fanOut: owner.fanOut ?? options.fanOut,
+        nextBlock: Math.max(1, ...rows.map((row) => row?.nextBlock ?? 0)),
+        onWriteFailed: (cause) => sequencer.fail(cause),
+      })
       const closeBlocks = async (isInUse: boolean): Promise<void> => {
         await blocks.close()
         await blockLevel.close()
         await parts.blocks.onClosed(isInUse)
       }
-      const opened = { disk, level, sequencer, blocks, files, closeBlocks }
+      const opened = { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }
       const storage = new LevelNodeStorage(opened, recovered, options)
       if (lastWrite === 0) await storage.#writeDirectory()
       return storage
@@ -244,7 +259,22 @@ export class LevelNodeStorage implements NodeStorage {
     await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
-  #writeDirectory(conversion?: Conversion): Promise<void> {
+  /** Writes these rows again as they are, or as deleted. They are read when no other write runs. */
+  #touchRows(keys: readonly Uint8Array[]): Promise<void> {
+    const others = keys.filter((key) => Buffer.compare(key, directoryKey()) !== 0)
+    return this.#writeDirectory({
+      putInto: (batch) => {
+        for (const key of others) {
+          const value = this.#shared.level.getSync(key, {})
+          if (value) batch.put(key, value)
+          else batch.del(key)
+        }
+      },
+    })
+  }
+
+  /** `more`: other rows of the same batch. */
+  #writeDirectory(more?: Partial<Conversion>): Promise<void> {
     const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
     return sequencer.write({
@@ -253,11 +283,11 @@ export class LevelNodeStorage implements NodeStorage {
       fill: (batch) => {
         const row = { ...owner, journal: { ...journal.range, lastRecord: journal.lastRecord } }
         batch.put(directoryKey(), encodeDirectory(row, batch.number))
-        conversion?.putInto(batch)
+        more?.putInto?.(batch)
       },
       applied: () => {
         this.#owner = owner
-        conversion?.adopt()
+        more?.adopt?.()
       },
     })
   }

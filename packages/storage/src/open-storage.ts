@@ -14,7 +14,12 @@ import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { holdsLock } from './leveldb/own-lock.ts'
-import { type BlockLocation, LevelNodeStorage, type StorageParts } from './node-storage.ts'
+import {
+  type BlockLocation,
+  LevelNodeStorage,
+  type StorageDirectories,
+  type StorageParts,
+} from './node-storage.ts'
 import type {
   DirectoryOptions,
   LevelOptions,
@@ -149,7 +154,14 @@ async function openDirectory({
   level.on('open', () => openHere.add(path))
   level.on('closed', () => openHere.delete(path))
   const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)
-  return { level, blocks, files: journalDirectory(journal) }
+  const locations = { rows: location, blocks: blocksLocation(location), journal }
+  const directories: StorageDirectories = {
+    list: (part) => readdir(locations[part]),
+    syncAll: async () => {
+      for (const each of Object.values(locations)) await syncDirectory(each)
+    },
+  }
+  return { level, blocks, files: journalDirectory(journal), directories }
 }
 
 /**

@@ -237,6 +237,8 @@ export interface GroupStorage extends RaftStorage {
   collectGarbage(): Promise<boolean>
   /** Makes a collection due, for example after corrupt blocks were replaced. */
   requestCollection(): void
+  /** Begins to erase from the files all that neither the last checkpoint nor the log after it has. */
+  beginPurge(): StoragePurge
 
   /** The index after which the log, up to the record that contains `index`, has at most `bytesMax` bytes in whole records. */
   indexBeforeBytes(bytesMax: number, index: Index): Index
@@ -257,6 +259,20 @@ export interface GroupStorage extends RaftStorage {
    * there is none, or if it is older than the current state.
    */
   resumeInstall(): Promise<SnapshotStaging | undefined>
+}
+
+/** The steps that erase deleted data. The caller sets their pace, and may stop after any of them. One runs at a time. */
+export interface StoragePurge {
+  /** Resolves with whether appends go to a file that has never had older data. Otherwise, call it again after an append. */
+  renewJournal(): Promise<boolean>
+  /** Resolves with whether all older files of the journal are gone. The log in them has to be compacted first. */
+  removeOldJournal(): Promise<boolean>
+  /** Discards a suspended snapshot. Resolves with what keeps pages of earlier checkpoints on disk, if anything does. */
+  findUserOfOldPages(): Promise<'snapshot' | 'reader' | undefined>
+  /** Deletes unused blocks, and rewrites the files of blocks and rows. Yields after each bounded step. */
+  eraseGarbage(): AsyncGenerator<void>
+  /** Makes the deletions of files durable. */
+  finish(): Promise<void>
 }
 
 export interface PinnedCheckpoint extends Disposable {

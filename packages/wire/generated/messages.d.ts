@@ -374,6 +374,9 @@ export interface ClientRequestAlternatives {
   readonly activity: ActivityRequest
   readonly cancelActivity: CancelActivityRequest
   readonly tokenUses: TokenUsesRequest
+  readonly beginPurge: BeginPurgeRequest
+  readonly purge: PurgeRequest
+  readonly purgeNode: PurgeNodeRequest
 }
 
 export declare const ClientRequest: MessageCodec<ClientRequest>
@@ -397,6 +400,7 @@ export interface WriteRequestAlternatives {
   readonly changeAccess: AccessChange
   readonly configureChanges: ConfigureChangesRequest
   readonly storeCursor: StoreCursorRequest
+  readonly trimChanges: TrimChangesRequest
 }
 
 export declare const WriteRequest: MessageCodec<WriteRequest>
@@ -745,6 +749,50 @@ export interface TransferLeadershipRequest {
 
 export declare const TransferLeadershipRequest: MessageCodec<TransferLeadershipRequest>
 
+/**
+ * Has the leader append an EraseResults, and is answered with its position. From protocol 5 on, like
+ * the next two.
+ */
+export interface BeginPurgeRequest {}
+
+export declare const BeginPurgeRequest: MessageCodec<BeginPurgeRequest>
+
+/** One round of a purge: the leader sends a PurgeNodeRequest to each member, and reports their answers. */
+export interface PurgeRequest {
+  readonly position: LogPosition
+}
+
+export declare const PurgeRequest: MessageCodec<PurgeRequest>
+
+/**
+ * Has a node begin or continue to erase from its files what was deleted before this index. It is
+ * answered at once, with a report about that node.
+ */
+export interface PurgeNodeRequest {
+  readonly index: number
+}
+
+export declare const PurgeNodeRequest: MessageCodec<PurgeNodeRequest>
+
+export interface PurgeReport {
+  readonly members: readonly MemberPurge[]
+}
+
+export declare const PurgeReport: MessageCodec<PurgeReport>
+
+export interface MemberPurge {
+  readonly nodeId: number
+  readonly name: string
+  /** 'purged', 'working', 'unreachable' or 'failed'. */
+  readonly state: string
+  /** What it does or waits for, or what has failed. Empty if it has purged. */
+  readonly reason: string
+  /** It needs entries to finish, which a spare does not get otherwise. */
+  readonly needsLog: boolean
+}
+
+export declare const MemberPurge: MessageCodec<MemberPurge>
+
 export interface ClientResponse {
   /** The id of the request. */
   readonly id: number
@@ -778,6 +826,7 @@ export interface ClientResponseAlternatives {
   readonly cancelOutcome: CancelOutcome
   readonly tokenUses: TokenUses
   readonly importProgress: ImportProgress
+  readonly purgeReport: PurgeReport
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>
@@ -852,7 +901,7 @@ export interface RecordedResultAlternatives {
   readonly ok: BatchResult
   readonly failure: Failure
   readonly notExecuted: boolean
-  /** The write was committed. The name of the limit because of which its result is not stored. */
+  /** The write was committed. The name of the limit because of which its result is not stored, or `purge`. */
   readonly resultNotKept: string
 }
 
@@ -1256,6 +1305,19 @@ export interface ConfigureChangesRequest {
 }
 
 export declare const ConfigureChangesRequest: MessageCodec<ConfigureChangesRequest>
+
+/** Deletes the rows of the change feed up to one of them. From protocol 5 on. */
+export interface TrimChangesRequest {
+  readonly database: string
+  /** As in a cursor. All are 0 for the newest row. */
+  readonly history: number
+  readonly number: number
+  readonly tag: number
+  /** The cursor is inside that row, so the row stays. */
+  readonly keepsRow: boolean
+}
+
+export declare const TrimChangesRequest: MessageCodec<TrimChangesRequest>
 
 /**
  * Replaces the text that is stored under a name, if it is the expected one. An absent text stands
@@ -1667,6 +1729,7 @@ export interface EntryPayloadAlternatives {
   readonly beginDraft: BeginDraft
   readonly adoptDraft: AdoptDraft
   readonly dropDraft: DropDraft
+  readonly eraseResults: EraseResults
 }
 
 export declare const EntryPayload: MessageCodec<EntryPayload>
@@ -1803,6 +1866,14 @@ export interface RaiseClusterVersion {
 }
 
 export declare const RaiseClusterVersion: MessageCodec<RaiseClusterVersion>
+
+/**
+ * Begins a purge: all recorded results lose their rows, and the texts of their errors. Their outcomes
+ * stay. From cluster version 4 on.
+ */
+export interface EraseResults {}
+
+export declare const EraseResults: MessageCodec<EraseResults>
 
 export interface OpenSession {
   /** How long the session outlives its last entry, by the log clock. */

@@ -2347,6 +2347,12 @@ export const ClientRequest = {
       PagesRequest.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.body.kind === 'reportArchive')
       ArchiveReport.encode(m.body.value, w.uint32(2738).fork(), q + 1).ldelim()
+    if (m.body.kind === 'beginPurge')
+      BeginPurgeRequest.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
+    if (m.body.kind === 'purge')
+      PurgeRequest.encode(m.body.value, w.uint32(3210).fork(), q + 1).ldelim()
+    if (m.body.kind === 'purgeNode')
+      PurgeNodeRequest.encode(m.body.value, w.uint32(3218).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2762,6 +2768,42 @@ export const ClientRequest = {
           m.body = { kind: 'tokenUses', value }
           continue
         }
+        case 400: {
+          if (u !== 2) break
+          const value = BeginPurgeRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'beginPurge' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'beginPurge', value }
+          continue
+        }
+        case 401: {
+          if (u !== 2) break
+          const value = PurgeRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'purge' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'purge', value }
+          continue
+        }
+        case 402: {
+          if (u !== 2) break
+          const value = PurgeNodeRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'purgeNode' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'purgeNode', value }
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -2806,6 +2848,8 @@ export const WriteRequest = {
       ConfigureChangesRequest.encode(m.operation.value, w.uint32(1282).fork(), q + 1).ldelim()
     if (m.operation.kind === 'storeCursor')
       StoreCursorRequest.encode(m.operation.value, w.uint32(1290).fork(), q + 1).ldelim()
+    if (m.operation.kind === 'trimChanges')
+      TrimChangesRequest.encode(m.operation.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2960,6 +3004,18 @@ export const WriteRequest = {
             m.operation?.kind === 'storeCursor' ? m.operation.value : undefined,
           )
           m.operation = { kind: 'storeCursor', value }
+          continue
+        }
+        case 400: {
+          if (u !== 2) break
+          const value = TrimChangesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.operation?.kind === 'trimChanges' ? m.operation.value : undefined,
+          )
+          m.operation = { kind: 'trimChanges', value }
           continue
         }
       }
@@ -5305,6 +5361,305 @@ export const TransferLeadershipRequest = {
   },
 }
 
+export const BeginPurgeRequest = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || BeginPurgeRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PurgeRequest = {
+  create: () => ({ position: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PurgeRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.position = LogPosition.decode(r, r.size(), undefined, q + 1, m.position)
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.position) throw Error('PurgeRequest.position is missing')
+    return m
+  },
+}
+
+export const PurgeNodeRequest = {
+  create: () => ({ index: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(8).uint64(m.index)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PurgeNodeRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PurgeReport = {
+  create: () => ({ members: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.members != null && m.members.length) {
+      for (var i = 0; i < m.members.length; ++i)
+        MemberPurge.encode(m.members[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PurgeReport.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.members && m.members.length)) m.members = []
+          m.members.push(MemberPurge.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const MemberPurge = {
+  create: () => ({ nodeId: 0, name: '', state: '', reason: '', needsLog: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.nodeId != null &&
+      (typeof m.nodeId === 'object' ? m.nodeId.low || m.nodeId.high : m.nodeId !== 0)
+    )
+      w.uint32(8).uint64(m.nodeId)
+    if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
+    if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
+    if (m.reason != null && m.reason !== '') w.uint32(34).string(m.reason)
+    if (m.needsLog != null && m.needsLog !== false) w.uint32(40).bool(m.needsLog)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || MemberPurge.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.nodeId = v
+          else m.nodeId = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.reason = v
+          else m.reason = ''
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.needsLog = v
+          else m.needsLog = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const ClientResponse = {
   create: () => ({ id: 0, body: undefined }),
   encode: function (m, w, q) {
@@ -5346,6 +5701,8 @@ export const ClientResponse = {
       CommitsChunk.encode(m.body.value, w.uint32(2722).fork(), q + 1).ldelim()
     if (m.body.kind === 'pagesChunk')
       PagesChunk.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
+    if (m.body.kind === 'purgeReport')
+      PurgeReport.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5603,6 +5960,18 @@ export const ClientResponse = {
             m.body?.kind === 'importProgress' ? m.body.value : undefined,
           )
           m.body = { kind: 'importProgress', value }
+          continue
+        }
+        case 400: {
+          if (u !== 2) break
+          const value = PurgeReport.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'purgeReport' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'purgeReport', value }
           continue
         }
       }
@@ -8878,6 +9247,97 @@ export const ConfigureChangesRequest = {
   },
 }
 
+export const TrimChangesRequest = {
+  create: () => ({ database: '', history: 0, number: 0, tag: 0, keepsRow: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (
+      m.history != null &&
+      (typeof m.history === 'object' ? m.history.low || m.history.high : m.history !== 0)
+    )
+      w.uint32(16).uint64(m.history)
+    if (
+      m.number != null &&
+      (typeof m.number === 'object' ? m.number.low || m.number.high : m.number !== 0)
+    )
+      w.uint32(24).uint64(m.number)
+    if (m.tag != null && (typeof m.tag === 'object' ? m.tag.low || m.tag.high : m.tag !== 0))
+      w.uint32(32).uint64(m.tag)
+    if (m.keepsRow != null && m.keepsRow !== false) w.uint32(40).bool(m.keepsRow)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TrimChangesRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.history = v
+          else m.history = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.number = v
+          else m.number = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.tag = v
+          else m.tag = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.keepsRow = v
+          else m.keepsRow = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const StoreCursorRequest = {
   create: () => ({ database: '', name: '', expected: undefined, value: undefined }),
   encode: function (m, w, q) {
@@ -11731,6 +12191,8 @@ export const EntryPayload = {
       AdoptDraft.encode(m.body.value, w.uint32(1770).fork(), q + 1).ldelim()
     if (m.body.kind === 'dropDraft')
       DropDraft.encode(m.body.value, w.uint32(1778).fork(), q + 1).ldelim()
+    if (m.body.kind === 'eraseResults')
+      EraseResults.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -11958,6 +12420,18 @@ export const EntryPayload = {
             m.body?.kind === 'dropDraft' ? m.body.value : undefined,
           )
           m.body = { kind: 'dropDraft', value }
+          continue
+        }
+        case 400: {
+          if (u !== 2) break
+          const value = EraseResults.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'eraseResults' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'eraseResults', value }
           continue
         }
       }
@@ -12703,6 +13177,50 @@ export const RaiseClusterVersion = {
         }
       }
       r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const EraseResults = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || EraseResults.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
       if (!r.discardUnknown) {
         util.makeProp(m, '$unknowns', false)
         ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))

@@ -45,6 +45,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'It may have ended already. `quorumlite activity` lists what you may see.',
   },
+  PURGE_INCOMPLETE: {
+    retryable: false,
+    hint: 'The named members may still have deleted data. Start, repair or remove them, or allow more time, and purge again.',
+  },
   ENGINE_FAILED: {
     retryable: false,
     hint: 'The request changed nothing, and the node recovers by itself. Do not repeat the statement: report it as a bug.',

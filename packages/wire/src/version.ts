@@ -45,6 +45,9 @@ export const CHANGE_FEED_CLUSTER_VERSION = 3
 /** From this version on, the state records where each term began. */
 export const TERM_STARTS_CLUSTER_VERSION = 4
 
+/** From this version on, an entry can erase the recorded results of sessions, which a purge needs. */
+export const PURGE_CLUSTER_VERSION = 4
+
 /** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
 export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 
@@ -211,4 +214,8 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   tokenUses: 4,
   configureChanges: 4,
   storeCursor: 4,
+  trimChanges: 5,
+  beginPurge: 5,
+  purge: 5,
+  purgeNode: 5,
 }

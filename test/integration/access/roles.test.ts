@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
-import { disableChanges, enableChanges } from '@quorumlite/feed'
+import { disableChanges, enableChanges, trimChanges } from '@quorumlite/feed'
 import {
   encodeBatch,
   encodeWrite,
@@ -16,7 +16,15 @@ import { startTenants } from './tenants.ts'
 const INSERT = 'insert into t values (1)'
 const READ = ['query', 'stream', 'snapshot']
 const WRITE = [...READ, 'execute', 'coalesced', 'transaction', 'storeCursor']
-const ADMIN = [...WRITE, 'export', 'import', 'enableChanges', 'disableChanges', 'drop']
+const ADMIN = [
+  ...WRITE,
+  'export',
+  'import',
+  'enableChanges',
+  'trimChanges',
+  'disableChanges',
+  'drop',
+]
 const CLUSTER = [
   'create',
   'importNew',
@@ -26,6 +34,7 @@ const CLUSTER = [
   'createToken',
   'tokens',
   'transfer',
+  'purge',
 ]
 
 test.each([
@@ -52,6 +61,7 @@ test.each([
     export: () => buffer(db.export()),
     import: () => db.importDatabase('shop', file),
     enableChanges: () => enableChanges(db.database('shop')),
+    trimChanges: () => trimChanges(db.database('shop')),
     storeCursor: () => storeCursor(db.database('shop'), 'c', { expected: undefined, value: '' }),
     disableChanges: () => disableChanges(db.database('shop')),
     importNew: () => db.importDatabase('imported', file),
@@ -62,6 +72,7 @@ test.each([
     createToken: () => access.createToken('app'),
     tokens: () => access.tokens(),
     transfer: () => clusterOf(db).transferLeadership(),
+    purge: () => clusterOf(db).purge(),
     drop: () => db.dropDatabase('shop'),
   }
   for (const [name, call] of Object.entries(calls)) {

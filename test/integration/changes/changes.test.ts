@@ -5,6 +5,7 @@ import {
   changes,
   disableChanges,
   enableChanges,
+  trimChanges,
 } from '@quorumlite/feed'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { describe, expect, test } from 'vitest'
@@ -41,6 +42,32 @@ const valuesOf = (batches: readonly ChangeBatch[]): unknown[] =>
 
 const fill = (table: string, count: number, values: string): string =>
   `with recursive n(i) as (select 1 union all select i + 1 from n where i < ${count}) insert or ignore into ${table} select ${values} from n`
+
+describe('trimChanges', () => {
+  test('ends only the cursors before the changes that it deletes', async () => {
+    const { db, cursor, write, read, run } = await setUp()
+    for (const v of [1, 2, 3]) await write(`insert into t values (${v})`)
+    const [first, , last] = await read({ after: cursor })
+    await run(trimChanges(db, { through: first!.cursor }))
+    await expect(read({ after: cursor })).rejects.toMatchObject({ code: 'CURSOR_TOO_OLD' })
+    expect(valuesOf(await read({ after: first!.cursor }))).toEqual([2, 3])
+    // The second call finds nothing to delete.
+    for (let i = 0; i < 2; i++) await run(trimChanges(db))
+    await expect(read({ after: first!.cursor })).rejects.toMatchObject({ code: 'CURSOR_TOO_OLD' })
+    expect(valuesOf(await read({ after: last!.cursor }))).toEqual([])
+    await write('insert into t values (4)')
+    expect(valuesOf(await read({ after: last!.cursor }))).toEqual([4])
+  })
+
+  test('refuses the cursor of another feed, and does nothing without a feed', async () => {
+    const { db, cursor, run } = await setUp()
+    await run(disableChanges(db))
+    await run(trimChanges(db))
+    await run(enableChanges(db))
+    const foreign = run(trimChanges(db, { through: cursor }))
+    await expect(foreign).rejects.toMatchObject({ code: 'CURSOR_DIVERGED' })
+  })
+})
 
 describe('a cursor', () => {
   test('continues with the next commit, on any node, with a token that may only read', async () => {

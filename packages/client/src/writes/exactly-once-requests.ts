@@ -290,7 +290,8 @@ function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
     case 'failure':
       throw failureToError(result.value)
     case 'resultNotKept': {
-      const message = `the write is committed, but its response was lost, and its result was not kept (${describeLimit(result.limit)})`
+      const why = result.limit === 'purge' ? 'a purge has erased it' : describeLimit(result.limit)
+      const message = `the write is committed, but its response was lost, and its result was not kept (${why})`
       throw new WriteError('RESULT_NOT_KEPT', 'executed', message)
     }
     case 'notExecuted': {

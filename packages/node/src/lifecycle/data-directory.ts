@@ -54,6 +54,11 @@ export async function assertNoDataSetAside({ dataDir }: ResolvedNodeOptions): Pr
   })
 }
 
+export async function listSetAside({ dataDir }: ResolvedNodeOptions): Promise<string[]> {
+  const names = (await readdir(dataDir)).filter((name) => name.startsWith(SET_ASIDE_PREFIX))
+  return names.map((name) => joinPath(dataDir, name))
+}
+
 export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
   const current = joinPath(dataDir, KEY_FILE)
   const next = joinPath(dataDir, NEXT_KEY_FILE)

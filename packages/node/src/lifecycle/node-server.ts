@@ -192,6 +192,7 @@ export class NodeServer implements AsyncDisposable {
         openReader: platform.openReader,
         readFreeBytes:
           readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
+        listSetAside: async () => (await platform.listSetAside?.(options)) ?? [],
         readProcessMemory: platform.readProcessMemory,
         scrubPosition: {
           read: () => storage.identity?.scrubbed,

@@ -28,6 +28,7 @@ import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {
   assertNoDataSetAside,
   KEY_FILE,
+  listSetAside,
   loadClusterSecret,
   openNodeStorage,
   nodeKeyFiles,
@@ -44,6 +45,8 @@ export interface Platform {
   readonly openStorage: (options: ResolvedNodeOptions) => Promise<NodeStorage>
   /** Rejects if this node may only join a cluster. Called when all listed nodes are empty. */
   readonly assertMayFound?: (options: ResolvedNodeOptions) => Promise<void>
+  /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
+  readonly listSetAside?: (options: ResolvedNodeOptions) => Promise<string[]>
   /** Absent if this thread shares no memory with the SQL worker. */
   readonly openReader?: OpenReader
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
@@ -81,6 +84,7 @@ export const systemPlatform: Platform = {
   compression: threadPoolCompression,
   openStorage: openNodeStorage,
   assertMayFound: assertNoDataSetAside,
+  listSetAside,
   openTransport: async ({ dataDir, listen, advertise }) =>
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),

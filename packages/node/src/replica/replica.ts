@@ -9,6 +9,8 @@ import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { CommitHistory } from './apply/commit-history.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { Membership } from './membership/membership.ts'
+import type { ClusterPurge } from './purge/cluster-purge.ts'
+import type { NodePurge } from './purge/node-purge.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
 import type { ReadConsistency } from './reads/read-consistency.ts'
 import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
@@ -49,6 +51,8 @@ export interface Replica {
   readonly membership: Membership
   readonly leadership: Leadership
   readonly snapshots: SnapshotExchange
+  readonly clusterPurge: ClusterPurge
+  readonly nodePurge: NodePurge
   readonly history: CommitHistory
   readonly memory: MemoryMonitor
   readonly stalls: StallDetector

@@ -19,6 +19,7 @@ import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
+import { handlePurgeRequest, isPurgeComplete } from './purge-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
@@ -349,6 +350,17 @@ export class ClientConnection implements ActiveClient {
       case 'cancelActivity':
       case 'tokenUses':
         return this.#activityHandler.handle(this.#login.principal, body, responder)
+      case 'beginPurge':
+      case 'purge':
+      case 'purgeNode':
+        return void handlePurgeRequest(this.#replica, this.#quotas.files, body).then(
+          (response) => {
+            if (body.kind === 'purge' && isPurgeComplete(response))
+              this.#audit.recordRequest(this.#login, body, response)
+            responder.send(response)
+          },
+          (cause: unknown) => responder.fail(cause),
+        )
       case 'status':
       case 'join':
       case 'changeRole':
@@ -430,6 +442,7 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'setPolicy',
   'removeNode',
   'transferLeadership',
+  'purgeNode',
 ])
 
 function tooManyRequests(): QuorumliteError {

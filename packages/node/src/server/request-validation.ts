@@ -65,7 +65,7 @@ export function checkedCaptureRequest(request: CaptureRequest): CaptureRequest {
     if (CURSOR_NAME.test(value.name)) return request
     throw invalid('the name of a stored cursor has 1 to 256 characters')
   }
-  if (!value.settings || isCaptureSettings(value.settings)) return request
+  if (kind === 'trimChanges' || !value.settings || isCaptureSettings(value.settings)) return request
   throw invalid('a setting of the change feed is out of range')
 }
 
@@ -75,6 +75,7 @@ export function bytesOfCaptureRequest(request: CaptureRequest): number {
 
 function textsOf({ kind, value }: CaptureRequest): string[] {
   if (kind === 'storeCursor') return [value.expected ?? '', value.value ?? '']
+  if (kind === 'trimChanges') return []
   return [value.settings?.tables.join() ?? '']
 }
 

@@ -107,6 +107,7 @@ export class WriteHandler {
         return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }
       }
       case 'configureChanges':
+      case 'trimChanges':
       case 'storeCursor': {
         this.#requireVersion(CHANGE_FEED_CLUSTER_VERSION, 'the change feed')
         const capture = checkedCaptureRequest(operation)

@@ -13,7 +13,7 @@ import {
 import { isUnreadable } from '../execution/errors.ts'
 import { CapturedSchema } from './captured-schema.ts'
 import { ChangeCapture } from './change-capture.ts'
-import { createChangesTable } from './changes-table.ts'
+import { createChangesTable, trimChanges } from './changes-table.ts'
 import { OwnStatements, quote } from './own-statements.ts'
 import {
   countState,
@@ -45,16 +45,10 @@ const IS_RESERVED = ['name', 'tbl_name']
 
 /** Runs the request as one transaction. Returns whether it has changed something. Throws as a statement. */
 export function runCaptureRequest(writer: Connection, request: CaptureRequest): boolean {
-  const { kind, value, identity } = request
   const capture = ChangeCapture.of(writer)
   writer.begin()
   capture.begin()
-  const hasChanged =
-    kind === 'storeCursor'
-      ? storeCursor(capture.own, value, identity)
-      : value.settings
-        ? enable(writer, capture, value.settings)
-        : disable(writer, capture)
+  const hasChanged = runInTransaction(writer, capture, request)
   capture.commit()
   return hasChanged
 }
@@ -100,6 +94,21 @@ export function findLooseRowids(writer: Connection): string[] {
   })
   writer.rollback()
   return tables.map(({ id }) => id)
+}
+
+function runInTransaction(
+  writer: Connection,
+  capture: ChangeCapture,
+  { kind, value, identity }: CaptureRequest,
+): boolean {
+  switch (kind) {
+    case 'storeCursor':
+      return storeCursor(capture.own, value, identity)
+    case 'trimChanges':
+      return capture.isEnabled() && trimChanges(capture.own, value)
+    case 'configureChanges':
+      return value.settings ? enable(writer, capture, value.settings) : disable(writer, capture)
+  }
 }
 
 function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSettings): boolean {

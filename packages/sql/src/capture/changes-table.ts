@@ -1,5 +1,11 @@
 // Appends to the table of the change feed, and trims it.
-import { type CaptureSettings, CHANGES_TABLE, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import {
+  type CaptureSettings,
+  CHANGES_TABLE,
+  PAGE_BYTES,
+  QuorumliteError,
+  type TrimChangesRequest,
+} from '@quorumlite/wire'
 import { type CapturedTransaction, type ChangePart, toParts } from './change-parts.ts'
 import type { OwnStatements } from './own-statements.ts'
 
@@ -14,6 +20,8 @@ const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)"
 const NEWEST = `SELECT number, history, tag, bytes_before + length(rows) + ${ROW_BYTES}, ${NOW}, ${RANDOM}
   FROM ${TABLE} ORDER BY number DESC LIMIT 1`
 const FIRST_FROM = `SELECT number, time, bytes_before FROM ${TABLE} WHERE number >= ? ORDER BY number LIMIT 1`
+const TAG_OF = `SELECT tag FROM ${TABLE} WHERE number = ?`
+const CHANGES_BELOW = `SELECT 1 FROM ${TABLE} WHERE number < ? AND length(rows) > 0 LIMIT 1`
 const DELETE_BELOW = `DELETE FROM ${TABLE} WHERE number < ?`
 
 /** Of the size limit of the database: the feed keeps no more. */
@@ -84,6 +92,25 @@ export function appendChanges(
     own.write(INSERT, [number + 1 + i, history, ...tags, nowMs, last, bytesBefore, part.encode()])
     bytesBefore += part.bytes + ROW_BYTES
   }
+}
+
+/** Deletes the changes up to a cursor, however young they are. Returns whether there were any. */
+export function trimChanges(own: OwnStatements, through: TrimChangesRequest): boolean {
+  const [newest, history, tag, end, nowMs, random] = checked(own.get(NEWEST)) as Newest
+  const isGiven = through.number > 0
+  const number = isGiven ? through.number : newest
+  const [foundTag = through.tag] = own.get(TAG_OF, [number]) ?? []
+  if (isGiven && (through.history !== history || number > newest || foundTag !== through.tag)) {
+    const message = 'the cursor does not fit the change feed of this database'
+    throw new QuorumliteError('CURSOR_DIVERGED', message)
+  }
+  const firstKept = through.keepsRow ? number : number + 1
+  if (!own.get(CHANGES_BELOW, [firstKept])) return false
+  own.write(DELETE_BELOW, [firstKept])
+  // The table is never empty. A row without changes keeps the cursor after the last commit valid.
+  if (firstKept > newest)
+    own.write(INSERT, [firstKept, history, random, tag, nowMs, 1, end, new Uint8Array(0)])
+  return true
 }
 
 function firstFrom(own: OwnStatements, number: number): Position | undefined {

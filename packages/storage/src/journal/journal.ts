@@ -55,6 +55,10 @@ export class Journal {
   #nextSegment: Promise<number> | undefined
   #lastAppend: Promise<unknown> = Promise.resolve()
   #lastTrim: Promise<unknown> = Promise.resolve()
+  /** Files with lower numbers may have data that a purge erases, so they are not reused. */
+  #firstReusable = 0
+  /** This segment takes no further record, because a purge has ended it. */
+  #endedSegment: number | undefined
   #closed = false
   #records = 0
 
@@ -152,7 +156,8 @@ export class Journal {
   async #writerFor(byteLength: number): Promise<SegmentWriter> {
     const { segmentInUse, end, lastPage } = this.#recovered
     this.#writer ??= new SegmentWriter(segmentInUse, this.#files.open(segmentInUse), end, lastPage)
-    if (this.#writer.end === 0 || this.#writer.end + byteLength <= this.#segmentBytes) {
+    const fits = this.#writer.end + byteLength <= this.#segmentBytes
+    if (this.#writer.end === 0 || (fits && this.#writer.number !== this.#endedSegment)) {
       return this.#writer
     }
     const number = await this.#takeNextSegment()
@@ -183,7 +188,7 @@ export class Journal {
   }
 
   async #createNextSegment(): Promise<number> {
-    const number = (this.#writer?.number ?? this.#lastSegment) + 1
+    const number = this.#currentSegment + 1
     if (number <= this.#range.last) return number
     const reuse = this.#reusableFiles.pop()
     await this.#disk.run('untimed', () => this.#files.create(number, this.#segmentBytes, reuse))
@@ -228,14 +233,74 @@ export class Journal {
       if (this.#reader?.segment === number) this.#closeReader()
       this.#release(number)
     }
+    await this.#removeObsoleteFiles()
+  }
+
+  async #removeObsoleteFiles(): Promise<void> {
     for (const number of this.#obsoleteFiles.splice(0))
       await this.#disk.run('write', () => this.#files.remove(number))
+  }
+
+  /**
+   * No file that exists or is being created will be reused: its end may have old records. Resolves
+   * with the number of the first segment that has none.
+   */
+  retireFiles(): Promise<number> {
+    return this.#betweenAppends(() => {
+      this.#obsoleteFiles.push(...this.#reusableFiles.splice(0))
+      const prepared = this.#currentSegment + (this.#nextSegment ? 1 : 0)
+      return (this.#firstReusable = Math.max(this.#range.last, prepared) + 1)
+    })
+  }
+
+  /** Has the next record begin a new segment. That is created first, so that no append waits for it. */
+  async endSegment(): Promise<void> {
+    const { current, next } = await this.#betweenAppends(() => {
+      this.#prepareNextSegment()
+      return { current: this.#currentSegment, next: this.#nextSegment }
+    })
+    try {
+      await next
+    } catch (error) {
+      // Disk space may be free at the next call.
+      if (isDiskFull(error) && this.#nextSegment === next) this.#nextSegment = undefined
+      throw error
+    }
+    this.#endedSegment = current
+  }
+
+  /** Removes the files that were released. Resolves with whether none before `segment` is left. */
+  async removeFilesBefore(segment: number): Promise<boolean> {
+    if (this.#closed) throw closed()
+    const removed = this.#lastTrim.then(async () => {
+      await this.#removeObsoleteFiles()
+      const files = await this.#disk.run('read', () => this.#files.list())
+      return files.every(({ number }) => number >= segment)
+    })
+    this.#lastTrim = Promise.allSettled([removed])
+    return await removed
+  }
+
+  get #currentSegment(): number {
+    return this.#writer?.number ?? this.#lastSegment
+  }
+
+  /** An append that has taken the next segment has not made it the current one yet. */
+  #betweenAppends<T>(step: () => T): Promise<T> {
+    const result = this.#lastAppend.then(() => {
+      this.#assertWritable()
+      if (this.#closed) throw closed()
+      return step()
+    })
+    this.#lastAppend = result.catch(() => undefined)
+    return result
   }
 
   /** Marks a file for reuse, or for removal by the next trim. */
   #release(number: number): void {
     const isWhole = this.#sizes.get(number) === this.#segmentBytes
-    const isReusable = isWhole && this.#reusableFiles.length < REUSABLE_FILES_MAX
+    const isReusable =
+      isWhole && number >= this.#firstReusable && this.#reusableFiles.length < REUSABLE_FILES_MAX
     this.#sizes.delete(number)
     if (isReusable) this.#reusableFiles.push(number)
     else this.#obsoleteFiles.push(number)

@@ -35,6 +35,8 @@ export interface RowStore {
   batch(): RowBatch
   /** A method of classic-level. Databases in memory have nothing to compact. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>
+  /** Also of classic-level. It reads no file. */
+  getProperty?(name: string): string | undefined
   close(): Promise<void>
 }
 
@@ -60,6 +62,7 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
       }
     },
     compactRange: (start, end) => disk.run('untimed', async () => level.compactRange?.(start, end)),
+    getProperty: (name) => level.getProperty?.(name),
     close: () => level.close(),
   }
 }

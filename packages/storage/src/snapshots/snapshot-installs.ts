@@ -71,6 +71,12 @@ export class SnapshotInstalls {
     if (oldest < (this.#writer.checkpoint?.checkpoint.index ?? 0)) await this.save(undefined)
   }
 
+  /** Returns false while a snapshot is being received. */
+  async discardIfSuspended(): Promise<boolean> {
+    if (!this.#staging?.active) await this.save(undefined)
+    return !this.#staging?.active && !this.#row
+  }
+
   /** Replaces the staging row, or deletes it. */
   async save(row: StagingRow | undefined): Promise<void> {
     if (!row && !this.#row) return

@@ -23,6 +23,7 @@ export type {
   SetPolicyRequest,
   SetSizeLimitRequest,
   TransferLeadershipRequest,
+  TrimChangesRequest,
   UploadedBatch,
   WaitForRequest,
 } from '../../generated/messages.js'

@@ -12,6 +12,7 @@ export type {
   ExportChunk,
   ImportProgress,
   Joined,
+  MemberPurge,
   PageRun,
   PagesChunk,
   Rows,

@@ -19,6 +19,7 @@ export type StatementBatch = Omit<pb.ExecuteBatch, 'database'> & {
 /** A write that only the node can hand to the SQL worker, which knows no roles. */
 export type CaptureRequest = (
   | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
+  | { readonly kind: 'trimChanges'; readonly value: pb.TrimChangesRequest }
   | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
 ) & {
   /** Set by the leader: its timeline and the id of the database. A copy, a restore and a recovery have another. */

@@ -222,7 +222,8 @@ export class FakeStream {
       return this.record(id, log.execute(request, [`setSizeLimit ${pagesMax} ${database}`]))
     }
     if (operation.kind === 'changeAccess') throw new Error('the fake node has no principals')
-    if (operation.kind === 'configureChanges') throw new Error('the fake node has no change feed')
+    if (operation.kind === 'configureChanges' || operation.kind === 'trimChanges')
+      throw new Error('the fake node has no change feed')
     if (operation.kind !== 'import') {
       return this.record(id, log.execute(request, [`${operation.kind} ${operation.value.name}`]))
     }

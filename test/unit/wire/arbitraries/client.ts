@@ -65,6 +65,13 @@ const write: Arbitrary<WriteRequest> = fc.record({
         { nil: undefined },
       ),
     }),
+    trimChanges: fc.record({
+      database: text,
+      history: natural,
+      number: natural,
+      tag: natural,
+      keepsRow: flag,
+    }),
     storeCursor: fc.record({
       database: text,
       name: text,
@@ -104,6 +111,9 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     activity: fc.constant({}),
     cancelActivity: fc.record({ id: text }),
     tokenUses: fc.constant({}),
+    beginPurge: fc.constant({}),
+    purge: fc.record({ position }),
+    purgeNode: fc.record({ index: natural }),
     keepSessions,
     closeSession,
     write,
@@ -248,6 +258,11 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     cancelOutcome: fc.record({ outcome: text }),
     tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),
     importProgress: fc.record({ isReplicating: flag, pagesDone: natural, pagesTotal: natural }),
+    purgeReport: fc.record({
+      members: list(
+        fc.record({ nodeId: natural, name: text, state: text, reason: text, needsLog: flag }),
+      ),
+    }),
     stepResult: bytes,
     resultPart: bytes,
     databases: fc.record({

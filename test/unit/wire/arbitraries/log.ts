@@ -110,6 +110,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
       checksum: bytesOf(8),
     }),
     dropDraft: fc.record({ draft: natural }),
+    eraseResults: fc.constant({}),
     createDatabase: fc.record({
       name: text,
       page1: bytes,

@@ -108,6 +108,14 @@ export class LogRetention {
     return neededFrom
   }
 
+  /** A peer that receives a snapshot, or catches up after one, and still needs the entry with this index. */
+  peerThatNeeds(index: number): number | undefined {
+    const nowMs = this.#clock.nowMs()
+    const needs = (hold: Hold): boolean =>
+      nowMs < hold.endMs && Math.max(hold.index, this.#matchOf(hold.nodeId)) < index
+    return [...this.#holds].find(needs)?.nodeId
+  }
+
   #historyFrom(end: number): number {
     const { commitHistoryMs, commitHistoryBytes } = this.#limits
     const [oldest] = this.#marks

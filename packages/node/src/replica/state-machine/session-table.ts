@@ -7,6 +7,7 @@ import {
   type SessionState,
   type OpenSession,
 } from '@quorumlite/wire'
+import { erasedResult } from './erased-result.ts'
 
 export interface CompletedRequest {
   readonly sequenceNumber: number
@@ -202,6 +203,17 @@ export class SessionTable {
     if (count === 0) this.#store(session, sequenceNumber, { sequenceNumber, index, result })
     else this.#completeCoalesced(session, new CoalescedResult(sequenceNumber, count, index, result))
     this.#raiseWatermark(session, request.lowWatermark)
+  }
+
+  /** Sessions do not record the databases of their writes, so this applies to all results. */
+  eraseResults(): void {
+    for (const session of this.#sessions.values()) {
+      for (const [number, stored] of session.completed.entries()) {
+        const request = requestOf(stored, number)
+        this.#delete(session, number)
+        this.#store(session, number, { ...request, result: erasedResult(request.result) })
+      }
+    }
   }
 
   /** Removes sessions that were inactive for longer than their time to live. */

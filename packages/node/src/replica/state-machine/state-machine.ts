@@ -238,6 +238,9 @@ export class StateMachine {
       case 'closeSession':
         this.sessions.close(payload.body.value.session)
         return NONE
+      case 'eraseResults':
+        this.sessions.eraseResults()
+        return NONE
       case 'notExecuted':
         return this.#completeAsNotExecuted(entry, payload.body.value.request)
       case 'createDatabase':

@@ -27,6 +27,7 @@ import { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts'
 import { Teardown } from '../teardown.ts'
 import { WriterEpochs } from '../writes/writer-epochs.ts'
 import { createWrites } from '../writes/writes.ts'
+import { createPurges } from './create-purges.ts'
 import { createStallDetector } from './create-stall-detector.ts'
 import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
@@ -425,6 +426,7 @@ function createReplica(parts: Parts): Replica {
     membership,
     leadership,
     snapshots,
+    ...createPurges(options, core, { writes, reads, snapshots, membership }),
     history: core.history,
     memory,
     stalls,

@@ -13,6 +13,7 @@ import { LogRetention } from '../checkpoint/log-retention.ts'
 import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
+import { SpareFeeds } from '../raft/spare-feeds.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
@@ -21,6 +22,7 @@ export interface ReplicaCore {
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly raft: RawNode
+  readonly spareFeeds: SpareFeeds
   readonly loop: ReadyLoop
   readonly published: PublishedIndex
   readonly blank: Started
@@ -56,7 +58,8 @@ export async function restoreCore(
   const blank = await started
   const state = readState(storage, options.clusterId)
   options.onApplied(state)
-  const raft = createRaftNode(context, storage, state)
+  const spareFeeds = new SpareFeeds(clock)
+  const raft = createRaftNode(context, storage, state, spareFeeds)
   const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
   const { readFreeBytes } = options
   const onChange = (): void => loop.wake()
@@ -81,6 +84,7 @@ export async function restoreCore(
   return {
     state,
     raft,
+    spareFeeds,
     loop,
     published,
     blank,
@@ -98,13 +102,14 @@ function createRaftNode(
   { nodeId, random, timing, limits }: ReplicaContext,
   storage: RaftStorage,
   state: StateMachine,
+  spareFeeds: SpareFeeds,
 ): RawNode {
   return new RawNode({
     id: nodeId,
     storage,
     random: () => random.next(),
     applied: state.appliedIndex,
-    isSpare: (id) => state.members.get(id)?.spare === true,
+    isSpare: (id) => state.members.get(id)?.spare === true && !spareFeeds.has(id),
     electionTicks: Math.round(timing.electionTimeoutMs / timing.tickMs),
     heartbeatTicks: Math.max(1, Math.round(timing.heartbeatMs / timing.tickMs)),
     maxUncommittedBytes: limits.uncommittedBytesMax,

@@ -33,6 +33,8 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly openReader: OpenReader | undefined
   readonly scrubPosition: ScrubPosition
   readonly readFreeBytes: ReadFreeBytes | undefined
+  /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
+  readonly listSetAside: () => Promise<readonly string[]>
   readonly readProcessMemory: (() => ProcessMemory) | undefined
   /** The error with which a write to disk failed, also if nothing waits for that write. */
   readonly storageFailure: () => Error | undefined

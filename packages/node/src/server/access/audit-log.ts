@@ -60,6 +60,9 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'activity',
   'tokenUses',
   'reportArchive',
+  // The beginning of a purge is reported, and the round that finds it complete.
+  'purge',
+  'purgeNode',
 ])
 
 /** Fields that describe how a request is transferred, not what it does. */

@@ -92,8 +92,11 @@ export function authorize(
     case 'setPolicy':
     case 'removeNode':
     case 'transferLeadership':
+    case 'beginPurge':
+    case 'purge':
       return needsRole(principal, 'admin', ALL_DATABASES)
     case 'join':
+    case 'purgeNode':
       return new QuorumliteError('PERMISSION_DENIED', `'${kind}' needs the cluster secret`, {
         hint: 'No token of a client allows this request.',
       })
@@ -110,6 +113,7 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
       return needsWriter(principal)
     case 'import':
     case 'configureChanges':
+    case 'trimChanges':
       return needsRole(principal, 'admin', value.database)
     case 'dropDatabase':
       return needsRole(principal, 'admin', value.name)

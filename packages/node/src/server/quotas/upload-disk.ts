@@ -11,6 +11,8 @@ const FILE_SHARE_MIN = 1 / 64
 /** The scratch space of the files that clients upload to this node. */
 export class UploadDisk {
   readonly quota: Quota
+  /** The uploads whose files are not closed yet. */
+  readonly open: Set<FileUpload> = new Set()
   readonly #disk: ScratchDisk
   readonly #queue: DiskQueue
   readonly #limits: NodeLimits
@@ -68,6 +70,8 @@ export class FileUpload {
   bytes = 0
   /** Set until the upload is taken. */
   expiry: Timer | undefined
+  /** The name of the database that it is for. Empty for a driver of release 0.2. */
+  readonly database: string
   readonly #disk: UploadDisk
   readonly #user: QuotaUser
   #file: UploadFile | undefined
@@ -75,7 +79,8 @@ export class FileUpload {
   #charged = 0
   #failure: QuorumliteError | undefined
 
-  constructor(disk: UploadDisk, user: QuotaUser) {
+  constructor(disk: UploadDisk, user: QuotaUser, database: string = '') {
+    this.database = database
     this.#disk = disk
     this.#user = user
   }
@@ -109,7 +114,7 @@ export class FileUpload {
     void this.#disk
       .run(async () => {
         this.#disk.writtenBytes -= this.#writtenBytes
-        await this.#file?.close()
+        await this.#file?.close().finally(() => this.#disk.open.delete(this))
       })
       .catch(() => undefined)
   }
@@ -118,7 +123,9 @@ export class FileUpload {
     return this.#disk.run(async (disk) => {
       if (this.#failure) throw this.#failure
       try {
-        return await use((this.#file ??= await disk.createUpload()))
+        this.#file ??= await disk.createUpload()
+        this.#disk.open.add(this)
+        return await use(this.#file)
       } catch (cause) {
         const error = scratchError(cause)
         this.close(error)

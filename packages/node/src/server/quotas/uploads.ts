@@ -123,7 +123,7 @@ export class Uploads {
   append({ upload: id, offset, data, database }: ImportChunk): Promise<void> | undefined {
     const isFile = database !== undefined
     if (offset === 0) this.#discard(id)
-    const upload = this.#find(id) ?? this.#begin(id, isFile)
+    const upload = this.#find(id) ?? this.#begin(id, database)
     if (isFile !== upload instanceof FileUpload)
       throw new QuorumliteError('INVALID_ARGUMENT', 'only some chunks name a database')
     if (offset !== upload.bytes) {
@@ -205,14 +205,15 @@ export class Uploads {
     this.#memory.release(upload)
   }
 
-  #begin(id: number, isFile: boolean): Upload | FileUpload {
+  #begin(id: number, database: string | undefined): Upload | FileUpload {
     if (this.#uploads.size >= this.#limits.uploadsPerStreamMax) {
       const message = `${this.#uploads.size} uploads are in progress on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
     }
-    const upload = isFile
-      ? new FileUpload(this.#disk, this.#user)
-      : new Upload(this.#user, this.#limits.importBytesMax)
+    const upload =
+      database !== undefined
+        ? new FileUpload(this.#disk, this.#user, database)
+        : new Upload(this.#user, this.#limits.importBytesMax)
     this.#uploads.set(id, upload)
     return upload
   }

@@ -39,6 +39,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   ['add', 'makes a node a voter', () => import('./cluster/add.ts')],
   ['remove', 'removes a node from the cluster permanently', () => import('./cluster/remove.ts')],
   ['transfer', 'transfers the leadership to another voter', () => import('./cluster/transfer.ts')],
+  ['purge', 'erases dropped data from the disks of all nodes', () => import('./cluster/purge.ts')],
   ['verify', "checks a stopped node's directory for damage", () => import('./node/verify.ts')],
   ['archive', 'runs, lists, verifies and prunes an archive', () => import('./recovery/archive.ts')],
   ['backup', 'adds the present state to an archive, once', () => import('./recovery/backup.ts')],

@@ -8,6 +8,7 @@ import {
   changesetToJson,
   deliverWebhook,
   disableChanges,
+  trimChanges,
   enableChanges,
   listWebhooks,
   readFeedExtent,
@@ -70,6 +71,15 @@ docs/changes.md.`)
       await using db = await connect()
       await disableChanges(db)
       done(`the change feed of ${db.name} is off`, { enabled: false })
+    })
+  parent
+    .command('trim')
+    .description('deletes changes now; consumers that have not read them fail')
+    .option('--through <CURSOR>', 'keeps the changes after it (default: deletes all)')
+    .action(async ({ through }) => {
+      await using db = await connect()
+      await trimChanges(db, { through })
+      done(`the change feed of ${db.name} is trimmed`, { trimmed: true })
     })
   parent
     .command('status')

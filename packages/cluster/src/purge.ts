@@ -1,0 +1,106 @@
+import { type Client, nodeRequestsOf, originOf } from '@quorumlite/client'
+import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
+
+/** How far one member is with a purge. */
+export interface MemberPurge {
+  readonly nodeId: number
+  readonly name: string
+  /** `unreachable`: it does not answer the leader, or is stalled. */
+  readonly state: 'purged' | 'working' | 'unreachable' | 'failed'
+  /** What it does or waits for, or what has failed. Empty if it has purged. */
+  readonly reason: string
+}
+
+export interface PurgeOptions {
+  /** For the whole purge. Each member rewrites all its data once, so large clusters need more. Default: 10 minutes. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+  /** Called with all members, about once a second or more often. */
+  readonly onProgress?: ((members: readonly MemberPurge[]) => void) | undefined
+}
+
+/** The error PURGE_INCOMPLETE. Its message names the members that have not purged, and why. */
+export class PurgeError extends QuorumliteError {
+  override readonly name: string = 'PurgeError'
+  /** All members, also those that have purged. */
+  readonly members: readonly MemberPurge[]
+
+  constructor(members: readonly MemberPurge[], cause?: QuorumliteError) {
+    const reasons = members
+      .filter(({ state }) => state !== 'purged')
+      .map(
+        ({ nodeId, name, state, reason }) => `node ${nodeId} (${name}) ${STATES[state]}: ${reason}`,
+      )
+    const message = `the purge is incomplete${cause ? ` (${cause.message})` : ''}: ${reasons.join('; ')}`
+    super('PURGE_INCOMPLETE', message, cause && { cause })
+    this.members = members
+  }
+}
+
+const STATES: Readonly<Record<MemberPurge['state'], string>> = {
+  purged: 'has purged',
+  working: 'has not finished',
+  unreachable: 'is unreachable',
+  failed: 'has failed',
+}
+
+const PURGE_RULE = rule.object<PurgeOptions>({
+  timeoutMs: rule.number(0),
+  signal: rule.signal,
+  onProgress: rule.callback,
+})
+
+const TIMEOUT_MS = 10 * 60_000
+/** A member that is being restarted gets so long to answer again. */
+const UNREACHABLE_MS = 10_000
+/** Each round appends an entry to the log, so the pauses between them grow. */
+const PAUSE_MS_MIN = 50
+const PAUSE_MS_MAX = 1_000
+const PAUSE_SHARE = 1 / 10
+
+/** Implements `Cluster.purge`. */
+export async function purgeCluster(client: Client, options: PurgeOptions): Promise<MemberPurge[]> {
+  checkOptions(options, PURGE_RULE)
+  const { timeoutMs = TIMEOUT_MS, signal, onProgress } = options
+  const { clock } = originOf(client)
+  const requests = nodeRequestsOf(client)
+  const startMs = clock.nowMs()
+  const remainingMs = (): number => Math.max(0, startMs + timeoutMs - clock.nowMs())
+  const call = () => ({ timeoutMs: remainingMs(), ...(signal && { signal }) })
+  const { position } = await requests.requestLeader(
+    { kind: 'beginPurge', value: {} },
+    'done',
+    call(),
+  )
+  const round = { kind: 'purge', value: { position: position! } } as const
+  /** When each member was first listed, or has last answered. */
+  const seenAtMs = new Map<number, number>()
+  let members: MemberPurge[] = []
+  for (;;) {
+    try {
+      const report = await requests.requestLeader(round, 'purgeReport', call())
+      members = report.members.map(({ nodeId, name, state, reason }) => ({
+        nodeId,
+        name,
+        state: state as MemberPurge['state'],
+        reason,
+      }))
+    } catch (error) {
+      const isLate = error instanceof QuorumliteError && error.code === 'TIMEOUT'
+      throw isLate && members.length > 0 ? new PurgeError(members, error) : error
+    }
+    onProgress?.(members)
+    if (members.every(({ state }) => state === 'purged')) return members
+    const nowMs = clock.nowMs()
+    for (const { nodeId, state } of members)
+      if (state !== 'unreachable' || !seenAtMs.has(nodeId)) seenAtMs.set(nodeId, nowMs)
+    const mayFinish = ({ nodeId, state }: MemberPurge): boolean =>
+      state === 'working' ||
+      (state === 'unreachable' && nowMs - seenAtMs.get(nodeId)! < UNREACHABLE_MS)
+    if (!members.some(mayFinish)) throw new PurgeError(members)
+    const pauseMs = Math.min(Math.max((nowMs - startMs) * PAUSE_SHARE, PAUSE_MS_MIN), PAUSE_MS_MAX)
+    await new Promise<void>((resolve) => clock.setTimer(Math.min(pauseMs, remainingMs()), resolve))
+    if (remainingMs() > 0) continue
+    throw new PurgeError(members, new QuorumliteError('TIMEOUT', `${timeoutMs} ms have passed`))
+  }
+}

@@ -1,0 +1,37 @@
+import { type Database, type OperationOptions, sendCaptureRequest } from '@quorumlite/client'
+import { checkOptions, rule } from '@quorumlite/wire'
+import type { Cursor } from './change.ts'
+import { decodeCursor } from './reading/cursor.ts'
+
+export interface TrimChangesOptions extends OperationOptions {
+  /** The changes up to this cursor are deleted, and later ones stay. Default: all changes are deleted. */
+  readonly through?: Cursor | undefined
+}
+
+const TRIM_RULE = rule.object<TrimChangesOptions>({
+  through: rule.text,
+  timeoutMs: rule.number(0),
+  signal: rule.signal,
+})
+
+const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
+
+/**
+ * Deletes changes from the feed now, instead of after `keep`: they have the values of deleted rows.
+ * Consumers that have read them continue; the others fail with CURSOR_TOO_OLD. It does nothing if the
+ * feed is off. It needs the role `admin`. See docs/erase-data.md.
+ *
+ * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
+ * UPGRADE_REQUIRED if the leader runs release 0.3; the errors of a write
+ * @example
+ * for await (const batch of changes(db, { after: cursor, follow: false })) cursor = await handle(batch)
+ * await trimChanges(db, { through: cursor })
+ */
+export async function trimChanges(db: Database, options: TrimChangesOptions = {}): Promise<void> {
+  checkOptions(options, TRIM_RULE)
+  const { through, ...call } = options
+  const { history, number, tag, offset } =
+    through === undefined ? NEWEST : decodeCursor(through).place
+  const value = { database: db.name, history, number, tag, keepsRow: offset !== undefined }
+  await sendCaptureRequest(db, { kind: 'trimChanges', value }, call)
+}

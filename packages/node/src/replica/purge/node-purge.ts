@@ -1,0 +1,161 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { GroupStorage, StoragePurge } from '@quorumlite/storage'
+import { type MemberPurge, QuorumliteError } from '@quorumlite/wire'
+import type { LogRetention } from '../checkpoint/log-retention.ts'
+import type { SpareMode } from '../membership/spare-mode.ts'
+import type { SnapshotExchange } from '../snapshot/snapshot-exchange.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+
+export interface NodePurgeOptions {
+  readonly state: StateMachine
+  readonly storage: GroupStorage
+  readonly snapshots: SnapshotExchange
+  readonly retention: LogRetention
+  readonly spare: SpareMode
+  readonly clock: Clock
+  /** Directories with former data of this node, which only its operator may delete. */
+  readonly listSetAside: () => Promise<readonly string[]>
+}
+
+export type PurgeProgress = Pick<MemberPurge, 'state' | 'reason' | 'needsLog'>
+
+/** Yields the reason why it has not ended, after each step and while it waits. */
+type Steps<Result = void> = AsyncGenerator<string, Result>
+
+interface Job {
+  readonly index: number
+  /** The node is a spare that has never had a database, so it needs no log. */
+  readonly isEmpty: boolean
+  readonly steps: Steps
+  state: 'working' | 'purged' | 'failed'
+  reason: string
+}
+
+/** The work pauses when no request has come for so long: the caller has given up. */
+const IDLE_MS = 15_000
+/** A pause of its own duration follows each step, so that appends get half of the disk. */
+const PAUSE_MS_MIN = 20
+const PAUSE_MS_MAX = 1_000
+/** Followers and streams of commits have so long to read the entries that the purge deletes. */
+const LOG_GRACE_MS = 2_000
+
+const USERS_OF_OLD_PAGES = {
+  snapshot: 'it is receiving a snapshot',
+  reader: 'a read, an export, a backup or the transfer of a snapshot still uses old pages',
+}
+
+/**
+ * Erases from the files of this node all that was dropped, deleted or overwritten before a log
+ * index. Its progress is only in memory: after a restart, the next request begins again.
+ */
+export class NodePurge {
+  readonly #options: NodePurgeOptions
+  #job: Job | undefined
+  #askedAtMs = 0
+  #isRunning = false
+
+  constructor(options: NodePurgeOptions) {
+    this.#options = options
+  }
+
+  /** Begins or continues the work in the background. A purge at a later index includes an earlier one. */
+  advance(index: number): PurgeProgress {
+    const { state, storage, spare, clock } = this.#options
+    const isEmpty =
+      spare.isActive && state.databases.isNew && storage.lastIndex() <= state.appliedIndex
+    let job = this.#job
+    if (!job || job.index < index || (job.isEmpty && !isEmpty)) {
+      const steps = isEmpty ? this.#purgeEmpty() : this.#purge(index)
+      job = this.#job = { index, isEmpty, steps, state: 'working', reason: 'it has just begun' }
+    }
+    this.#askedAtMs = clock.nowMs()
+    if (!this.#isRunning) void this.#run()
+    const needsLog = job.state === 'working' && !job.isEmpty
+    return { state: job.state, reason: job.reason, needsLog }
+  }
+
+  /** Runs one step at a time, also when a job is replaced. */
+  async #run(): Promise<void> {
+    const { clock } = this.#options
+    this.#isRunning = true
+    while (this.#job?.state === 'working' && clock.nowMs() - this.#askedAtMs < IDLE_MS) {
+      const startMs = clock.nowMs()
+      await runStep(this.#job)
+      const pauseMs = Math.min(Math.max(clock.nowMs() - startMs, PAUSE_MS_MIN), PAUSE_MS_MAX)
+      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
+    }
+    this.#isRunning = false
+  }
+
+  async *#purge(index: number): Steps {
+    const { storage, retention, clock } = this.#options
+    yield* this.#checkpoint(index)
+    const purge = storage.beginPurge()
+    while (!(await purge.renewJournal())) yield 'it waits for an entry to begin a new journal file'
+    let lastOldIndex = storage.lastIndex()
+    const graceEndMs = clock.nowMs() + LOG_GRACE_MS
+    yield* erasePages(purge)
+    while (clock.nowMs() < graceEndMs) yield 'it lets followers and streams read the old log'
+    for (;;) {
+      yield* this.#checkpoint(lastOldIndex)
+      for (let peer; (peer = retention.peerThatNeeds(lastOldIndex));)
+        yield `node ${peer} needs its old log after a snapshot`
+      await storage.compact(lastOldIndex)
+      if (await purge.removeOldJournal()) break
+      // An append of several records had begun in an old file.
+      yield 'it is deleting its old log'
+      lastOldIndex = storage.lastIndex()
+    }
+    await this.#finish(purge)
+  }
+
+  /** Such a node may have received a part of a snapshot. */
+  async *#purgeEmpty(): Steps {
+    const purge = this.#options.storage.beginPurge()
+    yield* erasePages(purge)
+    await this.#finish(purge)
+  }
+
+  /** Ends when the last checkpoint has at least this index. */
+  async *#checkpoint(index: number): Steps {
+    const { state, storage, snapshots } = this.#options
+    while (state.appliedIndex < index)
+      yield `it has applied the log up to index ${state.appliedIndex}, and needs ${index}`
+    while ((storage.checkpoint?.index ?? 0) < index) {
+      yield 'it is writing a checkpoint'
+      try {
+        using _pinned = await snapshots.pinCheckpoint(index, { reusesLast: true })
+      } catch (error) {
+        // A large commit, a repair or a snapshot delays the checkpoint.
+        const code = error instanceof QuorumliteError && error.code
+        if (code !== 'UNAVAILABLE' && code !== 'DIVERGED') throw error
+      }
+    }
+  }
+
+  async #finish(purge: StoragePurge): Promise<void> {
+    await purge.finish()
+    const setAside = await this.#options.listSetAside()
+    if (setAside.length === 0) return
+    const message = `'recover --rejoin' has kept its former data in ${setAside.join(' and ')}: delete that by hand`
+    throw new QuorumliteError('PURGE_INCOMPLETE', message)
+  }
+}
+
+async function* erasePages(purge: StoragePurge): Steps {
+  for (let user; (user = await purge.findUserOfOldPages());) yield USERS_OF_OLD_PAGES[user]
+  const reason = 'it is rewriting its files'
+  yield reason
+  for await (const _ of purge.eraseGarbage()) yield reason
+}
+
+async function runStep(job: Job): Promise<void> {
+  try {
+    const next = await job.steps.next()
+    job.reason = next.value ?? ''
+    if (next.done) job.state = 'purged'
+  } catch (error) {
+    job.state = 'failed'
+    job.reason = (error as Error).message
+  }
+}

@@ -1,0 +1,17 @@
+import { decodeRecordedResult, encodeRecordedResult } from '@quorumlite/wire'
+
+const NOT_KEPT = encodeRecordedResult({ kind: 'resultNotKept', limit: 'purge' })
+
+/**
+ * A recorded result without what may have come from a database: rows with their columns, and the texts of an error.
+ * The outcome stays, so the write still runs only once.
+ */
+export function erasedResult(encoded: Uint8Array): Uint8Array {
+  const result = decodeRecordedResult(encoded)
+  if (result.kind === 'failure') {
+    const message = 'the write has failed, and a purge has erased the text of its error'
+    return encodeRecordedResult({ kind: 'failure', value: { ...result.value, message, hint: '' } })
+  }
+  if (result.kind !== 'ok') return encoded
+  return result.value.results.some(({ columns }) => columns.length > 0) ? NOT_KEPT : encoded
+}

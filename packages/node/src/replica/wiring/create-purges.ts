@@ -1,0 +1,28 @@
+import { ClusterPurge } from '../purge/cluster-purge.ts'
+import { NodePurge } from '../purge/node-purge.ts'
+import type { Replica } from '../replica.ts'
+import type { ReplicaCore } from './replica-core.ts'
+import type { ReplicaOptions } from './replica-options.ts'
+
+/** The two parts of a purge: that of the leader, and that of every member. */
+export function createPurges(
+  { nodeId, group, clock, network, storage, listSetAside }: ReplicaOptions,
+  { state, retention, spareFeeds }: ReplicaCore,
+  parts: Pick<Replica, 'writes' | 'reads' | 'snapshots' | 'membership'>,
+): Pick<Replica, 'clusterPurge' | 'nodePurge'> {
+  const { writes, reads, snapshots } = parts
+  const { spare } = parts.membership
+  return {
+    clusterPurge: new ClusterPurge({
+      nodeId,
+      group,
+      clock,
+      network,
+      state,
+      writes,
+      reads,
+      spareFeeds,
+    }),
+    nodePurge: new NodePurge({ state, storage, snapshots, retention, spare, clock, listSetAside }),
+  }
+}

@@ -1,0 +1,50 @@
+import type { ClientRequestBody } from '@quorumlite/wire'
+import type { PurgeProgress } from '../replica/purge/node-purge.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { UploadDisk } from './quotas/upload-disk.ts'
+import type { ResponseBody } from './responder.ts'
+
+type Body = Extract<ClientRequestBody, { kind: 'beginPurge' | 'purge' | 'purgeNode' }>
+
+/** Answers the requests of `cluster.purge()`, and those that the leader sends to the members for it. */
+export async function handlePurgeRequest(
+  replica: Replica,
+  files: UploadDisk,
+  { kind, value }: Body,
+): Promise<ResponseBody> {
+  const { clusterPurge, nodeId } = replica
+  switch (kind) {
+    case 'beginPurge':
+      return { kind: 'done', value: { position: await clusterPurge.begin() } }
+    case 'purge': {
+      const advanceOwn = (): PurgeProgress => advance(replica, files, value.position.index)
+      const members = await clusterPurge.round(value.position, advanceOwn)
+      return { kind: 'purgeReport', value: { members } }
+    }
+    case 'purgeNode': {
+      const members = [{ ...advance(replica, files, value.index), nodeId, name: '' }]
+      return { kind: 'purgeReport', value: { members } }
+    }
+  }
+}
+
+/** Whether the response reports that all members have purged. */
+export function isPurgeComplete({ kind, value }: ResponseBody): boolean {
+  return kind === 'purgeReport' && value.members.every(({ state }) => state === 'purged')
+}
+
+function advance(
+  { nodePurge, state, stalls }: Replica,
+  files: UploadDisk,
+  index: number,
+): PurgeProgress {
+  const progress = nodePurge.advance(index)
+  if (progress.state === 'working' && stalls.stall)
+    return { ...progress, state: 'unreachable', reason: stalls.refusal('it cannot purge').message }
+  if (progress.state !== 'purged') return progress
+  // The database of an upload may have been dropped since it began.
+  const upload = [...files.open].find(({ database }) => !state.databases.find(database))
+  if (!upload) return progress
+  const reason = `it has a scratch file for a load into '${upload.database}'`
+  return { state: 'working', reason, needsLog: false }
+}

@@ -1,0 +1,101 @@
+// Implements StoragePurge. Each step is a write that the storage also makes without a purge, so a
+// crash leaves nothing to repair: the next purge begins again.
+
+import type { BlockStore, FullPass, GarbageCollector } from '@quorumlite/pages'
+
+import type { BackgroundTasks } from './background-tasks.ts'
+import { closed, corrupted } from './errors.ts'
+import type { GroupWriter } from './group-writer.ts'
+import type { Journal } from './journal/journal.ts'
+import { type RewrittenLevel, rewriteTables } from './leveldb/rewrite-tables.ts'
+import type { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
+import type { StoragePurge } from './storage.ts'
+
+export interface PurgedParts {
+  readonly journal: Journal
+  readonly blocks: BlockStore
+  readonly collector: GarbageCollector
+  readonly tasks: BackgroundTasks
+  /** The rows and the blocks. */
+  readonly levels: readonly RewrittenLevel[]
+  /** Makes the deletions of files durable. */
+  readonly syncDirectories: () => Promise<void>
+}
+
+export class LevelStoragePurge implements StoragePurge {
+  readonly #parts: PurgedParts
+  readonly #writer: GroupWriter
+  readonly #installs: SnapshotInstalls
+  /** The blocks of the roots of the checkpoint with which the purge has begun. */
+  readonly #roots: ReadonlySet<number>
+  /** Roots from this block on are of later checkpoints. */
+  readonly #nextBlock: number
+  #firstNewSegment: number | undefined
+
+  constructor(parts: PurgedParts, writer: GroupWriter, installs: SnapshotInstalls) {
+    this.#parts = parts
+    this.#writer = writer
+    this.#installs = installs
+    this.#roots = this.#currentRoots()
+    this.#nextBlock = writer.checkpoint?.nextBlock ?? parts.blocks.nextBlock
+  }
+
+  async renewJournal(): Promise<boolean> {
+    const { journal } = this.#parts
+    this.#firstNewSegment ??= await journal.retireFiles()
+    if (journal.lastSegment >= this.#firstNewSegment) return true
+    await journal.endSegment()
+    return false
+  }
+
+  async removeOldJournal(): Promise<boolean> {
+    const first = this.#firstNewSegment
+    return first !== undefined && (await this.#parts.journal.removeFilesBefore(first))
+  }
+
+  async findUserOfOldPages(): Promise<'snapshot' | 'reader' | undefined> {
+    if (!(await this.#installs.discardIfSuspended())) return 'snapshot'
+    const current = this.#currentRoots()
+    const isOld = (block: number): boolean =>
+      block < this.#nextBlock && !this.#roots.has(block) && !current.has(block)
+    const { roots, below } = this.#parts.blocks.live
+    return below < this.#nextBlock || roots.some(({ block }) => isOld(block)) ? 'reader' : undefined
+  }
+
+  async *eraseGarbage(): AsyncGenerator<void> {
+    const { collector, levels } = this.#parts
+    const pass: FullPass = await this.#inBackground(async () => collector.restart())
+    while (pass.state === 'running') {
+      await this.#parts.tasks.run(() => collector.step())
+      this.#assertOpen()
+      yield
+    }
+    if (pass.state === 'damaged')
+      throw corrupted('a page map or a table of blocks', 'the garbage behind it cannot be found')
+    for (const level of levels) {
+      const steps = rewriteTables(level)
+      while (!(await this.#inBackground(() => steps.next())).done) yield
+    }
+  }
+
+  async finish(): Promise<void> {
+    await this.#inBackground(this.#parts.syncDirectories)
+  }
+
+  #currentRoots(): Set<number> {
+    return new Set([...(this.#writer.checkpoint?.roots.values() ?? [])].map(({ block }) => block))
+  }
+
+  /** Runs `step` between the other deletions and compactions. Its error fails only the purge; a failed write fails the storage by itself. */
+  async #inBackground<T>(step: () => Promise<T>): Promise<T> {
+    let result: Promise<T> | undefined
+    await this.#parts.tasks.run(async () => void (await Promise.allSettled([(result = step())])))
+    this.#assertOpen()
+    return await result!
+  }
+
+  /** A storage that has failed or is closing skips its tasks, which must not count as done. */
+  #assertOpen(): void {
+    if (this.#parts.tasks.stopping) throw closed()
+  }
+}
