@@ -24,6 +24,20 @@ const QUICK_OTHER_TESTS = [
   'test/integration/tools/{drizzle,kysely}.test.ts',
 ]
 
+/**
+ * These take long, and a change rarely breaks them. `npm run test:all` and .ci/nightly run them,
+ * and .ci/run does not.
+ */
+const NIGHTLY_TESTS = [
+  'test/installed.test.ts',
+  'test/docs/{deployment,grow-and-shrink}.test.ts',
+  'test/examples/{fastify-kysely,tenants}.test.ts',
+  'test/integration/{bench,chinook,leaks,page-memory,simulator-regressions}.test.ts',
+  'test/integration/large-{commits,database,loads,transaction,values}.test.ts',
+  'test/integration/availability/hung-names.test.ts',
+  'test/integration/formation/processes.test.ts',
+]
+
 /** Vitest begins with large files. This small one takes longest, and would run alone at the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -57,9 +71,10 @@ export default defineConfig({
         test: {
           name: 'slow',
           include: ['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS],
-          exclude: [...defaultExclude, ...QUICK_OTHER_TESTS],
+          exclude: [...defaultExclude, ...QUICK_OTHER_TESTS, ...NIGHTLY_TESTS],
         },
       },
+      { extends: true, test: { name: 'nightly', include: NIGHTLY_TESTS } },
     ],
     setupFiles: ['test/support/setup.ts'],
     reporters: ['minimal', new RunReporter()],

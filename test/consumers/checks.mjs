@@ -26,6 +26,13 @@ const NOT_BUNDLED = /quorumlite cannot be bundled/
 
 /** Each check gets a new `Project`, and the result of `pack`. */
 export const CHECKS = {
+  /** The only check that runs for every change. */
+  services(project) {
+    project.install()
+    works(project, 'node server.js')
+    works(project, 'node services.js')
+  },
+
   tarballs(project, packages) {
     project.install(TOOLS.linters)
     for (const each of packages) {
@@ -205,7 +212,7 @@ function settingOf(manager) {
   return JSON.parse(`{ ${field} }`)
 }
 
-/** The command runs shared/scenario.js to its end, and prints no warning. */
+/** The command runs a program of shared/ to its end, and prints no warning. */
 function works(project, command) {
   assert.equal(project.run(command), 'works\n')
 }

@@ -1,9 +1,12 @@
 import { appendFileSync } from 'node:fs'
 import type { Reporter, TestModule } from 'vitest/node'
 
+const SLOWEST_FILES = 40
+
 /**
  * Prints the seed of a run, and the tests that did not run. Under .ci/checks.sh, which prints both
- * for all checks together, it appends a line for each test to the file QUORUMLITE_RESULTS instead.
+ * for all checks together, it appends a line for each test to the file QUORUMLITE_RESULTS instead,
+ * and prints the files that took longest.
  */
 export class RunReporter implements Reporter {
   readonly #resultsFile = process.env['QUORUMLITE_RESULTS']
@@ -21,7 +24,24 @@ export class RunReporter implements Reporter {
         return `${outcome}: ${relativeModuleId} > ${test.fullName.replaceAll('\n', ' ')}\n`
       }),
     )
-    if (this.#resultsFile) appendFileSync(this.#resultsFile, lines.join(''))
-    else process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
+    if (this.#resultsFile) {
+      appendFileSync(this.#resultsFile, lines.join(''))
+      printSlowest(modules)
+    } else process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
+  }
+}
+
+/** The time of a file includes its imports. Files run side by side, so the sum exceeds the time of the run. */
+function printSlowest(modules: readonly TestModule[]): void {
+  const files = modules.map((module) => {
+    const { prepareDuration, setupDuration, collectDuration, duration } = module.diagnostic()
+    const seconds = (prepareDuration + setupDuration + collectDuration + duration) / 1000
+    return { name: module.relativeModuleId, seconds }
+  })
+  const totalSeconds = files.reduce((sum, { seconds }) => sum + seconds, 0)
+  console.log(`${files.length} files took ${totalSeconds.toFixed(0)} s together. The slowest:`)
+  files.sort((a, b) => b.seconds - a.seconds)
+  for (const { name, seconds } of files.slice(0, SLOWEST_FILES)) {
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
   }
 }

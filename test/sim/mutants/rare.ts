@@ -1,6 +1,6 @@
 /**
- * Planted bugs that take more than ten seeds of the full layer, or four thousand of the core layer, to be found. They run at night only.
- * CI takes its sample from the others, which are found within seconds.
+ * Planted bugs that take more than ten seeds of the full layer, or four thousand of the core layer, to be found.
+ * `--sample` draws from the others, which are found within seconds.
  */
 export const RARE: ReadonlySet<string> = new Set([
   'a configuration change from before a snapshot is applied after it',
