@@ -1,5 +1,5 @@
 // The task `bundle` of @quorumlite/transport. libp2p has a hundred packages, which take half a
-// second to load in each thread. One of them does not install on Node 20.
+// second to load in each thread. Some of them do not install on Node 20.
 
 import { join, resolve } from 'node:path'
 import { writeBundle } from './write-bundle.mjs'
