@@ -4,6 +4,7 @@ import { systemClock, systemRandom } from '@quorumlite/runtime'
 import {
   type ByteStream,
   type ByteStreamEvents,
+  type Channel,
   CLIENT_PROTOCOL,
   createFramedChannel,
   initiateHandshake,
@@ -131,7 +132,7 @@ export class RawPeer implements AsyncDisposable {
   }
 
   /** Opens a client stream, proves the credential on it, and leaves it open. */
-  async logIn(credential: InitiateOptions['credential']): Promise<void> {
+  async logIn(credential: InitiateOptions['credential']): Promise<Channel> {
     const id = this.newStreamId()
     const proposal = negotiation(CLIENT_PROTOCOL)
     let events!: ByteStreamEvents
@@ -164,6 +165,7 @@ export class RawPeer implements AsyncDisposable {
       random: systemRandom,
       timeoutMs: 60_000,
     })
+    return channel
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -32,7 +32,7 @@ export interface FramedChannelOptions {
   readonly remoteAddress?: string
   readonly protocol: string
   readonly clock: Clock
-  readonly onAuthenticated?: () => void
+  readonly onAuthenticated?: (tokenId: string | undefined) => void
 }
 
 /** Wraps a stream on which `attach` was not called yet. */
@@ -53,7 +53,7 @@ class FramedChannel implements Channel {
 
   readonly #stream: ByteStream
   readonly #clock: Clock
-  readonly #onAuthenticated: (() => void) | undefined
+  readonly #onAuthenticated: FramedChannelOptions['onAuthenticated']
   readonly #resolveClosed: (error: Error | undefined) => void
   #state: 'open' | 'closing' | 'closed' = 'open'
   #error: Error | undefined
@@ -155,8 +155,8 @@ class FramedChannel implements Channel {
     this.#reader = new FrameReader({ bytesMax })
   }
 
-  markAuthenticated(): void {
-    this.#onAuthenticated?.()
+  markAuthenticated(tokenId: string | undefined): void {
+    this.#onAuthenticated?.(tokenId)
   }
 
   onFrame(listener: ((frame: Uint8Array) => void) | undefined): void {

@@ -57,9 +57,9 @@ export const CONNECTIONS_MAX = 4096
 export interface StrangerLimits {
   /** Such a connection is closed after this time. */
   readonly timeoutMs: number
-  /** Further ones from the same IP address are refused, before they cost a Noise handshake. */
+  /** Further ones from the same IP address wait, before they cost a Noise handshake. */
   readonly perAddressMax: number
-  /** A further one replaces the oldest, so that strangers at many addresses cannot keep a client out. */
+  /** A further one replaces the oldest of the address that has most, so that strangers cannot keep a client out. */
   readonly totalMax: number
 }
 
@@ -69,6 +69,36 @@ export const STRANGER_LIMITS: StrangerLimits = {
   totalMax: 1024,
 }
 
+/**
+ * Until its first handshake has succeeded, a connection is closed after this many bytes or yamux
+ * frames. A client needs about 1 KiB and 10 frames. The rest is for a gateway, which may open
+ * `STREAMS_PER_CONNECTION_MAX` streams at once.
+ */
+export const STRANGER_BYTES_MAX: number = 64 * 1024
+export const STRANGER_FRAMES_MAX = 2048
+/** Until then, only this many of its streams are answered. It is closed when they have all failed. */
+export const STRANGER_STREAMS_MAX = 32
+
+/** A node remembers this many IP addresses from which a secret or token was proven, and prefers their new connections. */
+export const KNOWN_ADDRESSES_MAX = 16_384
+
+/** The work for connections in one turn of the event loop, and for one connection when it is its turn. */
+export const CONNECTION_SLICE_MS = 5
+export const CONNECTION_TURN_MS = 1
+
+/** A connection is read in steps of this size, between which the time is checked. A step may hold 200 Noise messages. */
+export const READ_STEP_BYTES = 4096
+
+/**
+ * libp2p may read this many bytes of a new connection to set up Noise and yamux, in steps of the
+ * second size. It needs about 400, or 2,500 for a peer with the largest RSA key.
+ */
+export const UPGRADE_BYTES_MAX = 4096
+export const UPGRADE_STEP_BYTES = 256
+
+/** A stream is reset when the choice of its protocol has taken this many answers. It usually takes two. */
+export const NEGOTIATION_ANSWERS_MAX = 16
+
 /** When a transport closes, connections to hanging peers are aborted after this time. */
 export const CONNECTION_CLOSE_TIMEOUT_MS = 200
 
@@ -77,6 +107,9 @@ export const HANDSHAKE_TIMEOUT_MS = 2000
 
 /** Largest frame of an unauthenticated peer. Handshake frames have a few hundred bytes. */
 export const HANDSHAKE_FRAME_BYTES_MAX: number = 16 * 1024
+
+/** An incoming stream is reset if it receives more before its handshake has succeeded. */
+export const UNPROVEN_STREAM_BYTES_MAX: number = 2 * HANDSHAKE_FRAME_BYTES_MAX
 
 /** The delay of a redial is random in this range, so that nodes do not reconnect at the same moment. */
 export const REDIAL_MIN_MS = 50

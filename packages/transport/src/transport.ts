@@ -61,8 +61,11 @@ export interface Channel {
    */
   limitFrames(bytesMax: number): void
 
-  /** The other end has proven a secret: the limits for strangers no longer apply to its connection. Absent without such limits. */
-  markAuthenticated?(): void
+  /**
+   * The other end has proven the token with this id, or else the secret: the limits for strangers
+   * no longer apply to its connection. Absent without such limits.
+   */
+  markAuthenticated?(tokenId: string | undefined): void
 
   /** Stops delivery immediately. When the receive window is full, the sender reaches its high-water mark. */
   pause(): void

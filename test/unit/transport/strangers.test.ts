@@ -1,4 +1,4 @@
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { connect } from 'node:net'
 import { createVirtualClock } from '@quorumlite/testing'
 import {
@@ -14,71 +14,98 @@ import {
 import { systemRandom } from '@quorumlite/runtime'
 import { describe, expect, test, vi } from 'vitest'
 import { StrangerConnections } from '../../../packages/transport/src/libp2p/stranger-connections.ts'
-import { multiaddr } from '@quorumlite/transport/vendor/libp2p'
 
 const { timeoutMs, perAddressMax, totalMax } = STRANGER_LIMITS
 
-class Socket extends EventTarget {
-  readonly remoteAddr: ReturnType<typeof multiaddr>
-  isOpen: boolean
+/** A socket whose peer has greeted like libp2p. */
+class Socket extends EventEmitter {
+  readonly remoteAddress: string
+  readonly readableLength = 0
+  destroyed = false
+  isAccepted = false
+  readonly #strangers: StrangerConnections
 
-  constructor(strangers: StrangerConnections, host: number, port: number) {
+  constructor(strangers: StrangerConnections, host: number) {
     super()
-    this.remoteAddr = multiaddr(`/ip4/10.0.0.${host}/tcp/${port}`)
-    this.isOpen = strangers.admit(this as never)
+    this.#strangers = strangers
+    this.remoteAddress = `10.0.${host >> 8}.${host % 256}`
+    strangers.add(this as never)
+    strangers.admit(this as never, () => (this.isAccepted = true))
   }
 
-  get status(): string {
-    return this.isOpen ? 'open' : 'aborted'
+  read(): void {}
+
+  destroy(): void {
+    this.destroyed = true
+    this.emit('close')
   }
 
-  abort(): void {
-    this.isOpen = false
-    this.dispatchEvent(new Event('close'))
+  /** A handshake succeeds on a stream, which stays open until `closed`. */
+  prove(closed: Promise<unknown> = new Promise(() => undefined)): void {
+    this.#strangers.guardOf(this as never).onProven({ removeGate() {} } as never, 'token', closed)
   }
 }
 
 describe('connections without a handshake', () => {
-  test('are closed after some seconds', async () => {
+  const setUp = () => {
     const clock = createVirtualClock()
     const strangers = new StrangerConnections(STRANGER_LIMITS, clock)
-    const [idle, client] = [new Socket(strangers, 1, 1), new Socket(strangers, 1, 2)]
+    const dial = (count: number, hostOf: (i: number) => number): Socket[] =>
+      Array.from({ length: count }, (_, i) => new Socket(strangers, hostOf(i)))
+    return { clock, strangers, dial }
+  }
+  const closedOf = (sockets: Socket[]): number[] =>
+    sockets.flatMap(({ destroyed }, i) => (destroyed ? [i] : []))
+
+  test('are closed after some seconds', async () => {
+    const { clock, dial } = setUp()
+    const sockets = dial(2, () => 1)
     await clock.advance(timeoutMs - 1)
-    strangers.release(client.remoteAddr, new Promise(() => undefined))
+    sockets[1]!.prove()
     await clock.advance(1)
-    expect([idle.isOpen, client.isOpen]).toEqual([false, true])
+    expect(closedOf(sockets)).toEqual([0])
   })
 
   test('include those whose last proven stream was closed', async () => {
-    const clock = createVirtualClock()
-    const strangers = new StrangerConnections(STRANGER_LIMITS, clock)
-    const sockets = [new Socket(strangers, 1, 1), new Socket(strangers, 1, 2)] as const
-    for (const { remoteAddr } of sockets) strangers.release(remoteAddr, Promise.resolve())
-    strangers.release(sockets[1].remoteAddr, new Promise(() => undefined))
+    const { clock, dial } = setUp()
+    const sockets = dial(2, () => 1)
+    for (const socket of sockets) socket.prove(Promise.resolve())
+    sockets[1]!.prove()
     await Promise.resolve()
     await clock.advance(timeoutMs)
-    expect(sockets.map(({ isOpen }) => isOpen)).toEqual([false, true])
+    expect(closedOf(sockets)).toEqual([0])
   })
 
-  test('are limited for each address', () => {
-    const strangers = new StrangerConnections(STRANGER_LIMITS, createVirtualClock())
-    const sockets = Array.from(
-      { length: perAddressMax + 1 },
-      (_, i) => new Socket(strangers, 1, i + 1),
-    )
-    expect(sockets.findIndex(({ isOpen }) => !isOpen)).toBe(perAddressMax)
-    expect(new Socket(strangers, 2, 1).isOpen).toBe(true)
-    sockets[0]!.abort()
-    expect(new Socket(strangers, 1, 1).isOpen).toBe(true)
+  test('of one address wait for a place, and are not refused', async () => {
+    const { clock, dial } = setUp()
+    const sockets = [...dial(perAddressMax + 3, () => 1), ...dial(1, () => 2)]
+    const expectWaiting = async (count: number): Promise<void> => {
+      const waiting = async (): Promise<Socket[]> => {
+        await clock.advance(0)
+        return sockets.filter(({ isAccepted }) => !isAccepted)
+      }
+      await expect.poll(waiting).toEqual(sockets.slice(-1 - count, -1))
+    }
+    await expectWaiting(3)
+    sockets[0]!.destroy()
+    sockets[1]!.prove()
+    await expectWaiting(1)
+    expect(closedOf(sockets)).toEqual([0])
   })
 
-  test('of many addresses make room for a new one, the oldest first', () => {
-    const strangers = new StrangerConnections(STRANGER_LIMITS, createVirtualClock())
-    const sockets = Array.from(
-      { length: totalMax + 2 },
-      (_, i) => new Socket(strangers, i % 100, i + 1),
-    )
-    expect(sockets.flatMap(({ isOpen }, i) => (isOpen ? [] : [i]))).toEqual([0, 1])
+  test('make room for a new one at the address that has most, the oldest first', () => {
+    const { dial } = setUp()
+    const sockets = [...dial(3, (i) => i), ...dial(totalMax - 1, () => 9)]
+    expect(closedOf(sockets)).toEqual([3, 4])
+  })
+
+  test('of many new addresses do not displace the clients of a known one', () => {
+    const { dial } = setUp()
+    dial(1, () => 0)[0]!.prove()
+    const clients = dial(500, () => 0)
+    const strangers = dial(2 * totalMax, (i) => i + 1)
+    expect(closedOf(clients)).toEqual([])
+    expect(closedOf(strangers)).toHaveLength(totalMax + 500)
   })
 })
 

@@ -168,7 +168,7 @@ export async function initiateHandshake(
     checkAdmission(result, options, findTimelineConflict(side, result.remote, version))
     frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
-    channel.markAuthenticated?.()
+    channel.markAuthenticated?.('token' in credential ? credential.token.id : undefined)
     return result
   })
 }
@@ -211,7 +211,7 @@ export async function acceptHandshake(
     }
     checkAdmission(result, options, findTimelineConflict(result.remote, side, version))
     channel.limitFrames(FRAME_BYTES_MAX)
-    channel.markAuthenticated?.()
+    channel.markAuthenticated?.(proven.tokenId)
     frames.sendFrame({ kind: 'welcome', value: {} })
     return result
   })

@@ -14,7 +14,7 @@ import { noiseCrypto } from './noise-crypto.ts'
 import { paceDisconnects } from './paced-disconnects.ts'
 import { withScreening } from './socket-screening.ts'
 import { StrangerConnections } from './stranger-connections.ts'
-import { createMuxerFactory, takeByteStream } from './stream-muxer.ts'
+import { createMuxerFactory, takeStream } from './stream-muxer.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,
   CONNECTIONS_MAX,
@@ -40,7 +40,10 @@ export interface Libp2pTransportOptions {
   readonly listen?: readonly string[]
   /** Multiaddrs that others dial instead, behind a NAT or in a container. */
   readonly announce?: readonly string[]
-  /** For a transport whose protocols all begin with the handshake. Default: no limits. */
+  /**
+   * For a transport whose protocols all begin with the handshake. It also limits the work that each
+   * connection can cause. Default: no limits.
+   */
   readonly strangerLimits?: StrangerLimits
 }
 
@@ -79,7 +82,7 @@ export async function openLibp2pTransport(
       cause: error,
     })
   }
-  return new Libp2pTransport(node, strangers)
+  return new Libp2pTransport(node)
 }
 
 function startLibp2p(
@@ -104,17 +107,15 @@ function startLibp2p(
           dialOpts: dialOptions,
           listenOpts: socketOptions,
         }),
-        strangers?.limits,
-        systemClock,
+        strangers,
       ),
     ],
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
-    streamMuxers: [createMuxerFactory],
+    streamMuxers: [() => createMuxerFactory(strangers)],
     // Only a service gets the internal events of libp2p.
     services: { pacing: ({ events }) => paceDisconnects(events, systemClock) },
-    connectionGater: strangers
-      ? { denyInboundConnection: (socket) => !strangers.admit(socket) }
-      : {},
+    // The TCP listener never forgets a socket that was closed during a successful upgrade.
+    connectionGater: { denyInboundUpgradedConnection: (_, socket) => socket.status !== 'open' },
     connectionManager: {
       dialTimeout: DIAL_TIMEOUT_MS,
       addressDialTimeout: DIAL_TIMEOUT_MS,
@@ -135,12 +136,10 @@ function startLibp2p(
 class Libp2pTransport implements Transport {
   readonly peerId: string
   readonly #node: Libp2p
-  readonly #strangers: StrangerConnections | undefined
   readonly #channels = new Set<Channel>()
   #closing: Promise<void> | undefined
 
-  constructor(node: Libp2p, strangers: StrangerConnections | undefined) {
-    this.#strangers = strangers
+  constructor(node: Libp2p) {
     this.#node = node
     this.peerId = node.peerId.toString()
     node.addEventListener('peer:disconnect', ({ detail }) => this.#forget(detail))
@@ -261,12 +260,13 @@ class Libp2pTransport implements Transport {
   }
 
   #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
-    const channel: Channel = createFramedChannel(takeByteStream(stream), {
+    const { bytes, guard } = takeStream(stream)
+    const channel: Channel = createFramedChannel(bytes, {
       remotePeer: connection.remotePeer.toString(),
       remoteAddress: formatAddress(connection.remoteAddr.toString()),
       protocol,
       clock: systemClock,
-      onAuthenticated: () => this.#strangers?.release(connection.remoteAddr, channel.closed),
+      onAuthenticated: (tokenId) => guard?.onProven(bytes, tokenId, channel.closed),
     })
     this.#channels.add(channel)
     void channel.closed.then(() => this.#channels.delete(channel))

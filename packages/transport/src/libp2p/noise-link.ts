@@ -13,6 +13,8 @@ import { malformed } from '@quorumlite/wire'
 import { Uint8ArrayList } from '@quorumlite/transport/vendor/libp2p'
 import { LINK_HIGH_WATER_BYTES } from '../limits.ts'
 import type { SecureLink, SecureLinkEvents } from '../yamux/secure-link.ts'
+import type { ConnectionGuard } from './connection-guard.ts'
+import type { StrangerConnections } from './stranger-connections.ts'
 
 /** Before each Noise message, big-endian. */
 const LENGTH_BYTES = 2
@@ -39,16 +41,24 @@ interface TcpStream extends MessageStream {
   readonly readBuffer: Uint8ArrayList
 }
 
-/** `secured` is what Noise has returned for a TCP connection. Nothing else may use it afterwards. */
-export function createNoiseLink(secured: MessageStream): SecureLink {
+/**
+ * `secured` is what Noise has returned for a TCP connection. Nothing else may use it afterwards.
+ * With `strangers`, the connection has a guard, which decides when its socket is read.
+ */
+export function createNoiseLink(
+  secured: MessageStream,
+  strangers: StrangerConnections | undefined,
+): { readonly link: SecureLink; readonly guard: ConnectionGuard | undefined } {
   const noise = secured as Partial<NoiseStream>
   assert(noise.handshake && noise.decoder?.buffer && noise.stream?.socket, 'Noise runs over TCP')
-  return new NoiseLink(noise as NoiseStream)
+  const guard = strangers?.guardOf(noise.stream.socket)
+  return { link: new NoiseLink(noise as NoiseStream, guard), guard }
 }
 
 class NoiseLink implements SecureLink {
   readonly #noise: NoiseStream
   readonly #socket: Socket
+  readonly #guard: ConnectionGuard | undefined
   #events: SecureLinkEvents | undefined
   #isDrainDue = false
   /** The first byte of a length whose second byte has not arrived. */
@@ -57,7 +67,8 @@ class NoiseLink implements SecureLink {
   #message: Uint8Array | undefined
   #messageBytes = 0
 
-  constructor(noise: NoiseStream) {
+  constructor(noise: NoiseStream, guard: ConnectionGuard | undefined) {
+    this.#guard = guard
     this.#noise = noise
     this.#socket = noise.stream.socket
     // Direct writes would overtake these bytes.
@@ -74,10 +85,15 @@ class NoiseLink implements SecureLink {
     const noise = this.#noise
     const plaintext = takeAll(noise.readBuffer)
     const ciphertext = Buffer.concat([noise.decoder.buffer, noise.stream.readBuffer].map(takeAll))
-    this.#socket.removeAllListeners('data').on('data', (chunk: Buffer) => {
-      this.#receive(chunk, events)
-      freeBuffer(chunk)
-    })
+    this.#socket.removeAllListeners('data')
+    if (this.#guard) {
+      this.#guard.readInto((bytes) => this.#receive(bytes, events))
+    } else {
+      this.#socket.on('data', (chunk: Buffer) => {
+        this.#receive(chunk, events)
+        freeBuffer(chunk)
+      })
+    }
     this.#events = events
     if (noise.status !== 'open') return events.onClose()
     noise.addEventListener('close', () => events.onClose())

@@ -1,93 +1,142 @@
-import type { MultiaddrConnection } from '@libp2p/interface'
-import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Clock, Timer } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { StrangerLimits } from '../limits.ts'
+// The connections of a node, and among them its strangers: incoming connections on which no stream
+// with a successful handshake is open. This file limits their number and their age.
+// connection-guard.ts limits the work that each of them causes.
 
-interface Stranger {
-  readonly socket: MultiaddrConnection
-  readonly host: string
-  readonly port: string
-  readonly timer: Timer
-  readonly onClose: () => void
+import type { Socket } from 'node:net'
+import type { Clock, Timer } from '@quorumlite/runtime'
+import { KNOWN_ADDRESSES_MAX, type StrangerLimits } from '../limits.ts'
+import { ConnectionGuard, type GuardHost } from './connection-guard.ts'
+import { ConnectionTurns } from './connection-turns.ts'
+
+/** The strangers at one IP address. All collections have the oldest first. */
+interface StrangersAtAddress {
+  readonly timers: Map<ConnectionGuard, Timer>
+  /** The connections that libp2p has, or gets in their next turn. */
+  readonly admitted: Set<ConnectionGuard>
+  /** The connections that wait for a place among the admitted ones, each with the function that passes it to libp2p. */
+  readonly waiting: Map<ConnectionGuard, (socket: Socket) => void>
 }
 
-/** Limits the number and the age of incoming connections on which no stream with a successful handshake is open. */
-export class StrangerConnections {
-  readonly limits: StrangerLimits
+export class StrangerConnections implements GuardHost {
+  readonly turns: ConnectionTurns
+  readonly #limits: StrangerLimits
   readonly #clock: Clock
-  /** The oldest first. */
-  readonly #strangers = new Set<Stranger>()
-  /** The other connections, by remote address, with the number of such streams. */
-  readonly #proven = new Map<string, { readonly socket: MultiaddrConnection; streams: number }>()
+  readonly #incoming = new WeakMap<Socket, ConnectionGuard>()
+  readonly #byAddress = new Map<string, StrangersAtAddress>()
+  #count = 0
+  /** The addresses from which a secret or token was proven, the most recent last. */
+  readonly #known = new Set<string>()
 
   constructor(limits: StrangerLimits, clock: Clock) {
-    this.limits = limits
+    this.turns = new ConnectionTurns(clock)
+    this.#limits = limits
     this.#clock = clock
   }
 
-  /** Returns false if a new connection has to be refused. */
-  admit(socket: MultiaddrConnection): boolean {
-    const { timeoutMs, perAddressMax, totalMax } = this.limits
-    const { host, port } = endpointOf(socket.remoteAddr)
-    if (this.#from(host).length >= perAddressMax) return false
-    const [oldest] = this.#strangers
-    if (oldest && this.#strangers.size >= totalMax) this.#abort(oldest)
-    const timer = this.#clock.setTimer(timeoutMs, () => this.#abort(stranger))
-    const onClose = (): void => this.#remove(stranger)
-    const stranger: Stranger = { socket, host, port, timer, onClose }
-    this.#strangers.add(stranger)
-    socket.addEventListener('close', onClose)
-    return true
+  /** A socket was accepted. This may close another stranger, to make room. */
+  add(socket: Socket): void {
+    const guard = new ConnectionGuard(socket, this)
+    this.#incoming.set(socket, guard)
+    socket.on('close', () => this.#remove(guard))
+    this.#add(guard)
+  }
+
+  /** The peer of a paused socket has greeted like libp2p. Calls `accept` when its address has a place and a turn. */
+  admit(socket: Socket, accept: (socket: Socket) => void): void {
+    const guard = this.guardOf(socket)
+    const strangers = this.#byAddress.get(guard.address)
+    if (!strangers?.timers.has(guard)) return
+    strangers.waiting.set(guard, accept)
+    this.#admitWaiting(strangers)
+  }
+
+  /** A socket that this node has dialled gets a new guard. */
+  guardOf(socket: Socket): ConnectionGuard {
+    return this.#incoming.get(socket) ?? new ConnectionGuard(socket, this)
+  }
+
+  isKnown(address: string): boolean {
+    return this.#known.has(address)
+  }
+
+  onTrustChanged(guard: ConnectionGuard): void {
+    if (guard.isProven) {
+      this.#remember(guard.address)
+      this.#remove(guard)
+    } else if (this.#incoming.has(guard.socket) && !guard.socket.destroyed) {
+      const { admitted } = this.#add(guard)
+      // libp2p has this connection already, so it cannot wait for a place.
+      if (admitted.size < this.#limits.perAddressMax) admitted.add(guard)
+      else this.#close(guard)
+    }
+  }
+
+  closeAll(): void {
+    for (const { timers, waiting } of this.#byAddress.values()) {
+      waiting.clear()
+      for (const guard of timers.keys()) this.#close(guard)
+    }
+  }
+
+  #add(guard: ConnectionGuard): StrangersAtAddress {
+    const { timeoutMs, totalMax } = this.#limits
+    if (this.#count >= totalMax) this.#close(this.#chooseVictim())
+    const strangers = this.#byAddress.get(guard.address) ?? {
+      timers: new Map(),
+      admitted: new Set(),
+      waiting: new Map(),
+    }
+    this.#byAddress.set(guard.address, strangers)
+    const timer = this.#clock.setTimer(timeoutMs, () => this.#close(guard))
+    strangers.timers.set(guard, timer)
+    this.#count++
+    return strangers
   }
 
   /**
-   * A handshake has succeeded on the connection with this remote address. That counts until the
-   * stream is closed: otherwise a client could keep any number of connections that no limit of its
-   * principal counts.
+   * Returns the oldest stranger at the address that has most. A stranger at a known address counts
+   * for much less, so that strangers at a thousand addresses cannot displace clients that reconnect.
    */
-  release(address: Multiaddr, streamClosed: Promise<unknown>): void {
-    const { host, port } = endpointOf(address)
-    const key = `${host} ${port}`
-    const stranger = this.#from(host).find((each) => each.port === port)
-    if (stranger) {
-      this.#remove(stranger)
-      this.#proven.set(key, { socket: stranger.socket, streams: 0 })
+  #chooseVictim(): ConnectionGuard {
+    let victims: StrangersAtAddress | undefined
+    let highestLoad = 0
+    for (const [address, strangers] of this.#byAddress) {
+      const load = strangers.timers.size / (this.isKnown(address) ? this.#limits.totalMax / 2 : 1)
+      if (load > highestLoad) [victims, highestLoad] = [strangers, load]
     }
-    const proven = this.#proven.get(key)
-    if (!proven) return
-    proven.streams++
-    void streamClosed.then(() => {
-      if (--proven.streams > 0) return
-      this.#proven.delete(key)
-      const { socket } = proven
-      if (socket.status === 'open' && !this.admit(socket)) socket.abort(unproven())
-    })
+    return victims!.timers.keys().next().value!
   }
 
-  #from(host: string): Stranger[] {
-    return [...this.#strangers].filter((stranger) => stranger.host === host)
+  #admitWaiting({ admitted, waiting }: StrangersAtAddress): void {
+    for (const [guard, accept] of waiting) {
+      if (admitted.size >= this.#limits.perAddressMax) return
+      waiting.delete(guard)
+      admitted.add(guard)
+      guard.upgrade(accept)
+    }
   }
 
-  #abort(stranger: Stranger): void {
-    this.#remove(stranger)
-    stranger.socket.abort(unproven())
+  #close(guard: ConnectionGuard): void {
+    this.#remove(guard)
+    guard.close()
   }
 
-  #remove(stranger: Stranger): void {
-    stranger.timer.cancel()
-    stranger.socket.removeEventListener('close', stranger.onClose)
-    this.#strangers.delete(stranger)
+  #remove(guard: ConnectionGuard): void {
+    const strangers = this.#byAddress.get(guard.address)
+    const timer = strangers?.timers.get(guard)
+    if (!strangers || !timer) return
+    timer.cancel()
+    this.#count--
+    strangers.timers.delete(guard)
+    strangers.admitted.delete(guard)
+    strangers.waiting.delete(guard)
+    if (strangers.timers.size === 0) this.#byAddress.delete(guard.address)
+    else this.#admitWaiting(strangers)
   }
-}
 
-function unproven(): QuorumliteError {
-  return new QuorumliteError('TIMEOUT', 'the peer has not proven a secret')
-}
-
-function endpointOf(address: Multiaddr): { readonly host: string; readonly port: string } {
-  const components = address.getComponents()
-  const host = components.find(({ name }) => name === 'ip4' || name === 'ip6')?.value ?? ''
-  const port = components.find(({ name }) => name === 'tcp')?.value ?? ''
-  return { host, port }
+  #remember(address: string): void {
+    this.#known.delete(address)
+    this.#known.add(address)
+    if (this.#known.size > KNOWN_ADDRESSES_MAX) this.#known.delete(this.#known.keys().next().value!)
+  }
 }

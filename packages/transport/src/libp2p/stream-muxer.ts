@@ -14,40 +14,53 @@ import type {
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { queueMicrotask } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { malformed, QuorumliteError } from '@quorumlite/wire'
 import { AbstractStream, TypedEventEmitter } from '@quorumlite/transport/vendor/libp2p'
-import type { ByteStream } from '../byte-stream.ts'
+import { NEGOTIATION_ANSWERS_MAX } from '../limits.ts'
 import { YAMUX_PROTOCOL } from '../yamux/yamux-frame.ts'
 import { YamuxSession } from '../yamux/yamux-session.ts'
 import type { YamuxStream } from '../yamux/yamux-stream.ts'
+import type { ConnectionGuard } from './connection-guard.ts'
 import { createNoiseLink } from './noise-link.ts'
+import type { StrangerConnections } from './stranger-connections.ts'
 
 /** For the option `streamMuxers`. The connections have to be encrypted with Noise. */
-export function createMuxerFactory(): StreamMuxerFactory {
-  return { protocol: YAMUX_PROTOCOL, createStreamMuxer: (secured) => new Muxer(secured) }
+export function createMuxerFactory(strangers: StrangerConnections | undefined): StreamMuxerFactory {
+  return { protocol: YAMUX_PROTOCOL, createStreamMuxer: (secured) => new Muxer(secured, strangers) }
 }
 
 /** Takes a stream of this muxer from libp2p, which has negotiated its protocol. */
-export function takeByteStream(stream: Stream): ByteStream {
+export function takeStream(stream: Stream): {
+  readonly bytes: YamuxStream
+  readonly guard: ConnectionGuard | undefined
+} {
   assert(stream instanceof NegotiatedStream, 'libp2p has no other muxer')
-  return stream.take()
+  return { bytes: stream.take(), guard: stream.guard }
 }
 
 class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer {
   readonly protocol = YAMUX_PROTOCOL
   readonly #secured: MessageStream
   readonly #session: YamuxSession
+  readonly #guard: ConnectionGuard | undefined
   readonly #negotiated = new WeakMap<YamuxStream, NegotiatedStream>()
   #isStarted = false
 
-  constructor(secured: MessageStream) {
+  constructor(secured: MessageStream, strangers: StrangerConnections | undefined) {
     super()
     this.#secured = secured
-    this.#session = new YamuxSession(createNoiseLink(secured), {
+    const { link, guard } = createNoiseLink(secured, strangers)
+    this.#guard = guard
+    this.#session = new YamuxSession(link, {
       isDialer: secured.direction === 'outbound',
       accept: (stream) => {
-        this.safeDispatchEvent('stream', { detail: this.#wrap(stream, 'inbound') })
+        const start = (): void => {
+          this.safeDispatchEvent('stream', { detail: this.#wrap(stream, 'inbound') })
+        }
+        if (guard) guard.onStream(stream, start)
+        else start()
       },
+      admitFrame: () => guard?.onFrame() ?? true,
     })
   }
 
@@ -69,6 +82,7 @@ class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer 
   }
 
   async createStream(): Promise<Stream> {
+    this.#guard?.onOwnStream()
     return this.#wrap(this.#session.open(), 'outbound')
   }
 
@@ -81,17 +95,25 @@ class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer 
   }
 
   #wrap(stream: YamuxStream, direction: MessageStreamDirection): Stream {
-    const negotiated = new NegotiatedStream(stream, direction, this.#secured.log)
+    const negotiated = new NegotiatedStream(stream, direction, this.#secured.log, this.#guard)
     this.#negotiated.set(stream, negotiated)
     return negotiated
   }
 }
 
 class NegotiatedStream extends AbstractStream {
+  readonly guard: ConnectionGuard | undefined
   readonly #stream: YamuxStream
+  #answers = 0
 
-  constructor(stream: YamuxStream, direction: MessageStreamDirection, log: Stream['log']) {
+  constructor(
+    stream: YamuxStream,
+    direction: MessageStreamDirection,
+    log: Stream['log'],
+    guard: ConnectionGuard | undefined,
+  ) {
     super({ id: String(stream.id), direction, log })
+    this.guard = guard
     this.#stream = stream
     stream.beginNegotiation({
       onData: (bytes) => this.onData(new Uint8Array(bytes)),
@@ -101,7 +123,7 @@ class NegotiatedStream extends AbstractStream {
     })
   }
 
-  take(): ByteStream {
+  take(): YamuxStream {
     const unread = this.readBuffer.subarray()
     this.readBuffer.consume(unread.length)
     this.#stream.endNegotiation(unread)
@@ -109,6 +131,9 @@ class NegotiatedStream extends AbstractStream {
   }
 
   sendData(data: Uint8ArrayList): SendResult {
+    // libp2p answers each proposal of the peer, without a limit. It aborts the stream at this error.
+    if (++this.#answers > NEGOTIATION_ANSWERS_MAX)
+      throw malformed('the peer proposes too many protocols')
     this.#stream.write([data.subarray()])
     return { sentBytes: data.byteLength, canSendMore: !this.#stream.needsDrain }
   }

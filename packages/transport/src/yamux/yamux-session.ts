@@ -31,11 +31,14 @@ export interface YamuxSessionOptions {
   readonly isDialer: boolean
   /** Called for each stream that the peer opens, before its first data. */
   readonly accept: (stream: YamuxStream) => void
+  /** Called for each frame of the peer. If it returns false, the session is aborted. */
+  readonly admitFrame?: () => boolean
 }
 
 export class YamuxSession {
   readonly #link: SecureLink
   readonly #accept: (stream: YamuxStream) => void
+  readonly #admitFrame: () => boolean
   readonly #streams = new Map<number, YamuxStream>()
   readonly #host: StreamHost
   #nextId: number
@@ -55,9 +58,13 @@ export class YamuxSession {
   #bodyFlags = 0
   #bodyStream: YamuxStream | undefined
 
-  constructor(link: SecureLink, { isDialer, accept }: YamuxSessionOptions) {
+  constructor(
+    link: SecureLink,
+    { isDialer, accept, admitFrame = () => true }: YamuxSessionOptions,
+  ) {
     this.#link = link
     this.#accept = accept
+    this.#admitFrame = admitFrame
     this.#nextId = isDialer ? 1 : 2
     this.#host = {
       sendUpdate: (streamId, flags, length) =>
@@ -221,6 +228,7 @@ export class YamuxSession {
     this.#headerBytes = 0
     const header = readHeader(this.#header)
     if (this.#header[0] !== YAMUX_VERSION) this.#refuse('has an unknown version')
+    else if (!this.#admitFrame()) this.#refuse('exceeds what a peer may send before its handshake')
     else if (header.streamId === 0) this.#onSessionFrame(header)
     else this.#onStreamFrame(header)
     return at
@@ -289,9 +297,11 @@ export class YamuxSession {
   }
 }
 
+/** All streams share this error: creating one takes as long as reading a hundred frames that ask for it. */
+const RESET_BY_PEER = new QuorumliteError('CLOSED', 'the peer aborted the stream')
+
 function applyFlags(stream: YamuxStream, flags: number): void {
-  if (flags & Flag.reset)
-    stream.finish(new QuorumliteError('CLOSED', 'the peer aborted the stream'))
+  if (flags & Flag.reset) stream.finish(RESET_BY_PEER)
   else if (flags & Flag.fin) stream.onFin()
 }
 

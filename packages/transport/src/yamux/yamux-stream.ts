@@ -42,6 +42,9 @@ export class YamuxStream implements ByteStream {
   #chargedBytes = 0
   #isPaused = false
   #readState: 'open' | 'closing' | 'closed' = 'open'
+  /** See `gateInput`. */
+  #gate: (() => void) | undefined
+  #isInputHeld = false
 
   constructor(id: number, host: StreamHost) {
     this.id = id
@@ -56,6 +59,38 @@ export class YamuxStream implements ByteStream {
     return this.#unsentBytes
   }
 
+  get isClosed(): boolean {
+    return this.#closed !== undefined
+  }
+
+  get isGated(): boolean {
+    return this.#gate !== undefined
+  }
+
+  /** The received bytes for which the peer has got no new credit: all of them, up to half a window. */
+  get receivedBytes(): number {
+    return this.#chargedBytes
+  }
+
+  /**
+   * Holds received bytes back until `releaseInput`. When more arrive after that, they are held
+   * again, and `onHeld` is called.
+   */
+  gateInput(onHeld: () => void): void {
+    this.#gate = onHeld
+    this.#isInputHeld = true
+  }
+
+  releaseInput(): void {
+    this.#isInputHeld = false
+    this.#deliverUnread()
+  }
+
+  /** Bytes that are held already still wait for `releaseInput`. */
+  removeGate(): void {
+    this.#gate = undefined
+  }
+
   /**
    * Attaches the reader that chooses the protocol, until `endNegotiation`. The peer gets no new
    * credit meanwhile, which bounds what that reader can buffer.
@@ -67,11 +102,15 @@ export class YamuxStream implements ByteStream {
 
   /** `unread` is what the negotiation has received and not used. The next reader gets it first. */
   endNegotiation(unread: Uint8Array): void {
-    assert(this.#isNegotiating && this.#unreadBytes === 0)
+    assert(this.#isNegotiating)
     this.#isNegotiating = false
     this.#events = undefined
     if (this.#readState === 'closed') this.#readState = 'closing'
-    if (!this.#closed) this.#keep(unread)
+    if (this.#closed) return
+    const held = this.#unread.slice(0, this.#unreadBytes)
+    this.#unreadBytes = 0
+    this.#keep(unread)
+    this.#keep(held)
   }
 
   attach(events: ByteStreamEvents): void {
@@ -167,7 +206,12 @@ export class YamuxStream implements ByteStream {
   onData(bytes: Uint8Array): void {
     this.#chargedBytes += bytes.length
     if (this.#closed || this.#readState !== 'open') return
-    if (this.#events && !this.#isPaused && this.#unreadBytes === 0) this.#deliver(bytes)
+    if (this.#gate && !this.#isInputHeld) {
+      this.#isInputHeld = true
+      this.#gate()
+    }
+    const isReady = this.#events && !this.#isPaused && !this.#isInputHeld
+    if (isReady && this.#unreadBytes === 0) this.#deliver(bytes)
     else this.#keep(bytes)
     this.#deliverUnread()
   }
@@ -219,7 +263,7 @@ export class YamuxStream implements ByteStream {
   }
 
   #deliverUnread(): void {
-    if (!this.#events || this.#closed) return
+    if (!this.#events || this.#closed || this.#isInputHeld) return
     if (this.#unreadBytes > 0) {
       if (this.#isPaused) return
       const buffer = this.#unread

@@ -1,0 +1,240 @@
+// Controls the work that one connection can cause in a node. It stands between the socket and
+// libp2p, and again between yamux and libp2p, and passes everything on in the turns of the
+// connection (connection-turns.ts):
+//
+//   the peer has proven   what takes turns                        what closes the connection
+//   nothing               all bytes, and each step of a stream    a fixed allowance of bytes, frames and streams
+//   a token               the same                                nothing: it only waits
+//   the secret            the steps of streams before their own handshake has succeeded
+//
+// A connection is not read while it waits for its turn, so TCP slows its sender down.
+
+import type { Socket } from 'node:net'
+import { freeBuffer } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import {
+  READ_STEP_BYTES,
+  STRANGER_BYTES_MAX,
+  STRANGER_FRAMES_MAX,
+  STRANGER_STREAMS_MAX,
+  UNPROVEN_STREAM_BYTES_MAX,
+  UPGRADE_BYTES_MAX,
+  UPGRADE_STEP_BYTES,
+} from '../limits.ts'
+import type { YamuxStream } from '../yamux/yamux-stream.ts'
+import type { ConnectionTurns, TaskQueue } from './connection-turns.ts'
+
+/** What a guard needs to know and to report about the other connections of its node. */
+export interface GuardHost {
+  readonly turns: ConnectionTurns
+  /** Whether a peer at this IP address has proven a secret or token before. */
+  isKnown(address: string): boolean
+  /** The connection has its first stream with a successful handshake, or has lost its last one. */
+  onTrustChanged(guard: ConnectionGuard): void
+}
+
+/** What a connection has used before the first proof of its peer. */
+interface Allowance {
+  frames: number
+  /** The streams that were passed to libp2p. */
+  readonly started: YamuxStream[]
+  /** These tasks start the other streams. A gateway opens one for each of its tokens at once. */
+  readonly postponed: (() => void)[]
+}
+
+export class ConnectionGuard implements TaskQueue {
+  readonly socket: Socket
+  /** The IP address of the peer. */
+  readonly address: string
+  readonly #host: GuardHost
+  readonly #tasks: (() => void)[] = []
+  /** Undefined after the first proof. */
+  #allowance: Allowance | undefined = { frames: 0, started: [], postponed: [] }
+  /** The numbers of open streams on which a handshake has succeeded. */
+  #provenStreams = 0
+  #secretStreams = 0
+  #firstTokenId: string | undefined
+
+  /** Undefined while libp2p reads the socket, to set up Noise and yamux. */
+  #receive: ((bytes: Uint8Array) => void) | undefined
+  #upgradeBytes = 0
+  #isReadDue = false
+  /** Whether the data that the socket emits was asked for by `#read`, in a turn. */
+  #isInTurn = false
+
+  constructor(socket: Socket, host: GuardHost) {
+    this.socket = socket
+    this.address = socket.remoteAddress ?? ''
+    this.#host = host
+  }
+
+  get isProven(): boolean {
+    return this.#provenStreams > 0
+  }
+
+  // Turns
+
+  get groups(): readonly string[] {
+    const { address } = this
+    if (this.#secretStreams > 0) return ['secret', address]
+    if (this.#firstTokenId !== undefined) return [`token ${this.#firstTokenId}`, address]
+    return [this.#host.isKnown(address) ? 'known addresses' : 'unknown addresses', address]
+  }
+
+  get hasNext(): boolean {
+    return this.#tasks.length > 0 && !this.socket.destroyed
+  }
+
+  runNext(): void {
+    if (this.hasNext) this.#tasks.shift()!()
+  }
+
+  #schedule(task: () => void): void {
+    this.#tasks.push(task)
+    this.#host.turns.add(this)
+  }
+
+  // Bytes
+
+  /** Calls `accept`, which gives the paused socket to libp2p, and from then on lets libp2p read it in small steps. */
+  upgrade(accept: (socket: Socket) => void): void {
+    this.#schedule(() => {
+      // With a listener for this event, the socket emits data only in calls of `read`.
+      this.socket.on('readable', this.#scheduleRead)
+      accept(this.socket)
+      this.#scheduleRead()
+    })
+  }
+
+  /** Passes all further bytes of the socket to `receive`. They are only valid during the call. */
+  readInto(receive: (bytes: Uint8Array) => void): void {
+    this.#receive = receive
+    this.socket.off('readable', this.#scheduleRead).on('data', this.#onData)
+  }
+
+  readonly #onData = (chunk: Buffer): void => {
+    const { socket } = this
+    const receive = this.#receive!
+    if (this.#isInTurn || this.#secretStreams > 0) {
+      receive(chunk)
+    } else {
+      const { turns } = this.#host
+      let at = 0
+      while (at < chunk.length && turns.isFree) {
+        const step =
+          chunk.length > READ_STEP_BYTES ? chunk.subarray(at, at + READ_STEP_BYTES) : chunk
+        at += step.length
+        turns.runAtOnce(() => receive(step))
+      }
+      if (at < chunk.length) {
+        // Kept in the socket, which otherwise could report its end before these bytes are read.
+        socket.pause().unshift(chunk.subarray(at))
+        return this.#scheduleRead()
+      }
+    }
+    freeBuffer(chunk)
+    if (this.#allowance && socket.bytesRead > STRANGER_BYTES_MAX) this.close()
+  }
+
+  readonly #scheduleRead = (): void => {
+    if (this.#isReadDue) return
+    this.#isReadDue = true
+    this.#schedule(() => {
+      this.#isReadDue = false
+      if (this.#receive) this.#read()
+      else this.#readForUpgrade()
+    })
+  }
+
+  #read(): void {
+    const { socket } = this
+    this.#isInTurn = true
+    socket.read(Math.min(socket.readableLength, READ_STEP_BYTES))
+    this.#isInTurn = false
+    if (socket.readableLength > 0 && this.#secretStreams === 0) this.#scheduleRead()
+    else socket.resume()
+  }
+
+  /** Bytes beyond the limit may be the first frames of an honest peer. They wait, and libp2p ends an upgrade that stalls. */
+  #readForUpgrade(): void {
+    const { socket } = this
+    if (this.#upgradeBytes >= UPGRADE_BYTES_MAX) return
+    const length = Math.min(socket.readableLength, UPGRADE_STEP_BYTES)
+    this.#upgradeBytes += length
+    socket.read(length)
+    if (socket.readableLength > 0) this.#scheduleRead()
+  }
+
+  // Frames and streams
+
+  /** The peer has sent a yamux frame. Returns false if that has closed the connection. */
+  onFrame(): boolean {
+    const allowance = this.#allowance
+    if (!allowance) return true
+    const { started } = allowance
+    const hasFailedAll =
+      started.length === STRANGER_STREAMS_MAX && started.every(({ isClosed }) => isClosed)
+    if (++allowance.frames <= STRANGER_FRAMES_MAX && !hasFailedAll) return true
+    this.close()
+    return false
+  }
+
+  /**
+   * The peer has opened a stream. `start` passes it to libp2p, unless it is reset before its turn.
+   * Until `onProven`, each piece of its input waits for a turn as well.
+   */
+  onStream(stream: YamuxStream, start: () => void): void {
+    let isStarted = false
+    const step = (): void => {
+      if (stream.isClosed) return
+      if (stream.isGated && stream.receivedBytes > UNPROVEN_STREAM_BYTES_MAX) {
+        return stream.abort(new QuorumliteError('MALFORMED', 'the peer sent data too early'))
+      }
+      if (!isStarted) start()
+      isStarted = true
+      stream.releaseInput()
+    }
+    stream.gateInput(() => this.#schedule(step))
+    const allowance = this.#allowance
+    if (allowance?.started.length === STRANGER_STREAMS_MAX) {
+      allowance.postponed.push(step)
+    } else {
+      allowance?.started.push(stream)
+      this.#schedule(step)
+    }
+  }
+
+  /** This node opens a stream. The answer may be long and arrive with the proof, so the allowance ends. */
+  onOwnStream(): void {
+    this.#endAllowance()
+  }
+
+  /**
+   * A handshake has succeeded on a stream: with this token, or else with the secret. That counts
+   * until the stream is closed. Otherwise a client could keep any number of connections that no
+   * limit of its principal counts.
+   */
+  onProven(stream: YamuxStream, tokenId: string | undefined, closed: Promise<unknown>): void {
+    stream.removeGate()
+    this.#endAllowance()
+    this.#firstTokenId ??= tokenId
+    const count = (change: 1 | -1): void => {
+      const wasProven = this.isProven
+      this.#provenStreams += change
+      if (tokenId === undefined) this.#secretStreams += change
+      if (this.isProven !== wasProven) this.#host.onTrustChanged(this)
+    }
+    count(1)
+    void closed.then(() => count(-1))
+  }
+
+  #endAllowance(): void {
+    for (const start of this.#allowance?.postponed ?? []) this.#schedule(start)
+    this.#allowance = undefined
+  }
+
+  /** libp2p notices it, and ends the streams. */
+  close(): void {
+    this.socket.destroy()
+  }
+}
