@@ -22,6 +22,7 @@ import {
   type Transport,
   withPeer,
 } from '@quorumlite/transport'
+import { encodeClientRequest, FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from '@quorumlite/wire'
 import { type Attack, concurrently, type Target } from './attack.ts'
 import { DATA, frame, negotiation, PING, RawPeer, RESET, SYN, WINDOW_UPDATE } from './raw-peer.ts'
 
@@ -65,6 +66,8 @@ export const ENDLESS_NEGOTIATION: Buffer = negotiation(...Array<string>(15_000).
 /** More than the answers to a negotiation of Noise. */
 const NOISE_ANSWER_BYTES_MIN = 100
 
+const QUARTER_MIB = frame(DATA, 0, 1, Buffer.alloc(256 * 1024))
+
 const CONNECTIONS_PER_NODE = 4
 const SOCKETS_PER_NODE = 200
 const STREAMS_PER_NODE = 100
@@ -78,6 +81,8 @@ const ATTACKS: readonly Attack[] = [
     },
   ]),
   { name: 'token pings and never reads', run: pingWithoutReading },
+  { name: 'token leaves frames incomplete', run: leaveFramesIncomplete },
+  { name: 'token pipelines on many streams', run: pipelineRequests },
   { name: 'token fails logins', run: failLogins },
   { name: 'token opens relayed streams', run: openRelayedStreams },
   {
@@ -142,6 +147,45 @@ async function pingWithoutReading(target: Target): Promise<void> {
     await peer.logIn({ role: 'client', token })
     peer.stopReading()
     for (let i = 0; i < 40 && peer.isOpen; i++) await pause(50, peer.send(pings))
+  })
+}
+
+/** Sends most of the largest frame on each of many streams. */
+async function leaveFramesIncomplete(target: Target): Promise<void> {
+  const token = await loadToken(await tokenWithoutRole(target))
+  await repeatAtNodes(target, STREAMS_PER_NODE / 2, async (address) => {
+    await using peer = await RawPeer.dial(address)
+    await peer.logIn({ role: 'client', token })
+    await sendIncompleteFrame(peer)
+    await pause(3000)
+  })
+}
+
+/** Sends 15 MiB of a frame of 16 MiB on the first stream of the peer, within the window of that stream. */
+export async function sendIncompleteFrame(peer: RawPeer): Promise<void> {
+  const header = Buffer.alloc(FRAME_HEADER_BYTES)
+  header.writeUInt32LE(FRAME_BYTES_MAX)
+  peer.send(frame(DATA, 0, 1, header))
+  for (let i = 0; i < 60; i++) {
+    peer.send(QUARTER_MIB)
+    await peer.roundTrip()
+  }
+}
+
+/** Fills the windows of many streams with the smallest requests, and reads no response. */
+async function pipelineRequests(target: Target): Promise<void> {
+  const token = await tokenWithoutRole(target)
+  const transport = await openLibp2pTransport()
+  const addresses = await logInAtNodes(target, transport, token)
+  const body = { kind: 'listDatabases', value: {} } as const
+  const requests = Array.from({ length: 50_000 }, (_, i) =>
+    encodeClientRequest({ id: i + 1, group: 1, timeoutMs: 1000, body }),
+  )
+  await repeatAtNodes(target, STREAMS_PER_NODE, async (_, caller) => {
+    const channel = await transport.open(addresses[caller % addresses.length]!, CLIENT_PROTOCOL)
+    await logIn(transport, channel, token)
+    for (const request of requests) channel.send(request)
+    await Promise.race([channel.closed, pause(5000)])
   })
 }
 

@@ -24,6 +24,8 @@ export interface ByteStream {
   readonly needsDrain: boolean
   /** Bytes that `write` has buffered. */
   readonly unsentBytes: number
+  /** Received bytes that wait for `resume`. Absent in a simulated network. */
+  readonly unreadBytes?: number
   pause(): void
   resume(): void
   /** Sends buffered bytes, then closes the sending side. */

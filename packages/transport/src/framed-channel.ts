@@ -35,8 +35,19 @@ export interface FramedChannelOptions {
   readonly onAuthenticated?: (tokenId: string | undefined) => void
 }
 
+export interface BufferingChannel extends Channel {
+  /** The memory for input that the listener has not got yet, in bytes. */
+  readonly bufferedBytes: number
+}
+
+/** The memory of a received frame besides its bytes, roughly. */
+const FRAME_OBJECT_BYTES = 100
+
 /** Wraps a stream on which `attach` was not called yet. */
-export function createFramedChannel(stream: ByteStream, options: FramedChannelOptions): Channel {
+export function createFramedChannel(
+  stream: ByteStream,
+  options: FramedChannelOptions,
+): BufferingChannel {
   return new FramedChannel(stream, options)
 }
 
@@ -45,7 +56,7 @@ interface DrainWaiter {
   reject(error: Error): void
 }
 
-class FramedChannel implements Channel {
+class FramedChannel implements BufferingChannel {
   readonly remotePeer: string
   readonly remoteAddress: string
   readonly protocol: string
@@ -72,6 +83,8 @@ class FramedChannel implements Channel {
   #listener: ((frame: Uint8Array) => void) | undefined
   /** Received frames that are not delivered yet: at most one receive window, because the stream is paused meanwhile. */
   #inbox: Uint8Array[] = []
+  /** The bytes in the inbox and in the reader. */
+  #undeliveredBytes = 0
   #pausedByOwner = false
   #streamPaused = false
   #delivering = false
@@ -103,6 +116,11 @@ class FramedChannel implements Channel {
       },
     })
     this.#adjustFlow()
+  }
+
+  get bufferedBytes(): number {
+    const objectBytes = FRAME_OBJECT_BYTES * this.#inbox.length
+    return this.#undeliveredBytes + objectBytes + (this.#stream.unreadBytes ?? 0)
   }
 
   send(frame: Uint8Array, afterwards?: 'free'): boolean {
@@ -239,6 +257,7 @@ class FramedChannel implements Channel {
 
   #receive(bytes: Uint8Array): void {
     if (this.#state === 'closed') return
+    this.#undeliveredBytes += bytes.length
     try {
       for (const frame of this.#reader.push(bytes)) this.#inbox.push(frame)
     } catch (error) {
@@ -274,7 +293,9 @@ class FramedChannel implements Channel {
     let next = 0
     try {
       while (next < this.#inbox.length && this.#listener !== undefined && !this.#pausedByOwner) {
-        this.#listener(this.#inbox[next++]!)
+        const frame = this.#inbox[next++]!
+        this.#undeliveredBytes -= FRAME_HEADER_BYTES + frame.length
+        this.#listener(frame)
         if (this.#state === 'closed') break
       }
     } finally {
@@ -303,6 +324,8 @@ class FramedChannel implements Channel {
     this.#outboxBytes = 0
     this.#toFree = []
     this.#inbox = []
+    // An incomplete frame may be large, and the closed channel may be referenced for long.
+    this.#reader = new FrameReader()
     const waiters = this.#drainWaiters
     this.#drainWaiters = []
     for (const waiter of waiters) waiter.reject(this.#closedError())

@@ -96,6 +96,15 @@ export const READ_STEP_BYTES = 4096
 export const UPGRADE_BYTES_MAX = 4096
 export const UPGRADE_STEP_BYTES = 256
 
+/**
+ * The received bytes that the streams of one token may hold before they are served. A node refuses
+ * decoded requests above the same size. Streams with little input are not counted, and the sum is
+ * checked whenever the node has read the third amount.
+ */
+export const BUFFERED_INPUT_BYTES_MAX: number = 128 * 1024 * 1024
+export const BUFFERED_INPUT_SMALL_BYTES: number = 64 * 1024
+export const BUFFERED_INPUT_CHECK_BYTES: number = 2 * 1024 * 1024
+
 /** A stream is reset when the choice of its protocol has taken this many answers. It usually takes two. */
 export const NEGOTIATION_ANSWERS_MAX = 16
 

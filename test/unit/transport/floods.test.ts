@@ -9,6 +9,7 @@ import { createSeededRandom, randomInteger, systemRandom } from '@quorumlite/run
 import { createVirtualClock } from '@quorumlite/testing'
 import {
   acceptHandshake,
+  BUFFERED_INPUT_BYTES_MAX,
   type Channel,
   CLIENT_PROTOCOL,
   CONNECTION_SLICE_MS,
@@ -23,7 +24,11 @@ import {
   UPGRADE_BYTES_MAX,
 } from '@quorumlite/transport'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { ENDLESS_NEGOTIATION, FLOODS } from '../../../bench/src/hostile/port-attacks.ts'
+import {
+  ENDLESS_NEGOTIATION,
+  FLOODS,
+  sendIncompleteFrame,
+} from '../../../bench/src/hostile/port-attacks.ts'
 import {
   DATA,
   frame,
@@ -64,11 +69,15 @@ async function startNode({ streamMs = 0, frameMs = 0 } = {}) {
   })
   onTestFinished(() => node.close())
   const [streams, frames, received] = [new Work(streamMs), new Work(frameMs), createHash('sha256')]
-  const serve = (channel: Channel): void =>
+  const served = new Set<Channel>()
+  const serve = (channel: Channel): void => {
+    served.add(channel)
+    void channel.closed.then(() => served.delete(channel))
     channel.onFrame((bytes) => {
       frames.add()
       received.update(bytes)
     })
+  }
   await node.handle(CLIENT_PROTOCOL, (channel) => {
     streams.add()
     acceptHandshake(channel, {
@@ -90,7 +99,7 @@ async function startNode({ streamMs = 0, frameMs = 0 } = {}) {
     onTestFinished(() => peer[Symbol.asyncDispose]())
     return peer
   }
-  return { address, dial, streams, frames, received }
+  return { address, dial, streams, frames, received, served }
 }
 
 function openStreams(peer: RawPeer, count: number): void {
@@ -186,6 +195,19 @@ describe('the holder of a token', () => {
     }
     await expect.poll(() => frames.total).toBe(200)
     expect(received.digest('hex')).toBe(sent.digest('hex'))
+  })
+
+  test('cannot hold more than a limit in incomplete frames, and keeps those that fit', async () => {
+    const { dial, served } = await startNode()
+    const fitting = Math.floor(BUFFERED_INPUT_BYTES_MAX / (15 * 2 ** 20))
+    await (await dial()).logIn(TOKEN)
+    for (let i = 0; i <= fitting; i++) {
+      const peer = await dial()
+      await peer.logIn(TOKEN)
+      await sendIncompleteFrame(peer)
+    }
+    // The first stream has no input, and stays open too.
+    expect(served.size).toBe(1 + fitting)
   })
 
   test('cannot negotiate without end, or fill the window of a stream before its handshake', async () => {

@@ -42,7 +42,9 @@ class Socket extends EventEmitter {
 
   /** A handshake succeeds on a stream, which stays open until `closed`. */
   prove(closed: Promise<unknown> = new Promise(() => undefined)): void {
-    this.#strangers.guardOf(this as never).onProven({ removeGate() {} } as never, 'token', closed)
+    this.#strangers
+      .guardOf(this as never)
+      .onProven({ removeGate() {} } as never, 'token', { closed } as never)
   }
 }
 

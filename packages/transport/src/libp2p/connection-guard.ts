@@ -12,6 +12,7 @@
 import type { Socket } from 'node:net'
 import { freeBuffer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { BufferingChannel } from '../framed-channel.ts'
 import {
   READ_STEP_BYTES,
   STRANGER_BYTES_MAX,
@@ -22,11 +23,13 @@ import {
   UPGRADE_STEP_BYTES,
 } from '../limits.ts'
 import type { YamuxStream } from '../yamux/yamux-stream.ts'
+import type { BufferedInput } from './buffered-input.ts'
 import type { ConnectionTurns, TaskQueue } from './connection-turns.ts'
 
 /** What a guard needs to know and to report about the other connections of its node. */
 export interface GuardHost {
   readonly turns: ConnectionTurns
+  readonly bufferedInput: BufferedInput
   /** Whether a peer at this IP address has proven a secret or token before. */
   isKnown(address: string): boolean
   /** The connection has its first stream with a successful handshake, or has lost its last one. */
@@ -108,7 +111,10 @@ export class ConnectionGuard implements TaskQueue {
 
   /** Passes all further bytes of the socket to `receive`. They are only valid during the call. */
   readInto(receive: (bytes: Uint8Array) => void): void {
-    this.#receive = receive
+    this.#receive = (bytes) => {
+      this.#host.bufferedInput.onRead(bytes.length)
+      receive(bytes)
+    }
     this.socket.off('readable', this.#scheduleRead).on('data', this.#onData)
   }
 
@@ -214,10 +220,11 @@ export class ConnectionGuard implements TaskQueue {
    * until the stream is closed. Otherwise a client could keep any number of connections that no
    * limit of its principal counts.
    */
-  onProven(stream: YamuxStream, tokenId: string | undefined, closed: Promise<unknown>): void {
+  onProven(stream: YamuxStream, tokenId: string | undefined, channel: BufferingChannel): void {
     stream.removeGate()
     this.#endAllowance()
     this.#firstTokenId ??= tokenId
+    if (tokenId !== undefined) this.#host.bufferedInput.add(tokenId, channel)
     const count = (change: 1 | -1): void => {
       const wasProven = this.isProven
       this.#provenStreams += change
@@ -225,7 +232,7 @@ export class ConnectionGuard implements TaskQueue {
       if (this.isProven !== wasProven) this.#host.onTrustChanged(this)
     }
     count(1)
-    void closed.then(() => count(-1))
+    void channel.closed.then(() => count(-1))
   }
 
   #endAllowance(): void {

@@ -7,7 +7,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { formatAddress, toHostPort } from '../address.ts'
 import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
-import { createFramedChannel } from '../framed-channel.ts'
+import { type BufferingChannel, createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
 import { toDialError } from './libp2p-errors.ts'
 import { noiseCrypto } from './noise-crypto.ts'
@@ -261,12 +261,12 @@ class Libp2pTransport implements Transport {
 
   #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
     const { bytes, guard } = takeStream(stream)
-    const channel: Channel = createFramedChannel(bytes, {
+    const channel: BufferingChannel = createFramedChannel(bytes, {
       remotePeer: connection.remotePeer.toString(),
       remoteAddress: formatAddress(connection.remoteAddr.toString()),
       protocol,
       clock: systemClock,
-      onAuthenticated: (tokenId) => guard?.onProven(bytes, tokenId, channel.closed),
+      onAuthenticated: (tokenId) => guard?.onProven(bytes, tokenId, channel),
     })
     this.#channels.add(channel)
     void channel.closed.then(() => this.#channels.delete(channel))

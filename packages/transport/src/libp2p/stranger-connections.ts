@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { KNOWN_ADDRESSES_MAX, type StrangerLimits } from '../limits.ts'
+import { BufferedInput } from './buffered-input.ts'
 import { ConnectionGuard, type GuardHost } from './connection-guard.ts'
 import { ConnectionTurns } from './connection-turns.ts'
 
@@ -19,6 +20,7 @@ interface StrangersAtAddress {
 
 export class StrangerConnections implements GuardHost {
   readonly turns: ConnectionTurns
+  readonly bufferedInput: BufferedInput = new BufferedInput()
   readonly #limits: StrangerLimits
   readonly #clock: Clock
   readonly #incoming = new WeakMap<Socket, ConnectionGuard>()

@@ -8,6 +8,8 @@ import { Flag } from './yamux-frame.ts'
 
 /** Credit is returned in steps, so that a short message is not answered with a window update. */
 const CREDIT_STEP_BYTES = STREAM_WINDOW_BYTES / 2
+/** Bytes that have waited are delivered in steps, so that the reader can pause before it has split a window into tiny frames. */
+const DELIVERY_STEP_BYTES = 64 * 1024
 const EMPTY = new Uint8Array(0)
 
 /** What a stream needs of its session. */
@@ -38,6 +40,7 @@ export class YamuxStream implements ByteStream {
   /** One buffer, because a list of tiny frames would take a hundred times the window. */
   #unread: Uint8Array = EMPTY
   #unreadBytes = 0
+  #isDeliveringUnread = false
   /** Received bytes, read or not, for which the peer has got no new credit. */
   #chargedBytes = 0
   #isPaused = false
@@ -57,6 +60,10 @@ export class YamuxStream implements ByteStream {
 
   get unsentBytes(): number {
     return this.#unsentBytes
+  }
+
+  get unreadBytes(): number {
+    return this.#unreadBytes
   }
 
   get isClosed(): boolean {
@@ -263,22 +270,35 @@ export class YamuxStream implements ByteStream {
   }
 
   #deliverUnread(): void {
-    if (!this.#events || this.#closed || this.#isInputHeld) return
-    if (this.#unreadBytes > 0) {
-      if (this.#isPaused) return
-      const buffer = this.#unread
-      const bytes = buffer.subarray(0, this.#unreadBytes)
-      this.#unread = EMPTY
-      this.#unreadBytes = 0
-      this.#deliver(bytes)
-      freeBuffer(buffer)
-    }
-    if (this.#closed) return
+    if (!this.#events || this.#closed || this.#isInputHeld || this.#isDeliveringUnread) return
+    if (this.#unreadBytes > 0 && !this.#isPaused) this.#deliverUntilPaused()
+    if (this.#closed || this.#unreadBytes > 0) return
     if (this.#readState === 'closing') return this.#end()
     if (this.#chargedBytes < CREDIT_STEP_BYTES || this.#isPaused || this.#isNegotiating) return
     const bytes = this.#chargedBytes
     this.#chargedBytes = 0
     this.#host.sendUpdate(this.id, 0, bytes)
+  }
+
+  #deliverUntilPaused(): void {
+    const buffer = this.#unread
+    const end = this.#unreadBytes
+    let at = 0
+    this.#isDeliveringUnread = true
+    while (at < end && !this.#isPaused && !this.#closed) {
+      const step = buffer.subarray(at, Math.min(at + DELIVERY_STEP_BYTES, end))
+      at += step.length
+      this.#deliver(step)
+    }
+    this.#isDeliveringUnread = false
+    if (at < end && !this.#closed) {
+      buffer.copyWithin(0, at, end)
+      this.#unreadBytes = end - at
+    } else {
+      this.#unread = EMPTY
+      this.#unreadBytes = 0
+      freeBuffer(buffer)
+    }
   }
 
   #deliver(bytes: Uint8Array): void {
