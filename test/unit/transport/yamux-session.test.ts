@@ -218,6 +218,23 @@ describe('a receiver', () => {
     expect(log).toEqual(['one two', 'end', 'close'])
   })
 
+  test('lets its reader pause again within what has arrived during a pause', () => {
+    const peer = new Peer()
+    const stream = peer.open()
+    const received: Buffer[] = []
+    const onData = (bytes: Uint8Array): void => {
+      received.push(Buffer.from(bytes))
+      stream.pause()
+    }
+    stream.attach({ ...record(), onData })
+    stream.pause()
+    const sent = createSeededRandom(SEED).bytes(200_000)
+    peer.send(frame(DATA, 0, 1, sent.length), sent)
+    for (let i = 0; i < 4; i++) stream.resume()
+    expect(received.map(({ length }) => length)).toEqual([65_536, 65_536, 65_536, 3392])
+    expect(Buffer.concat(received).equals(sent)).toBe(true)
+  })
+
   test('grants no credit during the negotiation, and passes on what that has not used', async () => {
     const peer = new Peer()
     const stream = peer.open()
