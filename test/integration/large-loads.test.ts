@@ -13,7 +13,7 @@ import { runScript } from '../../packages/quorumlite/src/cli/run-script.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 import { SEED } from '../support/seed.ts'
-import { tokenOf, wait } from './limits/scene-steps.ts'
+import { chunk, tokenOf, wait } from './limits/scene-steps.ts'
 
 const RESERVE_BYTES = 1 << 20
 const LIMITS = {
@@ -236,6 +236,26 @@ describe('in a cluster', () => {
       expect(await cluster.run(next)).toBe('ok')
       expect(await names()).toEqual(['main', 'new', 'next'])
     })
+  })
+
+  test('the uploads for one database take at most twice its size limit together', async () => {
+    await cluster.run(client.setSizeLimit(128 << 10))
+    const raw = await RawClient.open(cluster, leader, 'uploader')
+    const upload = (id: number, database: string): Promise<unknown> =>
+      raw.ask(chunk(id, 100 << 10, 0, database))
+    await upload(1, 'main')
+    await upload(2, 'main')
+    await expect(upload(3, 'main')).rejects.toMatchObject({
+      code: 'TOO_MANY_REQUESTS',
+      message: expect.stringContaining('twice its size limit'),
+      retryable: true,
+    })
+    await upload(4, 'other')
+    await expect(raw.ask(chunk(4, 1, 100 << 10, 'main'))).rejects.toThrow('the same database')
+    // A new start frees what the upload had.
+    await upload(2, 'other')
+    await upload(3, 'main')
+    await cluster.run(raw.channel.close())
   })
 
   test('an upload ends as soon as it exceeds the quota of a token or the size limit', async () => {

@@ -153,6 +153,17 @@ export const WRITE_LIMITS: LimitCases = {
         }),
       ),
   },
+  scratchBaseBytes: {
+    ...lowered('scratchBaseBytes', 0),
+    async exceed({ cluster, client }) {
+      await cluster.run(client.createDatabase('small'))
+      await cluster.run(client.setSizeLimit(1 << 20, { database: 'small' }))
+      const tx = await cluster.run(client.database('small').begin({ long: true }))
+      await cluster.run(tx.execute('create temp table x (v)'))
+      for (let i = 0; i < 30; i++)
+        await cluster.run(tx.execute('insert into x values (zeroblob(1000000))'))
+    },
+  },
   databaseBytesMax: {
     // The page names the round number, less one page.
     value: (DATABASE_PAGES_MAX + 1) * PAGE_BYTES,

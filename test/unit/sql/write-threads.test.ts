@@ -322,6 +322,62 @@ describe('scratch files', () => {
     expect((await run(LONG)).error).toBeUndefined()
   })
 
+  test('of a client with a token leave as much above the reserve as they take', async () => {
+    await open({ diskReserveBytes: 100 * MIB })
+    worker.scratch.freeBytes = () => 128 * MIB - worker.scratch.usedBytes
+    const large = fill(4_000, 4_000)
+    const { error } = outcomeOf(await settle(write(large, { principal: 7 })))
+    expect(error).toMatchObject({ code: 'DISK_LOW', message: expect.stringContaining('half') })
+    expect(worker.scratch.peakBytes).toBeLessThan(12 * MIB)
+    expect((await run(large)).error).toBeUndefined()
+  })
+
+  const ENDLESS_ROWS = `${series(1e15)} SELECT i, zeroblob(4000) AS v FROM n`
+  test.each([
+    ['a temporary table', `CREATE TEMP TABLE x AS ${ENDLESS_ROWS}; SELECT 1`],
+    ['a sort', `SELECT * FROM (${ENDLESS_ROWS}) ORDER BY -i`],
+    ['DISTINCT', `SELECT count(DISTINCT i || hex(v)) FROM (${ENDLESS_ROWS})`],
+    ['a subquery', `WITH x AS MATERIALIZED (${ENDLESS_ROWS}) SELECT count(v) FROM x`],
+    [
+      'the journals of savepoints',
+      `${fill(200, 4_000)}; BEGIN; ${'SAVEPOINT s; UPDATE t SET v = randomblob(4000);'.repeat(30)} COMMIT`,
+    ],
+  ])('of %s end at a multiple of the size limit', async (_what, text) => {
+    await open({ scratchBaseBytes: MIB })
+    worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 256 })
+    const { error } = await run([SPIN, text])
+    expect(error).toMatchObject({
+      code: 'DATABASE_FULL',
+      message: expect.stringMatching(/more than 9.0 MiB.*scratchBaseBytes/),
+    })
+    expect(worker.scratch.peakBytes).toBe(9 * MIB)
+    expect(worker.scratch.openFiles).toBe(0)
+    expect((await run(LONG)).error).toBeUndefined()
+  })
+
+  test('suffice for the maintenance of a database that is near its limit, or above it', async () => {
+    // With 18 MiB, sorts and temporary tables do not fit into the caches of SQLite.
+    await open({ scratchBaseBytes: 0, shortWriteSteps: Infinity })
+    await worker.run(fill(18_000, 900))
+    const expectToWork = async (pagesMax: number, ...texts: string[]): Promise<void> => {
+      worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax })
+      worker.scratch.peakBytes = 0
+      // ANALYZE makes it start in a thread.
+      const script = texts[0] === 'VACUUM' ? texts : ['ANALYZE t', ...texts]
+      expect((await worker.run(script.join(';'))).error, texts[0]).toBeUndefined()
+      expect(worker.scratch.peakBytes, texts[0]).toBeGreaterThan(16 * MIB)
+    }
+    const pagesMax = 4_700
+    await expectToWork(1, 'VACUUM')
+    await expectToWork(pagesMax, 'SELECT count(*) FROM (SELECT v FROM t ORDER BY v DESC LIMIT -1)')
+    await expectToWork(
+      pagesMax,
+      'BEGIN; CREATE TEMP TABLE x AS SELECT * FROM t ORDER BY v DESC; DROP TABLE t; CREATE TABLE t (id, v NOT NULL);' +
+        'INSERT INTO t SELECT * FROM x ORDER BY id; DROP TABLE x; COMMIT',
+    )
+    await expectToWork(2 * pagesMax, 'CREATE INDEX by_v ON t (v)')
+  })
+
   test('change nothing if any one of their operations fails', async () => {
     await open()
     await run(fill(100))

@@ -14,6 +14,7 @@ import {
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Respond } from '../replica/writes/pending-writes.ts'
+import type { UploadTarget } from './quotas/upload-disk.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey } from './request-validation.ts'
 import type { Responder } from './responder.ts'
@@ -34,9 +35,10 @@ export class ImportHandler {
 
   /** The answer waits for the disk, which so sets the pace of the client. */
   append(chunk: ImportChunk, responder: Responder): void {
-    if (chunk.database !== undefined) this.#admit(chunk.database, chunk.offset + chunk.data.length)
+    const target = chunk.database === undefined ? undefined : this.#targetOf(chunk.database)
+    if (target) this.#admit(target, chunk.offset + chunk.data.length)
     const answer = (): void => responder.send({ kind: 'done', value: { position: undefined } })
-    const written = this.#uploads.append(chunk)
+    const written = this.#uploads.append(chunk, target)
     if (written) written.then(answer, (cause: unknown) => responder.fail(cause))
     else answer()
   }
@@ -51,7 +53,7 @@ export class ImportHandler {
   ): Promise<void> {
     const { state, writes } = this.#replica
     const origin = responder.stream
-    const taken = this.#uploads.takeFile(upload, responder)
+    const taken = this.#uploads.takeFile(upload, responder, this.#targetOf(database))
     origin.attribute(responder, database, 'writes', taken.file.bytes)
     checkRequestKey(request)
     if (create) checkDatabaseName(database)
@@ -76,14 +78,17 @@ export class ImportHandler {
     this.#replica.wake()
   }
 
+  #targetOf(database: string): UploadTarget {
+    const { databases } = this.#replica.state
+    return { database, pagesMax: databases.find(database)?.pagesMax || databases.defaultPagesMax }
+  }
+
   /** Refuses a file as soon as it is known that it cannot be imported here. */
-  #admit(name: string, bytes: number): void {
+  #admit({ pagesMax }: UploadTarget, bytes: number): void {
     const { raft, state, writes } = this.#replica
     if (raft.role !== 'leader') throw notLeader(raft, state)
     // Before its term begins, the state of a leader may be outdated.
     if (writes.term === 0) return
-    const { databases } = state
-    const pagesMax = databases.find(name)?.pagesMax || databases.defaultPagesMax
     checkImportSize(Math.floor(bytes / PAGE_BYTES), pagesMax)
     if (bytes > TRANSACTION_BYTES_MAX)
       requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, 'a file above 256 MiB')

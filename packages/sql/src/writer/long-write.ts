@@ -62,6 +62,7 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
     name,
     owner: { database, principal: task.principal ?? 0 },
     pagesMax: sizeLimits.of(database),
+    pageCount: store.pageCount,
     writtenMax: leadership.allowsDrafts ? Infinity : limits.transactionPagesMax,
     timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
   }

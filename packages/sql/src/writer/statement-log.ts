@@ -33,7 +33,7 @@ const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'up
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
 const LISTED_INTEGER = /(?<=[(,\s])-?\d+(?=\s*[,)])/g
 /** Hidden columns are those of virtual tables, whose key is the rowid. */
-const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from pragma_table_xinfo(?)`
+const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from temp.pragma_table_xinfo(?)`
 
 interface LoggedStatement {
   readonly statement: Statement

@@ -18,6 +18,8 @@ export interface LongWriteSetup {
   readonly owner: RequestOwner
   /** The size to which the database may grow. */
   readonly pagesMax: number
+  /** Its present size, which is larger if the limit was lowered. */
+  readonly pageCount: number
   /** Pages that may be written. */
   readonly writtenMax: number
   readonly timeLimit: TimeLimit

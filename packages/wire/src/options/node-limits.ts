@@ -98,6 +98,8 @@ export const EXPERIMENTAL_LIMITS = {
   pendingBytesMax: [2 * TRANSACTION_BYTES_MAX, 1] as Setting,
   /** One upload in memory: a large write, or a file from a driver of release 0.2.0. */
   importBytesMax: [TRANSACTION_BYTES_MAX, 1, TRANSACTION_BYTES_MAX] as Setting,
+  /** The scratch files of a write may take this, and 8 times the size limit of its database. */
+  scratchBaseBytes: [32 * MIB, 0] as Setting,
   /** Files of one principal with a token on the leader's disk, until they are loaded. */
   scratchBytesPerPrincipalMax: [4 * GIB, 1] as Setting,
   /** Uploads to a node besides the largest, until their writes are answered. */

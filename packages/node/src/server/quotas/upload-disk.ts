@@ -1,12 +1,22 @@
 import type { Timer } from '@quorumlite/runtime'
 import { scratchError, type ScratchDisk, type UploadedFile, type UploadFile } from '@quorumlite/sql'
 import type { DiskQueue } from '@quorumlite/storage'
-import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded, PAGE_BYTES, QuorumliteError, sizeOf, Tally } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import { Quota, type QuotaUser } from './quota.ts'
 
 /** Each file takes a descriptor, so it counts as at least this part of the quota of its principal. */
 const FILE_SHARE_MIN = 1 / 64
+
+/** The files for one database may take this many times its size limit, so that a file fits beside the one of an earlier attempt. */
+const FILES_PER_DATABASE = 2
+
+/** The database into which a file is loaded. */
+export interface UploadTarget {
+  readonly database: string
+  /** Its size limit. */
+  readonly pagesMax: number
+}
 
 /** The scratch space of the files that clients upload to this node. */
 export class UploadDisk {
@@ -16,6 +26,7 @@ export class UploadDisk {
   readonly #disk: ScratchDisk
   readonly #queue: DiskQueue
   readonly #limits: NodeLimits
+  readonly #bytesByDatabase = new Tally<string>()
   #last: Promise<unknown> = Promise.resolve()
   /** Of all files. */
   writtenBytes = 0
@@ -49,6 +60,20 @@ export class UploadDisk {
     return charged
   }
 
+  /** Refuses `added` bytes of a file that has `bytes`, if its database has no room for them. @throws QuorumliteError TOO_MANY_REQUESTS */
+  requireShare({ database, pagesMax }: UploadTarget, bytes: number, added: number): void {
+    const sharePages = FILES_PER_DATABASE * pagesMax
+    if (this.#bytesByDatabase.of(database) + added <= sharePages * PAGE_BYTES) return
+    const message = `the files that are being loaded into database '${database}' would take more than ${sizeOf(sharePages)}, which is twice its size limit`
+    const options = { hint: 'Load one file into a database at a time.', retryable: bytes === 0 }
+    throw limitExceeded('TOO_MANY_REQUESTS', 'databaseBytesMax', message, options)
+  }
+
+  /** `bytes` is negative when a file is closed. */
+  addToShare({ database }: UploadTarget, bytes: number): void {
+    this.#bytesByDatabase.add(database, bytes)
+  }
+
   /**
    * The pages of the files need as much space again when they are loaded. So uploads take at most
    * half of what is above the reserve, and never stop the writes of others.
@@ -70,8 +95,7 @@ export class FileUpload {
   bytes = 0
   /** Set until the upload is taken. */
   expiry: Timer | undefined
-  /** The name of the database that it is for. Empty for a driver of release 0.2. */
-  readonly database: string
+  readonly target: UploadTarget
   readonly #disk: UploadDisk
   readonly #user: QuotaUser
   #file: UploadFile | undefined
@@ -79,16 +103,18 @@ export class FileUpload {
   #charged = 0
   #failure: QuorumliteError | undefined
 
-  constructor(disk: UploadDisk, user: QuotaUser, database: string = '') {
-    this.database = database
+  constructor(disk: UploadDisk, user: QuotaUser, target: UploadTarget) {
+    this.target = target
     this.#disk = disk
     this.#user = user
   }
 
-  /** Resolves when `data` is written. After a failure, all later calls reject, too. @throws as `UploadDisk.charge` */
+  /** Resolves when `data` is written. After a failure, all later calls reject, too. @throws QuorumliteError TOO_MANY_REQUESTS */
   append(data: Uint8Array): Promise<void> {
     if (this.#failure) throw this.#failure
+    this.#disk.requireShare(this.target, this.bytes, data.length)
     this.#charged = this.#disk.charge(this.#user, this.#charged, this.bytes + data.length)
+    this.#disk.addToShare(this.target, data.length)
     this.bytes += data.length
     return this.#withFile(async (file) => {
       await this.#disk.requireRoom(file, data.length)
@@ -110,6 +136,7 @@ export class FileUpload {
     if (this.#failure) return
     this.#failure = why
     this.#disk.quota.release(this.#user, this.#charged)
+    this.#disk.addToShare(this.target, -this.bytes)
     // The content is of no use any more, so an error loses nothing.
     void this.#disk
       .run(async () => {

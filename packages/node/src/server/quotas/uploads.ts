@@ -1,8 +1,9 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded, type ImportChunk } from '@quorumlite/wire'
+import { checkImportSize } from '@quorumlite/sql'
+import { QuorumliteError, limitExceeded, PAGE_BYTES, type ImportChunk } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import { Quota, type StreamIds } from './quota.ts'
-import { FileUpload, type UploadDisk } from './upload-disk.ts'
+import { FileUpload, type UploadDisk, type UploadTarget } from './upload-disk.ts'
 
 interface Request {
   whenAnswered(then: () => void): void
@@ -115,17 +116,19 @@ export class Uploads {
   }
 
   /**
-   * A chunk at offset 0 replaces what was uploaded under the same number. For a file, it returns a
-   * promise that resolves when the chunk is on disk.
+   * A chunk at offset 0 replaces what was uploaded under the same number. A file has a `target`, and
+   * gets a promise that resolves when the chunk is on disk.
    *
    * @throws QuorumliteError if a limit is exceeded; TIMEOUT if the upload has expired
    */
-  append({ upload: id, offset, data, database }: ImportChunk): Promise<void> | undefined {
-    const isFile = database !== undefined
+  append(
+    { upload: id, offset, data }: ImportChunk,
+    target?: UploadTarget,
+  ): Promise<void> | undefined {
     if (offset === 0) this.#discard(id)
-    const upload = this.#find(id) ?? this.#begin(id, database)
-    if (isFile !== upload instanceof FileUpload)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'only some chunks name a database')
+    const upload = this.#find(id) ?? this.#begin(id, target)
+    if (target?.database !== (upload instanceof FileUpload ? upload.target.database : undefined))
+      throw new QuorumliteError('INVALID_ARGUMENT', 'the chunks do not all name the same database')
     if (offset !== upload.bytes) {
       throw new QuorumliteError('INVALID_ARGUMENT', `chunk at ${offset}, expected ${upload.bytes}`)
     }
@@ -153,10 +156,15 @@ export class Uploads {
   }
 
   /** As `take`. Drivers of release 0.2.0 upload files into memory. */
-  takeFile(id: number, request: Request): { file: FileUpload; wasInMemory: boolean } {
+  takeFile(
+    id: number,
+    request: Request,
+    target: UploadTarget,
+  ): { file: FileUpload; wasInMemory: boolean } {
     const upload = this.#take(id, request)
     if (upload instanceof FileUpload) return { file: upload, wasInMemory: false }
-    const file = new FileUpload(this.#disk, this.#user)
+    checkImportSize(Math.floor(upload.bytes / PAGE_BYTES), target.pagesMax)
+    const file = new FileUpload(this.#disk, this.#user, target)
     request.whenAnswered(() => file.close())
     // `finish` rejects, too.
     file.append(upload.content).catch(() => undefined)
@@ -205,15 +213,14 @@ export class Uploads {
     this.#memory.release(upload)
   }
 
-  #begin(id: number, database: string | undefined): Upload | FileUpload {
+  #begin(id: number, target: UploadTarget | undefined): Upload | FileUpload {
     if (this.#uploads.size >= this.#limits.uploadsPerStreamMax) {
       const message = `${this.#uploads.size} uploads are in progress on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
     }
-    const upload =
-      database !== undefined
-        ? new FileUpload(this.#disk, this.#user, database)
-        : new Upload(this.#user, this.#limits.importBytesMax)
+    const upload = target
+      ? new FileUpload(this.#disk, this.#user, target)
+      : new Upload(this.#user, this.#limits.importBytesMax)
     this.#uploads.set(id, upload)
     return upload
   }

@@ -3,7 +3,8 @@ import type { Engine, FunctionDefinition } from '@quorumlite/sqlite'
 import type { FunctionModule } from '../../execution/function-module.ts'
 import type { AttachedReader } from '../../reader/open-reader.ts'
 import { startThread } from '../../reader/start-reader-thread.ts'
-import { aboveReserve, type ScratchDisk } from './scratch-files.ts'
+import type { ScratchDisk } from './scratch-files.ts'
+import { ScratchSpace } from './scratch-space.ts'
 import type { WriteThreadCommand, WriteThreadReport } from '../write-thread-messages.ts'
 import { WriteThreadService } from './write-thread-service.ts'
 import type { StartedWriteThread, WriteThreadSetup } from '../write-threads.ts'
@@ -33,9 +34,10 @@ export function startInlineWriteThread(
   { disk, clock, portDelayMs, functions = [] }: InlineThreadOptions,
 ): StartedWriteThread {
   const [port, its] = createInlinePorts<WriteThreadCommand, WriteThreadReport>(clock, portDelayMs)
-  const own = engine.createLocalReader(reader, aboveReserve(disk, limits.diskReserveBytes))
+  const scratch = new ScratchSpace(disk, limits)
+  const own = engine.createLocalReader(reader, () => scratch.create())
   own.defineFunctions(functions)
-  new WriteThreadService({ port: its, engine: own, disk, clock, limits, reader, signals })
+  new WriteThreadService({ port: its, engine: own, scratch, clock, limits, reader, signals })
   let onEnded: (cause: Error) => void
   const terminate = (): void => {
     its.close()

@@ -6,7 +6,7 @@ import { systemClock, createThreadPort, startBufferCollector } from '@quorumlite
 import { importFunctionsLater } from '../../execution/function-module.ts'
 import { openReader } from '../../reader/open-reader.ts'
 import { directoryScratchDisk } from './directory-scratch-disk.ts'
-import { aboveReserve } from './scratch-files.ts'
+import { ScratchSpace } from './scratch-space.ts'
 import type { WriteThreadData } from './start-write-thread.ts'
 import { WriteThreadService } from './write-thread-service.ts'
 
@@ -16,10 +16,8 @@ assert(parentPort, 'this runs in a thread')
 startBufferCollector(systemClock)
 
 // An uncaught error ends this thread. The SQL worker then fails its write.
-const disk = directoryScratchDisk(data.dataDir, reader)
-const engine = await openReader(data, {
-  createScratchFile: aboveReserve(disk, limits.diskReserveBytes),
-})
+const scratch = new ScratchSpace(directoryScratchDisk(data.dataDir, reader), limits)
+const engine = await openReader(data, { createScratchFile: () => scratch.create() })
 engine.defineFunctions(await importFunctionsLater(data.functions))
 const port = createThreadPort<never, never>(parentPort, systemClock)
-new WriteThreadService({ port, engine, disk, clock: systemClock, limits, reader, signals })
+new WriteThreadService({ port, engine, scratch, clock: systemClock, limits, reader, signals })

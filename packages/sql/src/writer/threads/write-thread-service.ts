@@ -33,7 +33,8 @@ import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
 import { TransactionStatements } from '../transaction-statements.ts'
 import { openChangedFile } from './changed-file.ts'
-import { aboveReserve, scratchError, type ScratchDisk } from './scratch-files.ts'
+import { scratchError } from './scratch-files.ts'
+import type { ScratchSpace } from './scratch-space.ts'
 import type {
   Concluded,
   LongWriteSetup,
@@ -44,9 +45,9 @@ import type {
 
 export interface WriteThreadServiceOptions {
   readonly port: Port<WriteThreadReport, WriteThreadCommand>
-  /** With scratch files. */
+  /** It creates its scratch files in `scratch`. */
   readonly engine: ReaderEngine
-  readonly disk: ScratchDisk
+  readonly scratch: ScratchSpace
   readonly clock: Clock
   readonly limits: NodeLimits
   /** The number that `attachReader` returned. */
@@ -55,7 +56,7 @@ export interface WriteThreadServiceOptions {
   readonly signals: SharedArrayBuffer
 }
 
-/** Temporary tables are in scratch files, so only the disk limits them. */
+/** Temporary tables are in scratch files, so `ScratchSpace` limits them. */
 const TEMPORARY_BYTES_MAX = 2 ** 31 * PAGE_BYTES
 /** Enough for the caches and sorts of any maintenance. A thread with more is not used again: its memory never shrinks. */
 const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
@@ -115,8 +116,11 @@ export class WriteThreadService implements CapacityErrors {
 
   #handle(command: WriteThreadCommand): WriteThreadAnswer {
     if (command.kind === 'end') return this.#end()
-    const { limits } = this.#options
-    if ('setup' in command) this.#setup = command.setup
+    const { limits, scratch } = this.#options
+    if ('setup' in command) {
+      this.#setup = command.setup
+      scratch.begin(command.setup)
+    }
     const { owner, timeLimit } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner.principal)
     const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
@@ -188,8 +192,9 @@ export class WriteThreadService implements CapacityErrors {
   }
 
   #openFile(setup: LongWriteSetup, file: UploadedFile, use: OverlayFile['use']): Overlay {
+    const { scratch } = this.#options
     const read = (into: Uint8Array, offset: number): void => {
-      this.#options.disk.readUpload(file.id, into, offset)
+      scratch.disk.readUpload(file.id, into, offset)
       if (use === 'query') Atomics.add(file.pagesRead, 0, 1)
     }
     const first = new Uint8Array(Math.min(file.bytes, PAGE_BYTES))
@@ -200,8 +205,7 @@ export class WriteThreadService implements CapacityErrors {
     }
     const pageCount = countPages(first, file.bytes)
     checkSize(pageCount, setup.pagesMax)
-    const { disk, limits } = this.#options
-    const content = openChangedFile(read, aboveReserve(disk, limits.diskReserveBytes))
+    const content = openChangedFile(read, () => scratch.create())
     return this.#open(setup, true, { content, pageCount, use })
   }
 

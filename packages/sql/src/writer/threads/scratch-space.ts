@@ -1,0 +1,121 @@
+// Counts the scratch files of the write that runs in a write thread: its changed pages, journals,
+// sorts and temporary tables. A database has one such write at a time, so this bounds what one tenant
+// can take of the leader's disk (docs/limits.md#scratch-space).
+
+import type { ScratchFile } from '@quorumlite/sqlite'
+import { limitExceeded, PAGE_BYTES, sizeOf, type NodeLimits } from '@quorumlite/wire'
+import type { LongWriteSetup } from '../write-thread-messages.ts'
+import { DISK_HINT, type ScratchDisk } from './scratch-files.ts'
+
+/**
+ * A write may have this many times the size limit of its database in scratch files. The rebuild of a
+ * table needs the most: new pages, a journal, the journal of a savepoint, a temporary copy and a sort.
+ */
+const SIZE_LIMIT_FACTOR = 8
+/** The free space is read again after this many written pages. */
+const CHECK_PAGES = 256
+/** Left above the reserve, because each thread writes `CHECK_PAGES` between two checks. */
+const MARGIN_BYTES = 8 * CHECK_PAGES * PAGE_BYTES
+
+type ScratchOwner = Pick<LongWriteSetup, 'name' | 'owner' | 'pagesMax' | 'pageCount'>
+
+export class ScratchSpace {
+  readonly disk: ScratchDisk
+  readonly #limits: NodeLimits
+  #write!: ScratchOwner
+  /** What the open files take on disk. The gaps of a sparse file take nothing. */
+  #usedPages = 0
+  #pagesUntilCheck = 0
+
+  constructor(disk: ScratchDisk, limits: NodeLimits) {
+    this.disk = disk
+    this.#limits = limits
+  }
+
+  /** Called before each write, when the files of the one before are closed. */
+  begin(write: ScratchOwner): void {
+    this.#write = write
+  }
+
+  /** Writing to the file throws QuorumliteError DATABASE_FULL or DISK_LOW if it may not grow. */
+  create(): ScratchFile {
+    const file = this.disk.create()
+    const written = new PageSet()
+    this.#pagesUntilCheck = 0
+    return {
+      read: (into, offset) => file.read(into, offset),
+      write: (bytes, offset) => {
+        const end = Math.ceil((offset + bytes.length) / PAGE_BYTES)
+        for (let page = Math.floor(offset / PAGE_BYTES); page < end; page++) {
+          if (written.has(page)) continue
+          this.#takePage()
+          written.add(page)
+        }
+        file.write(bytes, offset)
+      },
+      close: () => {
+        this.#usedPages -= written.size
+        file.close()
+      },
+    }
+  }
+
+  #takePage(): void {
+    this.#checkSizeLimit()
+    if (this.#limits.diskReserveBytes > 0 && this.#pagesUntilCheck-- <= 0) {
+      this.#checkDisk()
+      this.#pagesUntilCheck = CHECK_PAGES
+    }
+    this.#usedPages++
+  }
+
+  #checkSizeLimit(): void {
+    const { name, pagesMax, pageCount } = this.#write
+    // A database that is above a lowered limit still needs room for the VACUUM that shrinks it.
+    const sizePages = Math.max(pagesMax, pageCount)
+    const allowedPages =
+      SIZE_LIMIT_FACTOR * sizePages + Math.floor(this.#limits.scratchBaseBytes / PAGE_BYTES)
+    if (this.#usedPages < allowedPages) return
+    const message = `the temporary tables, sorts and journals of the write would take more than ${sizeOf(allowedPages)}, which is what database '${name}' may use with its size limit of ${sizeOf(pagesMax)}`
+    const hint = `Nothing was changed. Keep fewer rows in temporary tables and sorts, or raise the size limit: 'quorumlite databases limit SIZE ${name}', or setSizeLimit() of a client.`
+    throw limitExceeded('DATABASE_FULL', 'scratchBaseBytes', message, { hint })
+  }
+
+  /**
+   * Below the reserve, the leader would refuse the writes of all databases. A client with a token
+   * also leaves as much above the reserve as it takes, so that the other databases can still grow.
+   */
+  #checkDisk(): void {
+    const { diskReserveBytes } = this.#limits
+    const roomBytes = this.disk.freeBytes() - diskReserveBytes
+    const hasToken = this.#write.owner.principal !== 0
+    if (roomBytes >= MARGIN_BYTES + (hasToken ? this.#usedPages * PAGE_BYTES : 0)) return
+    const message =
+      roomBytes < MARGIN_BYTES
+        ? `the scratch files of the write would leave less than ${diskReserveBytes} bytes free on the disk`
+        : `the scratch files of the write take ${sizeOf(this.#usedPages)}, and a client with a token gets at most half of the disk's space above its reserve`
+    throw limitExceeded('DISK_LOW', 'diskReserveBytes', message, { hint: DISK_HINT })
+  }
+}
+
+/** The pages of a file that were written, with one bit for each. */
+class PageSet {
+  size = 0
+  #bits = new Uint8Array(64)
+
+  has(page: number): boolean {
+    return ((this.#bits[Math.floor(page / 8)] ?? 0) & (1 << (page % 8))) !== 0
+  }
+
+  /** For a page that it does not have. */
+  add(page: number): void {
+    const index = Math.floor(page / 8)
+    if (index >= this.#bits.length) {
+      const grown = new Uint8Array(2 * index)
+      grown.set(this.#bits)
+      this.#bits = grown
+    }
+    this.#bits[index]! |= 1 << (page % 8)
+    this.size++
+  }
+}
