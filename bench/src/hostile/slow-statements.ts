@@ -8,7 +8,7 @@ const NEEDLE = "hex(zeroblob(500000)) || '1'"
 const OBJECT = `'{${list(40_000, (i) => `"${i}":1`)}}'`
 
 export const SLOW_STATEMENTS: Readonly<Record<string, string>> = {
-  'common table expressions': `with c0(x) as (select 1), ${list(16, (i) => `c${i + 1}(x) as (select a.x + b.x from c${i} a, c${i} b)`)} select x from c16`,
+  'common table expressions': `with c0(x) as (select random()), ${list(24, (i) => `c${i + 1}(x) as not materialized (select x + x from c${i})`)} select x from c24`,
   'window functions': `select length(json_array(${list(900, (i) => `sum(x) over (order by x + ${i})`)})) from (select 1 x)`,
   instr: `select instr(${HAYSTACK}, ${NEEDLE})`,
   replace: `select length(replace(${HAYSTACK}, ${NEEDLE}, ''))`,

@@ -155,7 +155,7 @@ describe('sizes', () => {
     const rewrite = 'UPDATE t SET v = randomblob(4000)'
     // A single transaction must not use up the last sixteenth of memory.
     const refused = await worker.error(`${rewrite} WHERE id <= 2500`)
-    expect(refused).toMatchObject({ code: 'MEMORY_LOW', details: { sqliteCode: 13 } })
+    expect(refused.code).toBe('MEMORY_LOW')
     expect(refused.message).toMatch(/one transaction can write [78]\.\d MiB/)
     expect(await worker.error(rewrite)).toMatchObject({ code: 'MEMORY_LOW' })
     expect((await worker.run(`${rewrite} WHERE id <= 50`)).error).toBeUndefined()

@@ -2,23 +2,22 @@ import { createEngine } from '@quorumlite/sqlite'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import type { FromStream } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import { overflowStack } from '../../../support/overflow-stack.ts'
 import { MAIN, sql, TestWorker } from '../support/sql-worker.ts'
 
 const SLOW = 'select unixepoch()'
 const SLOW_MS = 400
-/** Overflows the stack. */
-const TRAP = `SELECT 'a'${' COLLATE nocase'.repeat(50_000)}`
 const SECOND = MAIN + 1
 
-/** `SLOW` advances the clock of this worker. */
-async function openSlowLeader(): Promise<TestWorker> {
+/** `SLOW` advances the clock of this worker, or calls `now`. */
+async function openSlowLeader(now?: () => number): Promise<TestWorker> {
   const clock = createVirtualClock()
   const virtualMs = clock.nowMs.bind(clock)
   let workedMs = 0
   clock.nowMs = () => virtualMs() + workedMs
   const engine = await createEngine({
     localReaders: true,
-    now: () => (workedMs += SLOW_MS),
+    now: now ?? (() => (workedMs += SLOW_MS)),
     monotonicMs: virtualMs,
   })
   const worker = new TestWorker(engine, { clock, limits: { shortWriteMs: 2 * SLOW_MS } })
@@ -75,9 +74,9 @@ test('a slow write now and then has no consequence', async () => {
 })
 
 test('while others write, the queued writes of a stream trap only every two seconds', async () => {
-  using worker = await openSlowLeader()
+  using worker = await openSlowLeader(overflowStack)
   await write(worker, from(0, 2))
-  for (let i = 0; i < 4; i++) send(worker, from(0, 1), TRAP)
+  for (let i = 0; i < 4; i++) send(worker, from(0, 1), SLOW)
   for (let traps = 1; traps < 4; traps++) {
     for (let i = 0; i < 4; i++) {
       expect(await write(worker, from(0, 2))).toBe(true)

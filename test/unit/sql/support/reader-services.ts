@@ -41,22 +41,23 @@ export class Readers {
   }
 }
 
-/** Opens a SQL worker as leader, with one empty database and reader threads. */
+/** Opens a SQL worker as leader, with one empty database and reader threads. `now` is the clock of SQL in all of them. */
 export async function openLeaderWithReaders(
   options: TestWorkerOptions = {},
+  now?: () => number,
 ): Promise<{ worker: TestWorker; readers: Readers }> {
   const clock = createVirtualClock()
   const engine = await createEngine({
     localReaders: true,
     memory: createMemory({ shared: true }),
-    now: () => clock.wallMs(),
+    now: now ?? (() => clock.wallMs()),
   })
   const { sharing } = engine
   if (!sharing) throw new Error('the memory is shared')
   // The numbers that attachReader() assigns: each test starts at most two readers and replaces the first one.
   const numbers = [0, 1, 0]
   const engines = await Promise.all(
-    numbers.map((reader) => createReaderEngine({ sharing, reader })),
+    numbers.map((reader) => createReaderEngine({ sharing, reader, ...(now && { now }) })),
   )
   const readers = new Readers(clock, engines)
   const readerThreads = {

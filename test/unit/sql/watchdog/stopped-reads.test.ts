@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { QueryRunner } from '../../../../packages/sql/src/reader/query-runner.ts'
 import { ThreadSignals } from '../../../../packages/sql/src/execution/thread-signals.ts'
+import { overflowStack } from '../../../support/overflow-stack.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 
 test.each(['instr', 'common table expressions'])(
@@ -28,8 +29,9 @@ test('a reader thread sees all cancellations, not only the last one', async () =
 })
 
 test('a query that traps is not tried in the SQL worker again', async () => {
-  using worker = (await openLeaderWithReaders({ limits: { shortReadMs: 60_000 } })).worker
-  const overflow = `SELECT 'a'${' COLLATE nocase'.repeat(50_000)}`
+  using worker = (await openLeaderWithReaders({ limits: { shortReadMs: 60_000 } }, overflowStack))
+    .worker
+  const overflow = 'SELECT unixepoch()'
   const queries = [worker.query(overflow), worker.query(overflow)]
   await worker.clock.advance(20)
   for (const requestId of queries) expect(worker.refusal(requestId).code).toBe('ENGINE_FAILED')

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
+import { overflowStack } from '../../../support/overflow-stack.ts'
 import { openDatabase, openReader, openWriter, thrownBy, value } from '../support.ts'
 
 /** A clock that advances whenever it is read. */
@@ -81,11 +82,10 @@ test('parameters that change while they are read do not overwrite memory', async
 })
 
 test('a stack overflow costs the connections, not the engine', async () => {
-  using database = await openDatabase()
+  using database = await openDatabase({ now: overflowStack })
   const { engine, store } = database
   for (let traps = 1; traps <= 3; traps++) {
-    const overflow = (): void =>
-      openWriter(store).exec(`SELECT 'a'${' COLLATE nocase'.repeat(100_000)}`)
+    const overflow = (): void => openWriter(store).exec('SELECT unixepoch()')
     expect(thrownBy(overflow)).toMatchObject({ reason: 'failed' })
     expect(engine).toMatchObject({ traps, closed: false })
   }
