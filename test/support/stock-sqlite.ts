@@ -13,8 +13,11 @@ export class StockSqlite implements ChangesetTarget, Disposable {
     this.#db.exec(sql)
   }
 
-  prepare(sql: string): { all(): unknown[] } {
-    return { all: () => this.#db.selectObjects(sql) }
+  prepare(sql: string): { all(): unknown[]; run(): unknown } {
+    return {
+      all: () => this.#db.selectObjects(sql),
+      run: () => this.#db.prepare(sql).stepFinalize(),
+    }
   }
 
   applyChangeset(changeset: Uint8Array): boolean {

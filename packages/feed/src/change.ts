@@ -78,6 +78,10 @@ export interface DeleteChange extends RowChangeBase {
 /** A statement has changed the schema. */
 export interface SchemaChange {
   readonly op: 'schema'
+  /**
+   * Statements that begin with CREATE, ALTER or DROP, separated by semicolons: one, unless a table
+   * enters the feed with indexes or triggers. Empty if the text is not safe to run.
+   */
   readonly sql: string
   /** The captured tables that it has created, altered or dropped. */
   readonly tables: readonly TableChange[]
@@ -115,6 +119,7 @@ export interface SchemaObject {
   readonly name: string
   /** The table or view that it belongs to, or its own name. */
   readonly table: string
+  /** Exactly one CREATE statement, without a semicolon. Empty if the stored text is not safe to run. */
   readonly sql: string
 }
 

@@ -160,6 +160,26 @@ describe('values and names', () => {
     }
   })
 
+  test('names, types and defaults of a tenant are never run, and external content is copied', async () => {
+    const attack = `'"); create table planted (a text); --`
+    const [name, text] = [`"${attack.replaceAll('"', '""')}"`, `'${attack.replaceAll("'", "''")}'`]
+    const db = await create(
+      'a',
+      `create table ${name} (${name} ${name} default ${text}); insert into ${name} default values;
+      create table page_content (body); insert into page_content values ('a');
+      create virtual table page using fts5(body, content=page_content)`,
+    )
+    await syncToDuckDB(client, duckdb, { databases })
+    await db.execute(
+      `alter table ${name} add b ${name} default ${text}; insert into page_content values ('b')`,
+    )
+    await syncToDuckDB(client, duckdb, { databases })
+    const tables = "select table_name from duckdb_tables() where table_name not like '_quorumlite%'"
+    expect(await query(`${tables} order by 1`)).toEqual([[attack], ['page_content']])
+    expect(await query(`select ${name}, b from ${name}`)).toEqual([[attack, attack]])
+    expect(await query('select body from page_content order by 1')).toEqual([['a'], ['b']])
+  })
+
   test('names that differ in case are one, and those that are taken get an underscore', async () => {
     await create(
       'a',

@@ -29,7 +29,7 @@ export interface TableDetails {
   readonly definitions: readonly { type: string; name: string; sql: string }[]
 }
 
-const USER_TABLES = `select name, type, wr from pragma_table_list
+const USER_TABLES = `select name, type, wr from temp.pragma_table_list
   where schema = 'main' and type <> 'shadow' and name not like 'sqlite\\_%' escape '\\'`
 
 export async function listTables(client: SqlClient, signal?: AbortSignal): Promise<TableEntry[]> {
@@ -46,7 +46,7 @@ export async function describeTable(
   entry: TableEntry,
   signal?: AbortSignal,
 ): Promise<Table> {
-  const sql = `select name, type, "notnull", dflt_value, pk, hidden from pragma_table_xinfo(?)
+  const sql = `select name, type, "notnull", dflt_value, pk, hidden from temp.pragma_table_xinfo(?)
     where hidden <> 1`
   const rows = await client.query({ sql, args: [entry.name] }, signal)
   const columns = rows.map(([name, type, notNull, defaultSql, keyPosition, hidden]) => ({
@@ -79,7 +79,9 @@ export async function readDetails(
 ): Promise<TableDetails> {
   const read = (sql: string) => client.query({ sql, args: [table] }, signal) as Promise<string[][]>
   const [keys, definitions] = await Promise.all([
-    read(`select "from", "table", coalesce("to", ''), on_delete from pragma_foreign_key_list(?)`),
+    read(
+      `select "from", "table", coalesce("to", ''), on_delete from temp.pragma_foreign_key_list(?)`,
+    ),
     read(`select type, name, sql from sqlite_schema where tbl_name = ? collate nocase and sql not null
       order by type not in ('table', 'view'), type, name`),
   ])
@@ -100,7 +102,7 @@ export async function listColumns(
   signal: AbortSignal,
 ): Promise<Map<string, string[]>> {
   const read = (condition: string) => {
-    const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, pragma_table_xinfo(t.name) c`
+    const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, temp.pragma_table_xinfo(t.name) c`
     return client.query({ sql }, signal) as Promise<[string, string][]>
   }
   // A view of a dropped table fails the whole query.

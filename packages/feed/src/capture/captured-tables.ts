@@ -4,13 +4,16 @@ import type { TableInfo } from '../change.ts'
 import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
 
-/** The pragmas have the columns that `toStoredTable` expects. */
+/**
+ * The pragmas have the columns that `toStoredTable` expects. A table of the database could take the
+ * name of one, but not with the schema `temp`, where SQLite finds them as well.
+ */
 const TABLES = `select t.name, t.wr,
     (select json_group_array(json_array(cid, name, type, 0, null, pk, hidden) order by cid)
-      from pragma_table_xinfo(t.name, 'main')) as columns,
+      from temp.pragma_table_xinfo(t.name, 'main')) as columns,
     (select json_group_array(json_array(seq, name, "unique", origin))
-      from pragma_index_list(t.name, 'main')) as indexes
-  from pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
+      from temp.pragma_index_list(t.name, 'main')) as indexes
+  from temp.pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
 
 /** The tables that the feed captures, as a transaction sees them. @throws QuorumliteError CHANGES_NOT_ENABLED */
 export async function readCapturedTables(tx: Pick<Transaction, 'query'>): Promise<TableInfo[]> {

@@ -7,6 +7,7 @@ import {
   ChangeValueType,
   malformed,
   QuorumliteError,
+  splitSchemaChange,
   type SqlValue,
   type StoredSchemaChange,
   type StoredTable,
@@ -102,7 +103,8 @@ function readChange(reader: ValueReader, kind: number, table: Table | undefined)
 function toSchemaChange({ sql, tables }: StoredSchemaChange, options: DecodeOptions): SchemaChange {
   return {
     op: 'schema',
-    sql,
+    // Nodes of release 0.3 have stored the texts of the schema as they were.
+    sql: splitSchemaChange(sql)?.join(';\n') ?? '',
     tables: tables.map(({ before, after, addedValue }) => ({
       before: before && toTableInfo(before),
       after: after && toTableInfo(after),

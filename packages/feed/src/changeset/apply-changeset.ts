@@ -1,11 +1,11 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
 import { quoteName } from '../sql-text.ts'
 import type { ChangesetStep } from './to-changeset.ts'
 
 /** A `DatabaseSync` of `node:sqlite`, which has changesets from Node 22.12, or the like. */
 export interface ChangesetTarget {
   exec(sql: string): unknown
-  prepare(sql: string): { all(): unknown[] }
+  prepare(sql: string): { all(): unknown[]; run(): unknown }
   /** Returns false after a conflict. */
   applyChangeset(changeset: Uint8Array): boolean
 }
@@ -23,13 +23,14 @@ interface SchemaRow {
  * A snapshot drops all tables of the copy, so give that a file of its own.
  *
  * @throws QuorumliteError CURSOR_DIVERGED after a conflict: the copy is not the state before the
- * batch. INVALID_ARGUMENT if its foreign keys are on. The errors of `copy`.
+ * batch. INVALID_ARGUMENT if its foreign keys are on. STATEMENT_REFUSED if a step `schema` has
+ * another statement than CREATE, ALTER or DROP. The errors of `copy`.
  * @example
  * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false })
  * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
  */
 export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetStep[]): void {
-  if (copy.prepare('select 1 from pragma_foreign_keys where foreign_keys').all().length > 0) {
+  if (copy.prepare('select 1 from temp.pragma_foreign_keys where foreign_keys').all().length > 0) {
     throw new QuorumliteError('INVALID_ARGUMENT', 'the copy has its foreign keys on', {
       hint: 'Run `pragma foreign_keys = off` on it, outside of a transaction. The feed has the effects of cascades already.',
     })
@@ -54,9 +55,11 @@ export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetS
 
 /** Triggers may name tables that are not captured: https://sqlite.org/lang_altertable.html#errorcheck */
 function changeSchema(copy: ChangesetTarget, sql: string): void {
+  const statements = splitSchemaChange(sql)
+  if (!statements) throw unsafeSchemaText('a change of the schema')
   copy.exec('pragma writable_schema = on')
   try {
-    copy.exec(sql)
+    for (const statement of statements) runOne(copy, statement)
   } finally {
     copy.exec('pragma writable_schema = off')
   }
@@ -75,7 +78,7 @@ function withoutTriggers(copy: ChangesetTarget, work: () => void): void {
   const triggers = schemaOf(copy, "type = 'trigger'")
   for (const { name } of triggers) copy.exec(`drop trigger main.${quoteName(name)}`)
   work()
-  for (const { sql } of triggers) copy.exec(sql)
+  for (const { sql } of triggers) runOne(copy, sql)
 }
 
 function dropAll(copy: ChangesetTarget): void {
@@ -84,6 +87,11 @@ function dropAll(copy: ChangesetTarget): void {
   const rank = ({ sql }: SchemaRow): number => (/^create virtual/i.test(sql) ? 0 : 1)
   for (const { type, name } of objects.toSorted((a, b) => rank(a) - rank(b)))
     copy.exec(`drop ${type} if exists main.${quoteName(name)}`)
+}
+
+/** Unlike `exec`, this runs no second statement, however the SQLite of the copy reads the text. */
+function runOne(copy: ChangesetTarget, sql: string): void {
+  copy.prepare(sql).run()
 }
 
 function schemaOf(copy: ChangesetTarget, condition: string): SchemaRow[] {

@@ -1,5 +1,5 @@
 import type { Row } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
 import type { ChangeBatch, RowChange, TableInfo } from '../change.ts'
 import { hasKey, identityOf } from '../row-identity.ts'
 import { quoteName } from '../sql-text.ts'
@@ -11,7 +11,7 @@ import { deleteStatement, insertStatement } from './row-statements.ts'
  * `changeset` and `sql`: the feed has their effects already.
  * - `changeset`: pass it to `sqlite3changeset_apply`;
  * - `sql`: run these statements. They empty a table that is reloaded, or change rows without a key;
- * - `schema`: run this statement, which changes the schema;
+ * - `schema`: run this one statement, which is a CREATE, an ALTER or a DROP;
  * - `reset`: drop all tables and views. A snapshot follows.
  */
 export type ChangesetStep =
@@ -25,7 +25,8 @@ export type ChangesetStep =
  * that takes the steps in order has no conflicts. `applyChangeset` does that for `node:sqlite`.
  *
  * @param batches one, or consecutive ones, of `changes(db, { lossless: true })`
- * @throws QuorumliteError INVALID_ARGUMENT for other batches
+ * @throws QuorumliteError INVALID_ARGUMENT for other batches; STATEMENT_REFUSED for a text of the
+ * schema that is not safe to run
  * @example
  * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
  */
@@ -43,10 +44,11 @@ export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): Chan
     } else if (change.op === 'reset') {
       tables.clear()
       steps.push({ kind: 'reset' })
-      for (const { sql } of change.schema) steps.push({ kind: 'schema', sql })
+      for (const { type, name, sql } of change.schema)
+        steps.push(...toSchemaSteps(sql, `the definition of ${type} ${quoteName(name)}`))
     } else if (change.op === 'schema') {
       endRows()
-      steps.push({ kind: 'schema', sql: change.sql })
+      steps.push(...toSchemaSteps(change.sql, 'a change of the schema'))
     } else {
       const table = tables.get(change.table) ?? new MergedTable(change.tableInfo)
       tables.set(change.table, table)
@@ -55,6 +57,12 @@ export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): Chan
   }
   endRows()
   return steps
+}
+
+function toSchemaSteps(script: string, subject: string): ChangesetStep[] {
+  const statements = splitSchemaChange(script)
+  if (!statements) throw unsafeSchemaText(subject)
+  return statements.map((sql) => ({ kind: 'schema', sql }))
 }
 
 function changesOf(batch: ChangeBatch | undefined): ChangeBatch['changes'] {

@@ -2,7 +2,13 @@
 // text of the schema. SQLite cannot, so the table is rebuilt: https://sqlite.org/lang_altertable.html#otheralter
 
 import type { Transaction } from '@quorumlite/client'
-import { firstTokens, QuorumliteError, type SqlToken } from '@quorumlite/wire'
+import {
+  firstTokens,
+  QuorumliteError,
+  type SqlToken,
+  storedDefinition,
+  unsafeSchemaText,
+} from '@quorumlite/wire'
 import { unquote } from './parse-sql.ts'
 
 /** The rows wait here. A rename of the table would also change the texts that refer to it. */
@@ -47,7 +53,7 @@ async function rebuild(
 ): Promise<void> {
   const target = `main.${quote(table)}`
   const [info] = await tx.query<{ name: string; type: string; wr: number }>(
-    "SELECT name, type, wr FROM pragma_table_list(?) WHERE schema = 'main'",
+    "SELECT name, type, wr FROM temp.pragma_table_list(?) WHERE schema = 'main'",
     [table],
   )
   if (!info) throw refused(`no such table: ${table}`)
@@ -55,14 +61,15 @@ async function rebuild(
     throw refused(
       `cannot alter a column of ${table}, which is ${info.type === 'view' ? 'a view' : 'virtual'}`,
     )
-  const [create, ...dependents] = await tx.query<{ sql: string }>(
-    `SELECT sql FROM main.sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql IS NOT NULL
-     ORDER BY type <> 'table', rowid`,
+  const texts = await tx.query<{ sql: string }>(
+    `SELECT CAST(sql AS TEXT) AS sql FROM main.sqlite_schema
+     WHERE tbl_name = ? COLLATE NOCASE AND sql <> '' ORDER BY lower(type) <> 'table', rowid`,
     [info.name],
   )
-  const changed = replaceColumn(create!.sql, name, definition, definitionText)
+  const [create, ...dependents] = texts.map(({ sql }) => oneDefinition(sql, table))
+  const changed = oneDefinition(replaceColumn(create!, name, definition, definitionText), table)
   const columnsOf = (): Promise<{ name: string; hidden: number }[]> =>
-    tx.query("SELECT name, hidden FROM pragma_table_xinfo(?, 'main')", [table])
+    tx.query("SELECT name, hidden FROM temp.pragma_table_xinfo(?, 'main')", [table])
   const names = (await columnsOf()).map((column) => column.name)
   const rowid = ['rowid', '_rowid_', 'oid'].find(
     (alias) => !names.some((n) => isSameName(n, alias)),
@@ -83,10 +90,17 @@ async function rebuild(
      SELECT ${stored.map(([i]) => `c${i}`).join()} FROM ${SCRATCH}`,
   )
   await tx.execute(`DROP TABLE ${SCRATCH}`)
-  for (const { sql } of dependents) await tx.execute(sql)
+  for (const sql of dependents) await tx.execute(sql)
   if (counter === undefined) return
   await tx.execute('DELETE FROM main.sqlite_sequence WHERE name = ?', [info.name])
   await tx.execute('INSERT INTO main.sqlite_sequence VALUES (?, ?)', [info.name, counter])
+}
+
+/** `execute` would run all statements of a text, with the rights of this client. */
+function oneDefinition(text: string, table: string): string {
+  const sql = storedDefinition(text)
+  if (sql === undefined) throw unsafeSchemaText(`a definition of table ${quote(table)}`)
+  return sql
 }
 
 async function readCounter(tx: Transaction, table: string): Promise<number | bigint | undefined> {

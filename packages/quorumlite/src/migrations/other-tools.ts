@@ -87,7 +87,7 @@ export async function readAppliedByOtherTool(
 ): Promise<LoadedMigration[]> {
   const names = TOOL_TABLES.map(({ table }) => `'${table}'`).join()
   const present = await db.query<{ tbl: string; col: string }>(
-    `select t.name as tbl, c.name as col from sqlite_schema t, pragma_table_info(t.name) c
+    `select t.name as tbl, c.name as col from sqlite_schema t, temp.pragma_table_info(t.name) c
       where t.type = 'table' and t.name in (${names})`,
     [],
     options,

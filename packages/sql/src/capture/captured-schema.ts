@@ -5,6 +5,7 @@ import {
   firstWord,
   foldName,
   QuorumliteError,
+  storedDefinition,
   type StoredSchemaChange,
   type StoredTable,
   toStoredTable,
@@ -26,7 +27,9 @@ export interface CapturedTable {
 interface OrdinaryTable {
   readonly name: string
   readonly rootPage: unknown
-  /** The statements that create it, and then its indexes and triggers. */
+  /** The stored texts that create it, and then its indexes and triggers. */
+  readonly texts: readonly string[]
+  /** `texts` as one string, for comparisons. */
   readonly sql: string
   readonly captured: CapturedTable | undefined
 }
@@ -38,7 +41,7 @@ export class CapturedSchema {
   readonly captured: readonly CapturedTable[]
   readonly #own: OwnStatements
   readonly #isFiltered: boolean
-  /** Of all objects, also views and virtual tables. */
+  /** The texts of all objects, also of views and virtual tables, but not of shadow tables. */
   readonly #sql: string
 
   /**
@@ -46,12 +49,12 @@ export class CapturedSchema {
    * Descriptions are taken from `earlier` where the table has not changed.
    */
   constructor(own: OwnStatements, settings: CaptureSettings, earlier?: CapturedSchema) {
-    const objects = new Map<string, { rootPage: unknown; sql: string }>()
+    const objects = new Map<string, { rootPage: unknown; texts: string[] }>()
     for (const [table, rootPage, sql] of own.once(OBJECTS)) {
       const id = foldName(String(table))
       const object = objects.get(id)
-      if (object) object.sql += `;\n${String(sql)}`
-      else objects.set(id, { rootPage, sql: String(sql) })
+      if (object) object.texts.push(String(sql))
+      else objects.set(id, { rootPage, texts: [String(sql)] })
     }
     const captures = capturedBy(settings)
     const tables = new Map<string, OrdinaryTable>()
@@ -59,17 +62,20 @@ export class CapturedSchema {
       const name = String(listed)
       const id = foldName(name)
       const object = objects.get(id)
+      // FTS3 creates one of them during an INSERT, which is no change of the schema for a consumer.
+      if (type === 'shadow') objects.delete(id)
       if (type !== 'table' || !object) continue
+      const sql = object.texts.join(';')
       const known = earlier?.tables.get(id)
-      const same = known?.sql === object.sql ? known.captured : undefined
+      const same = known?.sql === sql ? known.captured : undefined
       const captured = captures(name) ? (same ?? describe(own, name, !!withoutRowid)) : undefined
-      tables.set(id, { name, ...object, captured })
+      tables.set(id, { name, ...object, sql, captured })
     }
     this.tables = tables
     this.captured = [...tables.values()].flatMap((table) => table.captured ?? [])
     this.#own = own
     this.#isFiltered = settings.tables.length > 0
-    this.#sql = [...objects.values()].map(({ sql }) => sql).join()
+    this.#sql = [...objects.values()].flatMap(({ texts }) => texts).join()
   }
 
   /**
@@ -94,10 +100,12 @@ export class CapturedSchema {
     if (tables.length === 0 && !concerns) return undefined
     // A consumer cannot run CREATE TABLE AS, nor a statement on a table that it does not have.
     const derived = pairs.flatMap(([old, now]) => {
-      if (now?.captured && !old?.captured && (old || verb === 'create')) return now.sql
+      if (now?.captured && !old?.captured && (old || verb === 'create'))
+        return now.texts.map(storedDefinition)
       return old?.captured && now && !now.captured ? `DROP TABLE ${quote(old.name)}` : []
     })
-    return { sql: derived.length > 0 ? derived.join(';\n') : (statement ?? ''), tables }
+    if (derived.length === 0) return { sql: statement ?? '', tables }
+    return { sql: derived.includes(undefined) ? '' : derived.join(';\n'), tables }
   }
 
   /** Trimming the feed would run the actions of such a key, or fail. @throws QuorumliteError STATEMENT_REFUSED */

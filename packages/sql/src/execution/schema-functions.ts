@@ -52,7 +52,9 @@ function compileUses(connection: Connection, name: string): void {
   attempt(() => prepare(`INSERT INTO ${table} DEFAULT VALUES`))
   attempt(() => prepare(`DELETE FROM ${table}`))
   attempt(() => {
-    const columns = connection.cached("SELECT name FROM pragma_table_info(?, 'main')").all([name])
+    const columns = connection
+      .cached("SELECT name FROM temp.pragma_table_info(?, 'main')")
+      .all([name])
     prepare(`UPDATE ${table} SET ${columns.map(([it]) => `${quote(String(it))} = NULL`).join()}`)
   })
 }

@@ -11,6 +11,7 @@ import {
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
+  withoutOpenComment,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
@@ -144,6 +145,10 @@ export class StatementRunner {
 
   #runOrdinary(statement: Statement, text: StatementText, budget: ResultBudget): StatementResult {
     const connection = this.#connection
+    if (altersWithOpenComment(statement.sql)) {
+      using closed = connection.prepare(withoutOpenComment(statement.sql)).statement!
+      return this.#runOrdinary(closed, text, budget)
+    }
     if (this.#lastSql !== undefined) connection.nextStatement()
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
@@ -195,7 +200,17 @@ export class StatementRunner {
   }
 }
 
+const COMMENT = /--|\/\*/
 const NO_SETTINGS: readonly Setting[] = []
+
+/**
+ * ADD COLUMN copies the rest of its statement into the middle of the stored CREATE TABLE. A comment
+ * that is open there swallows constraints, and can turn a string into further statements.
+ */
+function altersWithOpenComment(sql: string): boolean {
+  if (!COMMENT.test(sql) || firstWord(sql) !== 'alter') return false
+  return COMMENT.test(sql.slice(withoutOpenComment(sql).length))
+}
 
 function misplaced(message: string): QuorumliteError {
   return new QuorumliteError('STATEMENT_REFUSED', message, { hint: TRANSACTION_HINT })

@@ -47,7 +47,9 @@ export function checkContent(
     }
   }
   const objects = within(compiling, 'reading its schema', () =>
-    connection.cached("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all(),
+    connection
+      .cached("SELECT type, name FROM sqlite_schema WHERE lower(type) IN ('table', 'view')")
+      .all(),
   )
   for (const [type, name] of objects) {
     const what = `${String(type)} ${quote(name)}`
@@ -82,7 +84,7 @@ function compile(connection: Connection, name: string, what: string): void {
   }
   if (!compiles(`SELECT * FROM ${table}`, () => what)) return
   const assignments = connection
-    .cached('SELECT name FROM pragma_table_info(?)')
+    .cached('SELECT name FROM temp.pragma_table_info(?)')
     .all([name])
     .map(([column]) => `${quote(column)} = NULL`)
   const describeWrite = (): string => {

@@ -71,7 +71,9 @@ function convert(source: FileDatabase, target: FileDatabase): number {
 }
 
 function readSchema(source: FileDatabase): SchemaEntry[] {
-  const withoutRowid = new Set(source.run('SELECT name FROM pragma_table_list WHERE wr').flat())
+  const withoutRowid = new Set(
+    source.run('SELECT name FROM temp.pragma_table_list WHERE wr').flat(),
+  )
   return source
     .run('SELECT rowid, type, name, rootpage FROM sqlite_schema ORDER BY rowid')
     .map(([rowid = '', type = '', name = '', root]) => {

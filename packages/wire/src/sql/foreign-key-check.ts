@@ -58,7 +58,7 @@ export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
     let suspects = foreignKeys
     try {
       const ids =
-        yield `SELECT DISTINCT fkid FROM pragma_foreign_key_check(${literal(table)}, 'main')`
+        yield `SELECT DISTINCT fkid FROM temp.pragma_foreign_key_check(${literal(table)}, 'main')`
       suspects = foreignKeys.filter(({ id }) => ids.some(([found]) => Number(found) === id))
     } catch (error) {
       const { message } = error as Error
@@ -136,9 +136,9 @@ function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
 function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
   // Only the primary key of a table WITHOUT ROWID is an index that has no rowid (-1) as a column.
   const rows = yield `SELECT t.name, f.id, f."table", f."from", f."to", EXISTS (
-      SELECT 1 FROM pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
-        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
-    FROM sqlite_schema t, pragma_foreign_key_list(t.name, 'main') f
+      SELECT 1 FROM temp.pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
+        AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
+    FROM sqlite_schema t, temp.pragma_foreign_key_list(t.name, 'main') f
     WHERE t.type = 'table' ORDER BY t.name, f.id, f.seq`
   const byTable = new Map<string, ForeignKey[]>()
   for (const row of rows) {
@@ -190,7 +190,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
 /** Those of the columns that the parent has. */
 function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
   const rows =
-    yield `SELECT name, pk FROM pragma_table_xinfo(${literal(parent)}, 'main') ORDER BY pk`
+    yield `SELECT name, pk FROM temp.pragma_table_xinfo(${literal(parent)}, 'main') ORDER BY pk`
   if (to.length === 0) return rows.filter(([, pk]) => pk).map(([name]) => String(name))
   return to.filter((column) => rows.some(([name]) => lower(String(name)) === lower(column)))
 }

@@ -1,5 +1,10 @@
 import { clusterOf } from '@quorumlite/cluster'
-import { type SqlValue, checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import {
+  type SqlValue,
+  checkDatabaseName,
+  QuorumliteError,
+  storedDefinition,
+} from '@quorumlite/wire'
 import { CONSISTENCY_LEVELS } from '../connection.ts'
 import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../commands/data/databases.ts'
 import { describeStatus } from '../commands/cluster/status.ts'
@@ -141,7 +146,10 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     argumentsMax: 1,
     run: async (context, [name]) => {
       const rows = await query(context, SCHEMA, [name ?? null])
-      for (const [sql] of rows) await context.output.line(`${String(sql)};`)
+      for (const [stored] of rows) {
+        const sql = storedDefinition(String(stored))
+        await context.output.line(sql === undefined ? NOT_SHOWN : `${sql};`)
+      }
     },
   },
   '.status': {
@@ -176,7 +184,8 @@ const ALIASES: Readonly<Record<string, string>> = { '.exit': '.quit' }
 
 const TABLES = `select name from sqlite_schema
   where type in ('table', 'view') and name not like 'sqlite\\_%' escape '\\' order by name`
-const SCHEMA = `select sql from sqlite_schema
+const NOT_SHOWN = '-- A definition is left out, because it is not safe to run. See sqlite_schema.'
+const SCHEMA = `select cast(sql as text) from sqlite_schema
   where sql is not null and name not glob 'sqlite_quorumlite_*'
     and (?1 is null or tbl_name = ?1 collate nocase or name = ?1 collate nocase)
   order by tbl_name = name desc, rowid`
