@@ -34,10 +34,9 @@ own=(-matomics -std=c11 -O3 -msimd128 -Wall -Wextra -Werror -Iinclude -Isrc -I.c
 # of src/memory/memlib.c instead of using memory.copy, which is slower for the short lengths that SQLite copies.
 profile=profile/sqlite.profdata
 sqlite=(-Os -mno-bulk-memory "-fprofile-instr-use=$profile")
-# Only the interpreter calls these large functions, so clang would inline them, and take it above that limit.
-for name in sqlite3BtreeInsert sqlite3BtreeTransferRow sqlite3VdbeExpandSql sqlite3VdbeSorter{Init,Write,Rewind,Next}; do
-  sqlite+=(-mllvm "-force-attribute=$name:noinline")
-done
+# With a profile, LLVM also inlines hot calls of any size if it expects a benefit. That doubles the interpreter and takes it above
+# that limit, which makes inserts and scans a quarter slower.
+sqlite+=(-mllvm -inline-enable-cost-benefit-analysis=false)
 
 # Caches the assembly of SQLite, which rarely changes, under a hash of its inputs.
 key=$({ cat sqlite.sha256 defines.txt src/sql/shadow-tables.h "$profile"; clang-19 --version | head -1; echo "${target[@]} ${sqlite[@]}"; } | sha256sum | cut -c1-16)
