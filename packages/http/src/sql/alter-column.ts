@@ -67,7 +67,7 @@ async function rebuild(
     [info.name],
   )
   const [create, ...dependents] = texts.map(({ sql }) => oneDefinition(sql, table))
-  const changed = oneDefinition(replaceColumn(create!, name, definition, definitionText), table)
+  const changed = replaceColumn(create!, name, definition, definitionText)
   const columnsOf = (): Promise<{ name: string; hidden: number }[]> =>
     tx.query("SELECT name, hidden FROM temp.pragma_table_xinfo(?, 'main')", [table])
   const names = (await columnsOf()).map((column) => column.name)
