@@ -156,11 +156,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/node': {
     'packages/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
     'packages/node/src/host/replica-worker.ts': ['systemClock'],
-    'packages/node/src/host/thread-channel.ts': ['systemClock'],
+    'packages/node/src/host/thread-channel.ts': ['node:worker_threads', 'systemClock'],
     'packages/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
     'packages/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/node/src/offline/recover.ts': ['node:fs/promises', 'systemRandom'],
     'packages/node/src/offline/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
+    'packages/node/src/server/access/login.ts': ['node:net'],
     'packages/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/node/src/monitoring/health-server.ts': ['node:http'],
     'packages/node/src/lifecycle/platform.ts': ['node:fs/promises', 'systemClock', 'systemRandom'],

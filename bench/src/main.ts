@@ -12,6 +12,7 @@ import { formatTable, writeReport } from './report.ts'
 import type { Suite } from './suite.ts'
 import { backup } from './suites/backup.ts'
 import { access } from './suites/access.ts'
+import { amplification } from './suites/amplification.ts'
 import { archive } from './suites/archive.ts'
 import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
@@ -82,6 +83,7 @@ const SUITES: readonly Suite[] = [
   http,
   feed,
   hostile,
+  amplification,
 ]
 
 const EXIT_FAILURE = 1
@@ -122,11 +124,13 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
   )
   const offered = new Set<string>()
   const remarks: string[] = []
+  const matches = (name: string): boolean =>
+    only === undefined || only.split('|').some((text) => name.includes(text))
   const results = await suite.run({
     ...settings,
     selects: (name) => {
       offered.add(name)
-      return only === undefined || name.includes(only)
+      return matches(name)
     },
     progress: progress.show,
     remark: (words) => void remarks.push(words),
@@ -134,7 +138,7 @@ async function run({ suite, only, json, ...settings }: Arguments): Promise<void>
   })
   progress.clear()
   const names = [...offered]
-  if (only !== undefined && !names.some((name) => name.includes(only))) {
+  if (only !== undefined && !names.some(matches)) {
     throw new UsageError(`no measurement contains '${only}'; there are: ${names.join('; ')}`)
   }
   if (results.length > 0) console.log(`\n${formatTable(results)}`)

@@ -11,7 +11,18 @@ export interface BystanderReport {
 }
 
 /** An ordinary client: writes a row and reads it, again and again, until `signal` aborts. */
-export async function runBystander(client: Client, signal: AbortSignal): Promise<BystanderReport> {
+export function runBystander(client: Client, signal: AbortSignal): Promise<BystanderReport> {
+  return runCalls(async (count) => {
+    const { lastInsertRowid } = await client.execute('INSERT INTO bystander VALUES (?)', [count])
+    await client.query('SELECT * FROM bystander WHERE rowid = ?', [lastInsertRowid!])
+  }, signal)
+}
+
+/** As `runBystander`, with any way to write and read. */
+export async function runCalls(
+  writeAndRead: (count: number) => Promise<void>,
+  signal: AbortSignal,
+): Promise<BystanderReport> {
   const errors: string[] = []
   let writes = 0
   let gapMs = 0
@@ -19,8 +30,7 @@ export async function runBystander(client: Client, signal: AbortSignal): Promise
   while (!signal.aborted) {
     const sinceMs = succeededAtMs
     try {
-      const { lastInsertRowid } = await client.execute('INSERT INTO bystander VALUES (?)', [writes])
-      await client.query('SELECT * FROM bystander WHERE rowid = ?', [lastInsertRowid!])
+      await writeAndRead(writes)
       writes++
       succeededAtMs = performance.now()
     } catch (error) {

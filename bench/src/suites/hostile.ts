@@ -8,6 +8,8 @@ import type { AttackSettings } from '../hostile/attack-process.ts'
 import type { Attack } from '../hostile/attack.ts'
 import { ATTACKS } from '../hostile/attacks.ts'
 import { runBystander } from '../hostile/bystander.ts'
+import { measureService } from '../hostile/measure-service.ts'
+import { SERVICE_ATTACKS } from '../hostile/service-attacks.ts'
 import { runForked } from '../load/load.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
@@ -23,8 +25,16 @@ const AFTERMATH_MS = 1000
 export const hostile: Suite = {
   name: 'hostile',
   summary: 'hostile and careless clients: the longest wait of another client, and memory',
+  defaults: { seconds: 15, warmUpSeconds: 0 },
   async run(options) {
     const results: Result[] = []
+    for (const hasOwnServer of [false, true]) {
+      for (const { name, skipsOwnServer } of SERVICE_ATTACKS) {
+        const label = `${hasOwnServer ? 'own server' : 'service'}: ${name}`
+        if ((hasOwnServer && skipsOwnServer) || !options.selects(label)) continue
+        results.push(await measureService(label, name, hasOwnServer, options))
+      }
+    }
     const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
     if (attacks.length > 0) {
       await using cluster = await ProcessCluster.start(3, () => ({

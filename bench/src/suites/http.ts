@@ -1,12 +1,13 @@
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
+import { commandLineOf } from '../cluster/base-build.ts'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { cpuSeconds } from '../cluster/process-usage.ts'
 import { measureLoad } from '../inserts.ts'
 import type { HttpLoadSettings } from '../load/http-load-process.ts'
 import { type ProcessSummary, runForked } from '../load/load.ts'
 import { CREATE_TABLE } from '../load/rows.ts'
-import { inTurns, labelOf, type Result, type Suite } from '../suite.ts'
+import { inTurns, labelOf, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const LOAD = fileURLToPath(new URL('../load/http-load-process.js', import.meta.url))
 const KEYS_PER_RUN = 100_000_000
@@ -21,6 +22,7 @@ export const http: Suite = {
   name: 'http',
   summary: 'inserts through the HTTP gateways of three nodes, against the driver',
   async run(options) {
+    if (options.base !== undefined) return compareWithBase(options.base, options)
     await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
     await using client = await cluster.connect()
     await client.execute(CREATE_TABLE)
@@ -71,6 +73,43 @@ export const http: Suite = {
     }
     return results
   },
+}
+
+/** Two clusters take turns, so that other load on the machine affects both builds alike. */
+async function compareWithBase(base: string, options: SuiteOptions): Promise<Result[]> {
+  const args = ['--http', '127.0.0.1:0']
+  await using theirs = await ProcessCluster.start(3, () => ({ args, main: commandLineOf(base) }))
+  await using ours = await ProcessCluster.start(3, () => ({ args }))
+  const builds = await Promise.all(
+    [theirs, ours].map(async (cluster) => {
+      const client = await cluster.connect()
+      await client.execute(CREATE_TABLE)
+      await clusterOf(client).access.grant('bench', 'write', 'main')
+      return { cluster, client, token: (await clusterOf(client).access.createToken('bench')).token }
+    }),
+  )
+  const { seconds, warmUpSeconds } = options
+  let lastKey = 0
+  const results: Result[] = []
+  for (const callers of GOALS.keys()) {
+    for (const [offset, gateway] of ["leader's gateway", "follower's gateway"].entries()) {
+      const measurements = builds.map(({ cluster, client, token }) => ({
+        label: labelOf({ name: gateway, callers }),
+        async once(): Promise<Result> {
+          const url = cluster.nodes.at((await cluster.leader(client)) - offset)!.ready.http!
+          const firstKey = (lastKey += KEYS_PER_RUN)
+          const settings = { url, token, callers, seconds, warmUpSeconds, firstKey }
+          const name = cluster === ours ? gateway : `${gateway}, base`
+          return { name, callers, ...(await measureHttp(cluster, settings)) }
+        },
+      }))
+      const [before, now] = await inTurns(options, measurements)
+      if (!before || !now) continue
+      const ratio = now.opsPerSecond! / before.opsPerSecond!
+      results.push(before, { ...now, reference: `${ratio.toFixed(2)}x the base; goal 0.9x` })
+    }
+  }
+  return results
 }
 
 async function measureHttp(

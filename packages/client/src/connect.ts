@@ -11,7 +11,8 @@ import { MajorityWatch } from './connections/majority-watch.ts'
 import { MemberRefresh } from './connections/member-refresh.ts'
 import { PositionTracker } from './connections/position-tracker.ts'
 import { Router } from './connections/router.ts'
-import { openCredentialSource } from './connections/credential-source.ts'
+import { type CredentialSource, openCredentialSource } from './connections/credential-source.ts'
+import type { GatewayHooks } from './gateway-hooks.ts'
 import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } from './limits.ts'
 import { OpenCalls } from './open-calls.ts'
 import { ReadRequests } from './reads/read-requests.ts'
@@ -41,14 +42,25 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  * const rows = await client.query('select 1 + 1 as two')
  * await client.close()
  */
-export async function connect(options: ConnectOptions): Promise<Client> {
+export function connect(options: ConnectOptions): Promise<Client> {
+  return connectWithHooks(options, undefined)
+}
+
+/** As `connect`, for the package `http`. */
+export async function connectWithHooks(
+  options: ConnectOptions,
+  hooks: GatewayHooks | undefined,
+): Promise<Client> {
   checkOptions(options, CONNECT_RULE)
   const { addresses, database = DEFAULT_DATABASE, timeoutMs = OPERATION_TIMEOUT_MS } = options
   if (addresses.length === 0) throw new OptionError('addresses', 'needs at least one address')
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
-  const credential = await openCredentialSource(options)
+  const keys = await openCredentialSource(options)
+  const credential: CredentialSource = hooks
+    ? async () => ({ ...(await keys()), forwardedFor: hooks.forwardedFor() })
+    : keys
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
   // Connections and routing.
@@ -64,6 +76,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     random,
     lifetime,
     dials,
+    onClosed: hooks?.onConnectionClosed,
   })
   const operations = new Deadline({ clock, parent: lifetime })
   const { waitForMajority = false } = options
@@ -81,7 +94,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   }
   const writes = createWrites()
   const commits = createWrites()
-  const reads = new ReadRequests(router, positions, topology)
+  const reads = new ReadRequests(router, positions, topology, hooks?.meter)
   const transactions = new TransactionRunner({
     router,
     reads,
@@ -102,6 +115,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     tracing: options.tracing ?? true,
     concurrent: options.concurrent ?? false,
     paramsInErrors: options.paramsInErrors ?? false,
+    meter: hooks?.meter,
     topology,
     pool,
     router,

@@ -87,14 +87,18 @@ export { type Real, real } from '@quorumlite/wire'
 export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
 export { toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'
-export { MIGRATION_TIMEOUT_MS } from './limits.ts'
+export { connectWithHooks } from './connect.ts'
+export type { ResultMeter } from './gateway-hooks.ts'
+export { MIGRATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'
 export {
   accessRequestsOf,
   administer,
   type DatabaseOrigin,
+  forwarding,
   nodeRequestsOf,
   originOf,
   queryInProcess,
+  sharedClientOf,
 } from './remote-client.ts'
 export { sendCaptureRequest } from './remote-database.ts'
 export {

@@ -77,11 +77,16 @@ export class RemoteClient extends RemoteDatabase implements Client {
   readonly closeBegun: Deadline
   #closing: Promise<void> | undefined
 
-  constructor(database: string, options: RemoteClientOptions) {
+  /** `shared`: the client of which this one is a view. See `forwarding`. */
+  constructor(database: string, options: RemoteClientOptions, shared?: RemoteClient) {
     super(database, options)
     this.#options = options
-    this.closeBegun = new Deadline({ clock: options.clock })
-    CLIENTS.set(options, this)
+    this.closeBegun = shared?.closeBegun ?? new Deadline({ clock: options.clock })
+    CLIENTS.set(options, shared ?? this)
+  }
+
+  forwarding(forwardedFor: string): Client {
+    return new RemoteClient(this.name, { ...this.#options, forwardedFor }, this)
   }
 
   get position(): LogPosition | undefined {
@@ -348,6 +353,21 @@ export async function administer(
 ): Promise<void> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   await client.administer(request, options)
+}
+
+/**
+ * A view of a client for one HTTP client of a gateway. It shares connections and sessions, and its
+ * requests tell the nodes this IP address. Close only the client itself.
+ */
+export function forwarding(client: Client, forwardedFor: string): Client {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client.forwarding(forwardedFor)
+}
+
+/** The client behind a view of `forwarding`. Any other client is returned as it is. */
+export function sharedClientOf(client: Client): Client {
+  const context = RemoteDatabase.contextOf(client)
+  return (context && CLIENTS.get(context)) ?? client
 }
 
 /** Requests to one given node, or to the leader. For @quorumlite/cluster. */

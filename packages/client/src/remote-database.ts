@@ -42,6 +42,7 @@ import { WriteError } from './api/write-error.ts'
 import { decodeStatementResult, type RowFormat, toDescription } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
+import { admitResults, type ResultMeter } from './gateway-hooks.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
@@ -78,6 +79,9 @@ export interface ClientContext {
   readonly concurrent: boolean
   readonly paramsInErrors: boolean
   readonly tracing: boolean
+  /** Both are set only in a gateway. */
+  readonly meter?: ResultMeter | undefined
+  readonly forwardedFor?: string | undefined
 }
 
 export class RemoteDatabase implements Database {
@@ -270,10 +274,10 @@ export class RemoteDatabase implements Database {
     needsMajority?: boolean,
   ): Deadline {
     checkCallOptions(options)
-    const { clock, calls } = this.context
+    const { clock, calls, forwardedFor } = this.context
     const { timeoutMs = this.context.timeoutMs, signal } = options
     const parent = calls.callParent(needsMajority ?? options.consistency !== 'stale')
-    return new Deadline({ clock, timeoutMs, signal, parent })
+    return new Deadline({ clock, timeoutMs, signal, parent, forwardedFor })
   }
 
   protected toQueryFormat(options: QueryOptions): QueryFormat {
@@ -344,7 +348,7 @@ export class RemoteDatabase implements Database {
   }
 
   #format({ values = false, integers = this.context.integers }: RowOptions): RowFormat {
-    return { values, integers }
+    return { values, integers, meter: this.context.meter }
   }
 
   #transactionDefaults(options: BeginOptions): TransactionDefaults {
@@ -368,8 +372,8 @@ export class RemoteDatabase implements Database {
   /** The deadline of a stream or a transaction, which has no time limit of its own. */
   #createScope(options: ChunkedReadOptions | BeginOptions): Deadline {
     checkCallOptions(options)
-    const { clock, calls } = this.context
-    return new Deadline({ clock, signal: options.signal, parent: calls.scopeParent })
+    const { clock, calls, forwardedFor } = this.context
+    return new Deadline({ clock, signal: options.signal, parent: calls.scopeParent, forwardedFor })
   }
 }
 
@@ -382,6 +386,12 @@ function decodeResults(
   count: number,
   format: RowFormat,
 ): ExecuteResult[] {
+  try {
+    if (format.meter) admitResults(results, format.meter)
+  } catch (cause) {
+    const message = `the write is committed, but ${(cause as Error).message}`
+    throw new WriteError('RESULT_NOT_KEPT', 'executed', message, { cause })
+  }
   try {
     if (results.length !== count) {
       const message = `received ${results.length} results for ${count} statements`

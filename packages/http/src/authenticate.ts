@@ -1,48 +1,35 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import type { QuorumliteError } from '@quorumlite/wire'
 import type { MiddlewareHandler } from 'hono'
-import { type BodyAccount, BodyReader } from './body-reader.ts'
+import { BodyReader } from './body-reader.ts'
 import type { GatewayEnv } from './context.ts'
-import { HttpError } from './http-error.ts'
+import { endsClient, HttpError } from './http-error.ts'
 import type { GatewayLimits } from './options.ts'
-import { type TokenClients, tooMany } from './token-clients.ts'
+import type { TokenClients } from './token-clients.ts'
 
 /** Gives a request the client of its token. No byte of the body is read before that. */
 export function createAuthentication(
   clients: TokenClients,
   limits: GatewayLimits,
-  trustsProxy: boolean,
 ): MiddlewareHandler<GatewayEnv> {
-  const bodies: BodyAccount = { bodyBytes: 0 }
   return async (c, next) => {
-    const { incoming } = c.env
+    const { incoming, exchange } = c.env
     const header = incoming ? incoming.headers.authorization : c.req.header('authorization')
     const { user, token } = parseAuthorization(header)
-    // Earlier entries are those that the client has sent.
-    const forwarded = trustsProxy && c.req.header('x-forwarded-for')?.split(',').at(-1)?.trim()
-    const address = forwarded || (incoming?.socket.remoteAddress ?? '')
-    const entry = clients.acquire(token) ?? (await clients.login(token, address))
-    const body = new BodyReader(c.req.raw, incoming, limits, bodies, entry)
-    c.set('client', entry.client)
-    c.set('caller', entry)
+    const caller = clients.find(token) ?? (await clients.login(token, exchange))
+    caller.addUser(exchange)
+    exchange.onEnd(() => caller.removeUser(exchange))
+    if (caller.verification) await caller.verification
+    if (caller.endedBy) throw caller.endedBy
+    exchange.logIn(caller.principal)
+    // Refuses the request if its principal has no room.
+    exchange.hold(0)
+    c.set('client', caller.clientFor(exchange.address))
+    c.set('caller', caller)
     c.set('user', user)
-    c.set('body', body)
-    try {
-      // A client may send any number of requests on one connection before it reads a response.
-      if (entry.users > limits.connectionsMax + limits.streamsPerTokenMax)
-        throw tooMany('the token has too many unanswered requests (limit connectionsMax)')
-      await next()
-    } finally {
-      body.release()
-      clients.release(entry)
-    }
-    if (endsClient(c.error)) clients.discard(entry)
+    c.set('body', new BodyReader(c.req.raw, incoming, limits, exchange))
+    await next()
+    if (endsClient(c.error)) caller.end(c.error as QuorumliteError)
   }
-}
-
-/** Whether the client that has thrown this error can never connect again. */
-export function endsClient(error: unknown): boolean {
-  if (!(error instanceof QuorumliteError) || error.retryable) return false
-  return ['AUTHENTICATION_FAILED', 'WRONG_CLUSTER', 'WRONG_TIMELINE'].includes(error.code)
 }
 
 function parseAuthorization(header = ''): { user: string; token: string } {

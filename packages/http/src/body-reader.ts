@@ -1,92 +1,71 @@
-import { isUtf8 } from 'node:buffer'
+import { isAscii, isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
+import { StringDecoder } from 'node:string_decoder'
+import { UPLOAD_KEPT_BYTES_MAX } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
-import * as v from 'valibot'
+import type * as v from 'valibot'
+import type { Exchange, Steps } from './exchange.ts'
 import { badRequest, HttpError } from './http-error.ts'
+import { parseJson } from './json/parse-json.ts'
+import { validate, validateInSteps } from './json/validate.ts'
 import type { GatewayLimits } from './options.ts'
 
-/** Bytes of bodies that are in memory: of the gateway, or of one token. */
-export interface BodyAccount {
-  bodyBytes: number
-}
+/** A body is in memory as its values, and twice more while the driver encodes and sends them. */
+const BODY_COPIES = 3
+/** Up to this size, `JSON.parse` takes less than a turn, and at most `SMALL_BODY_COPIES` times the memory. */
+const SMALL_BODY_BYTES = 8 * 1024
+const SMALL_BODY_COPIES = 32
+const CHUNKS_JOINED = 64
+const DECODED_BYTES_PER_STEP = 128 * 1024
 
 /**
- * Reads the body of one request within the limits. Its bytes count until the request is answered.
- * All methods throw an HttpError with status 400, 408, 413 or 429.
+ * Reads the body of one request within the limits. Its memory counts until the exchange ends.
+ * All methods throw an HttpError with status 400, 408 or 413, and the errors of `Exchange.hold`.
  */
 export class BodyReader {
   readonly #request: Request
   readonly #incoming: IncomingMessage | undefined
   readonly #limits: GatewayLimits
-  readonly #ofGateway: BodyAccount
-  readonly #ofToken: BodyAccount
-  #bytes = 0
+  readonly #exchange: Exchange
 
   constructor(
     request: Request,
     incoming: IncomingMessage | undefined,
     limits: GatewayLimits,
-    ofGateway: BodyAccount,
-    ofToken: BodyAccount,
+    exchange: Exchange,
   ) {
     this.#request = request
     this.#incoming = incoming
     this.#limits = limits
-    this.#ofGateway = ofGateway
-    this.#ofToken = ofToken
+    this.#exchange = exchange
   }
 
   /** The body as JSON of this shape. The content type is ignored: some clients send none. */
   async json<Schema extends v.GenericSchema>(schema: Schema): Promise<v.InferOutput<Schema>> {
-    const parsed = v.safeParse(schema, parseJson(await this.text()), { abortEarly: true })
-    if (parsed.success) return parsed.output
-    const [issue] = parsed.issues
-    throw badRequest(`${v.getDotPath(issue) ?? 'the body'}: ${issue.message}`.slice(0, 500))
+    const exchange = this.#exchange
+    const bytes = await this.#collect(this.#open(), this.#declaredBytes())
+    if (bytes.length > SMALL_BODY_BYTES) return exchange.run(parseInSteps(schema, bytes, exchange))
+    if (exchange.isDue) await exchange.turn()
+    exchange.hold(bytes.length * SMALL_BODY_COPIES)
+    return validate(schema, parseSmall(checkUtf8(bytes).toString()))
   }
 
   async text(): Promise<string> {
-    const declared = this.#incoming?.headers['content-length']
-    if (Number(declared) > this.#limits.bodyBytesMax) throw this.#tooLarge()
-    return toText(await this.#collect(this.#open()))
+    return this.#exchange.run(toText(await this.#collect(this.#open(), this.#declaredBytes())))
   }
 
   /** As `text`, for a caller that has begun to read `chunks()`. */
   async textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-    return toText(await this.#collect(Readable.from(chunks)))
-  }
-
-  /** What this request counts: its body, and what `hold` has added. */
-  get heldBytes(): number {
-    return this.#bytes
-  }
-
-  /** Whether the other requests of the token and the gateway are within their limits. */
-  get hasRoom(): boolean {
-    return this.#fits(-this.#bytes)
-  }
-
-  /** After the body is read: counts more memory, until the request is answered. */
-  hold(bytes: number): void {
-    this.#charge(bytes)
-  }
-
-  /** Counts a response until the returned function is called. Undefined without `hasRoom`. */
-  holdResponse(bytes: number): (() => void) | undefined {
-    if (!this.hasRoom) return undefined
-    const charge = (amount: number): void => {
-      this.#ofGateway.bodyBytes += amount
-      this.#ofToken.bodyBytes += amount
-    }
-    charge(bytes)
-    return () => charge(-bytes)
+    return this.#exchange.run(toText(await this.#collect(Readable.from(chunks), 0)))
   }
 
   /** A body of any size, for a consumer that keeps little of it. The time limit applies to each chunk. */
   async *chunks(): AsyncGenerator<Uint8Array, void> {
     const chunks = this.#open().iterator({ destroyOnReturn: false })
     for (;;) {
+      this.#exchange.isReceiving = true
       const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
         const timer = systemClock.setTimer(this.#limits.bodyTimeoutMs, () =>
           reject(this.#tooSlow()),
@@ -95,14 +74,31 @@ export class BodyReader {
           .next()
           .then(resolve, () => reject(incomplete()))
           .finally(() => timer.cancel())
-      })
+      }).finally(() => (this.#exchange.isReceiving = false))
       if (next.done) return
       yield next.value
     }
   }
 
-  release(): void {
-    this.#charge(-this.#bytes)
+  /** Counts the beginning of a file, which the driver keeps in case its upload has to start again. */
+  async *toUpload(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+    const exchange = this.#exchange
+    let [bytes, heldBytes] = [0, 0]
+    for await (const chunk of chunks) {
+      if (exchange.isDue) await exchange.turn()
+      bytes += chunk.length
+      const keptBytes = bytes > UPLOAD_KEPT_BYTES_MAX ? 0 : heldBytes + chunk.length + 256
+      if (keptBytes > 0) exchange.hold(keptBytes - heldBytes)
+      else exchange.release(heldBytes)
+      heldBytes = keptBytes
+      yield chunk
+    }
+  }
+
+  #declaredBytes(): number {
+    const bytes = Number(this.#incoming?.headers['content-length'] ?? 0)
+    if (bytes > this.#limits.bodyBytesMax) throw this.#tooLarge()
+    return bytes
   }
 
   #open(): Readable {
@@ -116,20 +112,33 @@ export class BodyReader {
   }
 
   /** With events, because an async iterator takes several times as long for a small body. */
-  #collect(source: Readable): Promise<Buffer> {
+  #collect(source: Readable, declaredBytes: number): Promise<Buffer> {
+    const exchange = this.#exchange
+    // All at once: otherwise several large bodies could each get a part, and none would complete.
+    exchange.hold(declaredBytes * BODY_COPIES)
+    exchange.isReceiving = true
     return new Promise((resolve, reject) => {
       const chunks: Buffer[] = []
       const recent: Buffer[] = []
-      const fail = (error: HttpError): void => {
+      let bytes = 0
+      const end = (): Buffer[] => {
         timer.cancel()
-        chunks.length = recent.length = 0
+        exchange.isReceiving = false
+        return chunks.splice(0).concat(recent.splice(0))
+      }
+      const fail = (error: Error): void => {
+        end()
         source.off('data', onData).pause()
         reject(error)
       }
       const onData = (chunk: Buffer): void => {
-        const refusal = this.#refusalOf(chunk.length)
-        if (refusal) return fail(refusal)
-        this.#charge(chunk.length)
+        bytes += chunk.length
+        if (bytes > this.#limits.bodyBytesMax) return fail(this.#tooLarge())
+        try {
+          if (bytes > declaredBytes) exchange.hold(chunk.length * BODY_COPIES)
+        } catch (error) {
+          return fail(error as Error)
+        }
         // Each chunk is an object: a body that arrives byte by byte would take a hundred times its size.
         if (recent.push(chunk) === CHUNKS_JOINED) chunks.push(Buffer.concat(recent.splice(0)))
       }
@@ -137,30 +146,10 @@ export class BodyReader {
       source.on('data', onData)
       source.on('error', (error) => fail(error instanceof HttpError ? error : incomplete()))
       source.on('end', () => {
-        timer.cancel()
-        chunks.push(...recent)
-        resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks))
+        const all = end()
+        resolve(all.length === 1 ? all[0]! : Buffer.concat(all))
       })
     })
-  }
-
-  #refusalOf(bytes: number): HttpError | undefined {
-    if (this.#bytes + bytes > this.#limits.bodyBytesMax) return this.#tooLarge()
-    return this.#bytes + bytes <= SMALL_BODY_BYTES || this.#fits(bytes)
-      ? undefined
-      : tooManyBodies()
-  }
-
-  #fits(bytes: number): boolean {
-    const totalMax = Math.max(this.#limits.bodiesBytesMax, 2 * this.#limits.bodyBytesMax)
-    const [ofGateway, ofToken] = [this.#ofGateway.bodyBytes, this.#ofToken.bodyBytes]
-    return ofGateway + bytes <= totalMax && ofToken + bytes <= totalMax / 2
-  }
-
-  #charge(bytes: number): void {
-    this.#bytes += bytes
-    this.#ofGateway.bodyBytes += bytes
-    this.#ofToken.bodyBytes += bytes
   }
 
   #tooLarge(): HttpError {
@@ -174,30 +163,39 @@ export class BodyReader {
   }
 }
 
-const CHUNKS_JOINED = 1024
-/** Such bodies are always accepted: the number of connections bounds their memory. */
-export const SMALL_BODY_BYTES: number = 16 * 1024
-
-export function tooManyBodies(): HttpError {
-  const message =
-    'unanswered requests and unread responses take too much memory (limit bodiesBytesMax)'
-  return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Send fewer large requests at once.')
+function* parseInSteps<Schema extends v.GenericSchema>(
+  schema: Schema,
+  bytes: Buffer,
+  exchange: Exchange,
+): Steps<v.InferOutput<Schema>> {
+  return yield* validateInSteps(schema, yield* parseJson(yield* toText(bytes), exchange))
 }
 
-function toText(bytes: Buffer): string {
+function* toText(bytes: Buffer): Steps<string> {
+  if (isAscii(bytes)) return bytes.toString('latin1')
+  checkUtf8(bytes)
+  const decoder = new StringDecoder()
+  const parts: string[] = []
+  for (let at = 0; at < bytes.length; at += DECODED_BYTES_PER_STEP) {
+    parts.push(decoder.write(bytes.subarray(at, at + DECODED_BYTES_PER_STEP)))
+    yield
+  }
+  return parts.join('')
+}
+
+function checkUtf8(bytes: Buffer): Buffer {
   if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8')
-  return bytes.toString()
+  return bytes
 }
 
-function incomplete(): HttpError {
-  return badRequest('the connection has ended within the body')
-}
-
-/** @throws HttpError 400 */
-export function parseJson(text: string): unknown {
+function parseSmall(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
     throw badRequest(`the body is not JSON: ${(error as Error).message}`)
   }
+}
+
+function incomplete(): HttpError {
+  return badRequest('the connection has ended within the body')
 }

@@ -2,15 +2,17 @@
 
 import type { HttpBindings } from '@hono/node-server'
 import type { Client } from '@quorumlite/client'
-import { checkDatabaseName } from '@quorumlite/wire'
+import { type AccessRole, checkDatabaseName } from '@quorumlite/wire'
 import type { Context, MiddlewareHandler } from 'hono'
 import type { BodyReader } from './body-reader.ts'
+import type { Budget } from './budget/budget.ts'
+import type { Exchange } from './exchange.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
-import type { TokenClient, TokenClients } from './token-clients.ts'
+import type { TokenClient } from './token-client.ts'
 
-/** The variables are set by `authenticate`. The bindings are missing in `gateway.fetch()`. */
+/** The variables are set by `authenticate`. The bindings of Node are missing in `gateway.fetch()`. */
 export interface GatewayEnv {
-  Bindings: Partial<HttpBindings>
+  Bindings: Partial<HttpBindings> & { readonly exchange: Exchange }
   Variables: {
     /**
      * Has the rights of the request's token, and returns integers as bigints only where a call asks
@@ -34,7 +36,7 @@ export interface GatewayContext {
   readonly database: string
   /** Refuses a request without a token that the cluster accepts. */
   readonly authenticate: MiddlewareHandler<GatewayEnv>
-  readonly clients: TokenClients
+  readonly budget: Budget
   /** Aborted when its server waits for the requests in progress. Responses that have no end must stop then. */
   readonly draining: AbortSignal
   /** Aborted when the gateway begins to close. */
@@ -46,4 +48,20 @@ export function databaseOf(c: RequestContext, { database }: GatewayContext): str
   const name = c.req.param('database') ?? (c.get('user') || database)
   checkDatabaseName(name)
   return name
+}
+
+/**
+ * For a route that runs SQL: returns the name of its database, if the token has this role for it.
+ * To be called before the body is read.
+ *
+ * @throws as `databaseOf` and `TokenClient.authorize`
+ */
+export async function authorizedDatabase(
+  c: RequestContext,
+  context: GatewayContext,
+  role: Exclude<AccessRole, 'admin'>,
+): Promise<string> {
+  const database = databaseOf(c, context)
+  await c.var.caller.authorize(c.env.exchange, { role, database })
+  return database
 }

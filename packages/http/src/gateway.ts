@@ -1,16 +1,21 @@
 import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { getRequestListener } from '@hono/node-server'
+import type { Socket } from 'node:net'
+import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import { checkOptions, rule } from '@quorumlite/wire'
 import { Hono } from 'hono'
 import { cors } from 'hono/cors'
 import { createApiRoutes } from './api/routes.ts'
 import { createAuthentication } from './authenticate.ts'
+import { Budget } from './budget/budget.ts'
+import { Connection } from './connection.ts'
 import { createConsoleRoutes } from './console/routes.ts'
 import type { GatewayContext, GatewayEnv } from './context.ts'
+import { answerFetch } from './fetch-exchange.ts'
 import { createHranaRoutes } from './hrana/routes.ts'
 import { describeError, HttpError } from './http-error.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
+import { PacedSocket } from './paced-socket.ts'
 import { respondError } from './respond.ts'
 import { createRqliteRoutes } from './rqlite/routes.ts'
 import { TokenClients } from './token-clients.ts'
@@ -29,7 +34,8 @@ export interface Gateway extends AsyncDisposable {
 
 /**
  * Creates a gateway for a server of your own. It connects to the cluster at the first request of
- * each token. Tokens travel in the requests, so that server needs TLS.
+ * each token. Tokens travel in the requests, so that server needs TLS. It works in the thread of
+ * that server, in slices of about 5 ms, and within the memory of `limits.memoryBytesMax`.
  *
  * @throws OptionError for an unknown option or a wrong value
  * @example
@@ -37,27 +43,51 @@ export interface Gateway extends AsyncDisposable {
  * https.createServer({ cert, key }, gateway.listener).listen(4180)
  */
 export function createGateway(options: GatewayOptions): Gateway {
-  return createDrainedGateway(options, new AbortController())
+  const { budget: _budget, ...gateway } = createDrainedGateway(options, new AbortController())
+  return gateway
+}
+
+/** For the gateway's own server, which charges its connections to the same budget. */
+export interface DrainedGateway extends Gateway {
+  readonly budget: Budget
 }
 
 /** As `createGateway`. A server aborts `draining` before it waits for the responses in progress. */
-export function createDrainedGateway(options: GatewayOptions, draining: AbortController): Gateway {
+export function createDrainedGateway(
+  options: GatewayOptions,
+  draining: AbortController,
+): DrainedGateway {
   setMaxListeners(0, draining.signal)
   checkOptions(options, rule.object(GATEWAY_RULES))
   const limits = limitsOf(options)
-  const clients = new TokenClients(options, limits)
+  const { trustProxy = false } = options
+  const budget = new Budget(limits)
+  const clients = new TokenClients(options, limits, budget)
   const closing = new AbortController()
   const app = createApp({
     options,
     limits,
     database: options.database ?? 'main',
-    authenticate: createAuthentication(clients, limits, options.trustProxy ?? false),
-    clients,
+    authenticate: createAuthentication(clients, limits),
+    budget,
     draining: draining.signal,
     closing: closing.signal,
   })
-  // By default the library replaces the classes Request and Response of the whole process.
-  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false })
+  const connections = new WeakMap<Socket, Connection>()
+  const connectionOf = ({ socket }: IncomingMessage): Connection => {
+    if (socket instanceof PacedSocket) return socket.connection
+    if (!connections.has(socket))
+      connections.set(socket, new Connection(budget, socket, trustProxy))
+    return connections.get(socket)!
+  }
+  const answer = getRequestListener(
+    (request, bindings) => {
+      const { incoming, outgoing } = bindings as HttpBindings
+      return app.fetch(request, { incoming, outgoing, exchange: connectionOf(incoming).exchange! })
+    },
+    // By default the library replaces the classes Request and Response of the whole process.
+    { overrideGlobalObjects: false },
+  )
   const close = (): Promise<void> => {
     draining.abort()
     closing.abort()
@@ -65,8 +95,10 @@ export function createDrainedGateway(options: GatewayOptions, draining: AbortCon
   }
   const routes = new Map(app.routes.map(({ method, path }) => [method + path, { method, path }]))
   return {
-    fetch: async (request) => app.fetch(request, {}),
-    listener: (request, response) => void listener(request, response),
+    budget,
+    fetch: (request) =>
+      answerFetch(request, budget, trustProxy, (exchange) => app.fetch(request, { exchange })),
+    listener: (request, response) => connectionOf(request).accept(request, response, answer),
     routes: [...routes.values()].filter(({ method }) => method !== 'ALL'),
     close,
     [Symbol.asyncDispose]: close,

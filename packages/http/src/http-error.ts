@@ -19,6 +19,23 @@ export function badRequest(message: string, hint?: string): HttpError {
   return new HttpError(400, 'MALFORMED', message, hint)
 }
 
+export function tooMany(message: string): HttpError {
+  return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Try again in some seconds.')
+}
+
+export function tooLittleMemory(): HttpError {
+  const message =
+    'unanswered requests, unread responses and open streams take too much memory (limit memoryBytesMax)'
+  const hint = 'Send fewer large requests at once, read their responses, and close unused streams.'
+  return new HttpError(429, 'TOO_MANY_REQUESTS', message, hint)
+}
+
+/** Whether the client that has thrown this error can never connect again. */
+export function endsClient(error: unknown): boolean {
+  if (!(error instanceof QuorumliteError) || error.retryable) return false
+  return ['AUTHENTICATION_FAILED', 'WRONG_CLUSTER', 'WRONG_TIMELINE'].includes(error.code)
+}
+
 /** The body of each response with a status from 400. */
 export interface ErrorBody {
   readonly code: string

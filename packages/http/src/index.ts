@@ -15,5 +15,6 @@ export {
 } from './serve-gateway.ts'
 
 // For the package quorumlite, which does not export these again.
-export { SETTINGS_RULES } from './options.ts'
+export { limitsOf, SETTINGS_RULES } from './options.ts'
 export { LISTEN_RULES } from './serve-gateway.ts'
+export { tokenOf } from './token-client.ts'

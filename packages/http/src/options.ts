@@ -6,10 +6,12 @@ import type { GatewayArchive } from './api/gateway-archive.ts'
 export interface GatewayLimits {
   /** One request body, except the file of a load. Default: 16 MiB. */
   readonly bodyBytesMax: number
-  /** The statements of one request, also those in scripts. Default: 100,000. */
-  readonly statementsMax: number
-  /** Unanswered requests with their results so far, and unread responses. One token gets half of it. Default: 128 MiB. */
-  readonly bodiesBytesMax: number
+  /**
+   * All that clients make the gateway keep: connections, requests, statements, results, unread
+   * responses and streams. One principal can use three quarters of it, and all clients without a
+   * token one quarter. Default: 192 MiB.
+   */
+  readonly memoryBytesMax: number
   /** The time in which a body has to arrive; for a loaded file, each chunk. Default: 30 s. */
   readonly bodyTimeoutMs: number
   /** The rows of one response, except that of a cursor. Default: 10 MiB. */
@@ -18,33 +20,23 @@ export interface GatewayLimits {
   readonly timeoutMs: number
   /** Tokens with open connections to the cluster. The one that was idle longest is closed. Default: 256. */
   readonly tokensMax: number
-  /** Failed logins of one IP address within 10 s. Tokens in use are not affected. Default: 20. */
-  readonly failedLoginsMax: number
-  /** Hrana streams of one token that have a transaction or stored SQL. Default: 256. */
-  readonly streamsPerTokenMax: number
-  /** The time after which such a stream expires without a request. Default: 60 s. */
+  /** The time after which a Hrana stream with a transaction or stored SQL expires without a request. Default: 60 s. */
   readonly streamIdleMs: number
   /** The time after which a transaction that holds the writer is rolled back without a request. Default: 10 s. */
   readonly transactionIdleMs: number
-  /** Streams of server-sent events of one token. Default: 256. */
-  readonly eventStreamsPerTokenMax: number
-  /** Open connections to the server of `serveGateway`, and unanswered requests of one token. Default: 4,096. */
+  /** Open connections to the gateway's own server. Beyond it, the address that has the most loses one. Default: 4,096. */
   readonly connectionsMax: number
 }
 
 export const DEFAULT_LIMITS: GatewayLimits = {
   bodyBytesMax: 16 << 20,
-  statementsMax: 100_000,
-  bodiesBytesMax: 128 << 20,
+  memoryBytesMax: 192 << 20,
   bodyTimeoutMs: 30_000,
   responseBytesMax: 10 << 20,
   timeoutMs: 30_000,
   tokensMax: 256,
-  failedLoginsMax: 20,
-  streamsPerTokenMax: 256,
   streamIdleMs: 60_000,
   transactionIdleMs: 10_000,
-  eventStreamsPerTokenMax: 256,
   connectionsMax: 4096,
 }
 
@@ -69,7 +61,7 @@ export interface GatewaySettings {
   readonly url?: string | undefined
   /**
    * Whether all requests come through a proxy that appends the address of its client to
-   * `X-Forwarded-For`. Otherwise the failed logins of one client would count for all. Default: false.
+   * `X-Forwarded-For`. The budget and audit events then use that address. Default: false.
    */
   readonly trustProxy?: boolean | undefined
   /**

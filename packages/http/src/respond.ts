@@ -1,93 +1,124 @@
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
-import { QuorumliteError } from '@quorumlite/wire'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
-import { SMALL_BODY_BYTES, tooManyBodies } from './body-reader.ts'
 import type { RequestContext } from './context.ts'
 import { describeError } from './http-error.ts'
-import { signalOf } from './sql/request-scope.ts'
+import { PIECE_CHARS } from './json/encode-rows.ts'
 
 /** Without a charset: the clients of libSQL compare the whole header. */
-const JSON_TYPE = 'application/json'
+export const JSON_TYPE = 'application/json'
 
-/** A response that is complete with this size is sent in one piece. */
-const PIECE_CHARS = 64 * 1024
+/** A response that is complete with this size is sent at once, with its length. */
+const WHOLE_CHARS_MAX = 64 * 1024
+/** Hono keeps the first three chunks of a body until its end, and Node the one that is being sent. */
+const CHUNKS_IN_MEMORY = 4
+
+type Chunk = string | Uint8Array
 
 /**
  * Answers with JSON text. A `Response` takes more time than a write does in the driver, so the text
  * goes to the socket directly, unless a page has sent the request and needs the headers of CORS.
- *
- * @param hasWritten whether the request has committed something
- * @throws if there is no memory to keep a large text until the client reads it
  */
-export function respondJson(c: RequestContext, text: string, hasWritten: boolean): Response {
-  holdUntilRead(c, text.length, hasWritten)
-  const { incoming, outgoing } = c.env
-  if (!outgoing || incoming?.headers.origin !== undefined) {
-    return c.body(text, 200, { 'content-type': JSON_TYPE })
-  }
-  outgoing.writeHead(200, { 'content-type': JSON_TYPE, 'content-length': Buffer.byteLength(text) })
+export function respondJson(c: RequestContext, text: string, status: 200 | 409 = 200): Response {
+  const { incoming, outgoing, exchange } = c.env
+  exchange.count(2 * text.length)
+  if (!outgoing || incoming?.headers.origin !== undefined)
+    return c.body(text, status, { 'content-type': JSON_TYPE })
+  outgoing.writeHead(status, {
+    'content-type': JSON_TYPE,
+    'content-length': Buffer.byteLength(text),
+  })
   outgoing.end(text)
   return RESPONSE_ALREADY_SENT
 }
 
 /** As `respondJson`, for a text of any size, which is produced as fast as the client reads it. */
+export function respondPieces(
+  c: RequestContext,
+  pieces: Iterator<string, void>,
+  status: 200 | 409 = 200,
+): Response {
+  const head = takeText(pieces, WHOLE_CHARS_MAX)
+  if (head.length < WHOLE_CHARS_MAX) return respondJson(c, head, status)
+  return c.body(toBodyStream(c, joined(pieces), head), status, { 'content-type': JSON_TYPE })
+}
+
+/** As `respondPieces`, for pieces that have to be waited for. */
 export async function respondChunks(
   c: RequestContext,
   head: string,
   chunks: AsyncGenerator<string, void>,
-  hasWritten: boolean,
 ): Promise<Response> {
   let text = head
-  while (text.length < PIECE_CHARS) {
+  while (text.length < WHOLE_CHARS_MAX) {
     const next = await chunks.next()
-    if (next.done) return respondJson(c, text, hasWritten)
+    if (next.done) return respondJson(c, text)
     text += next.value
   }
-  try {
-    // The producer keeps the statements of the request, and their results so far.
-    holdUntilRead(c, text.length + c.var.body.heldBytes, hasWritten)
-  } catch (error) {
-    await chunks.return()
-    throw error
-  }
-  return c.body(toBodyStream(chunks, text), 200, { 'content-type': JSON_TYPE })
+  return c.body(toBodyStream(c, chunks, text), 200, { 'content-type': JSON_TYPE })
 }
 
-/** Ends `chunks` when the client goes. If they fail, the connection is closed within the body. */
+/** Joins short pieces, each of which would be a chunk of HTTP otherwise. */
+export function* joined(pieces: Iterator<string, void>): Generator<string, void> {
+  for (let text; (text = takeText(pieces, PIECE_CHARS));) yield text
+}
+
+/** Shorter than `chars` only at the end of the pieces. */
+function takeText(pieces: Iterator<string, void>, chars: number): string {
+  let text = ''
+  for (let next; text.length < chars && !(next = pieces.next()).done;) text += next.value
+  return text
+}
+
+/**
+ * A body whose chunks are produced in turns of the exchange, and count for it. `chunks` is ended
+ * with the exchange. If it fails, the connection is closed within the body.
+ */
 export function toBodyStream(
-  chunks: AsyncIterator<string | Uint8Array, void>,
-  first: string = '',
+  c: RequestContext,
+  chunks: Iterator<Chunk, void> | AsyncIterator<Chunk, void>,
+  head: string = '',
 ): ReadableStream<Uint8Array> {
-  return new ReadableStream({
-    start: (controller) => void (first && controller.enqueue(Buffer.from(first))),
-    async pull(controller) {
+  const { exchange, outgoing } = c.env
+  exchange.onEnd(() => void Promise.resolve(chunks.return?.()).catch(() => undefined))
+  let [sentCount, largestBytes] = [0, 0]
+  const toCounted = (chunk: Chunk): Uint8Array => {
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
+    const isKept = ++sentCount < CHUNKS_IN_MEMORY
+    exchange.count(isKept ? bytes.length : Math.max(0, bytes.length - largestBytes))
+    if (!isKept) largestBytes = Math.max(largestBytes, bytes.length)
+    return bytes
+  }
+  let isCancelled = false
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    try {
+      if (exchange.isDue) await exchange.turn()
       const next = await chunks.next()
+      if (isCancelled) return
       if (next.done) controller.close()
-      else controller.enqueue(typeof next.value === 'string' ? Buffer.from(next.value) : next.value)
+      else controller.enqueue(toCounted(next.value))
+    } catch (error) {
+      if (!outgoing) throw error
+      // Hono would print the error. It cancels this stream when the connection has closed.
+      exchange.giveWay()
+    }
+  }
+  return new ReadableStream(
+    {
+      start: (controller) => void (head && controller.enqueue(toCounted(head))),
+      pull,
+      cancel: () => void (isCancelled = true),
     },
-    cancel: async () => void (await chunks.return?.()),
-  })
+    { highWaterMark: 0 },
+  )
 }
 
-function holdUntilRead(c: RequestContext, bytes: number, hasWritten: boolean): void {
-  const { outgoing } = c.env
-  if (bytes <= SMALL_BODY_BYTES || !outgoing || outgoing.destroyed) return
-  const signal = signalOf(c)
-  if (signal.aborted) return
-  const release = c.var.body.holdResponse(bytes)
-  if (release) {
-    const end = (): void => {
-      outgoing.off('close', end)
-      signal.removeEventListener('abort', end)
-      release()
-    }
-    outgoing.on('close', end)
-    // A response that waits behind another one of its connection gets no event when that closes.
-    return signal.addEventListener('abort', end)
+/** A body of bytes that are in memory anyway. A `Response` would make a copy of them. */
+export function toSharedBody(c: RequestContext, bytes: Uint8Array): ReadableStream<Uint8Array> {
+  function* slices(): Generator<Uint8Array, void> {
+    for (let at = 0; at < bytes.length; at += PIECE_CHARS)
+      yield bytes.subarray(at, at + PIECE_CHARS)
   }
-  if (!hasWritten) throw tooManyBodies()
-  const message = `the request has run and written, but ${tooManyBodies().message}`
-  throw new QuorumliteError('RESULT_NOT_KEPT', message)
+  return toBodyStream(c, slices())
 }
 
 export function respondError(c: RequestContext, error: unknown): Response {

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { systemClock } from '@quorumlite/runtime'
 import {
   checkOptions,
@@ -12,8 +12,10 @@ import {
   rule,
 } from '@quorumlite/wire'
 import { Certificate, TLS_RULE, type TlsOptions } from './certificate.ts'
-import { createDrainedGateway, type Gateway } from './gateway.ts'
+import { Connection } from './connection.ts'
+import { createDrainedGateway, type DrainedGateway } from './gateway.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
+import { PacedSocket } from './paced-socket.ts'
 
 export interface ListenOptions {
   /** `host:port`, or `:port` for all interfaces. With port 0 the system chooses one. */
@@ -44,6 +46,11 @@ const KEEP_ALIVE_MS = 65_000
 /** For a connection on which nothing moves, for example because its client does not read. */
 const SOCKET_IDLE_MS = 120_000
 const DRAIN_MS = 5000
+/** The memory of an idle connection, with headers that are still incomplete. */
+const CONNECTION_BYTES = 12 * 1024
+const TLS_CONNECTION_BYTES = 32 * 1024
+/** New connections that the kernel keeps while the thread is busy. Node's default is 511. */
+const BACKLOG = 4096
 
 export const LISTEN_RULES: OptionRules<ListenOptions> = {
   listen: rule.required(
@@ -90,7 +97,7 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
     await gateway.close()
   }
   try {
-    await once(server.listen({ host, port: Number(port) }), 'listening')
+    await once(server.listen({ host, port: Number(port), backlog: BACKLOG }), 'listening')
   } catch (cause) {
     await stop(0)
     failed(cause as Error)
@@ -107,7 +114,7 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
 }
 
 function createHttpServer(
-  { listener }: Gateway,
+  gateway: DrainedGateway,
   certificate: Certificate | undefined,
   options: GatewayOptions,
 ): Server {
@@ -120,14 +127,48 @@ function createHttpServer(
     keepAliveTimeout: KEEP_ALIVE_MS,
     connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
   }
+  const listener: DrainedGateway['listener'] = (request, response) => {
+    const socket = request.socket as unknown as PacedSocket
+    socket.expectBody(Number(request.headers['content-length']))
+    gateway.listener(request, response)
+  }
   let server: Server
   if (certificate) {
     const tls = { ...settings, ...certificate.current, handshakeTimeout: headersTimeout }
     const secure = (server = createSecureServer(tls, listener))
     certificate.watch((next) => secure.setSecureContext(next))
   } else server = createServer(settings, listener)
-  server.maxConnections = limits.connectionsMax
+  paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false)
   return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
+}
+
+/** Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket` for it. */
+function paceConnections(
+  server: Server,
+  { budget }: DrainedGateway,
+  isSecure: boolean,
+  trustsProxy: boolean,
+): void {
+  const event = isSecure ? 'secureConnection' : 'connection'
+  const [parse] = server.listeners(event) as [(socket: PacedSocket) => void]
+  server.off(event, parse)
+  // Node has no public way from a TLS socket to its TCP socket, but both have the same ends.
+  const accepted = new Map<string, Connection>()
+  const endsOf = (socket: Socket): string =>
+    `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
+  server.prependListener('connection', (socket: Socket) => {
+    const connection = new Connection(budget, socket, trustsProxy)
+    const ends = endsOf(socket)
+    accepted.set(ends, connection)
+    socket.once('close', () => accepted.get(ends) === connection && accepted.delete(ends))
+    connection.holding.count(isSecure ? TLS_CONNECTION_BYTES : CONNECTION_BYTES)
+    budget.addConnection(connection.holding)
+  })
+  server.on(event, (socket: Socket) => {
+    const connection = accepted.get(endsOf(socket))
+    if (!connection || connection.signal.aborted) socket.destroy()
+    else parse.call(server, new PacedSocket(socket, connection, budget.turns))
+  })
 }
 
 /** Resolves when no request is in progress, or after `drainMs`. */

@@ -1,30 +1,26 @@
-import { type Client, connect } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { type Dialer, loadToken } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { BodyAccount } from './body-reader.ts'
-import { HttpError } from './http-error.ts'
+import type { Budget } from './budget/budget.ts'
+import { FairQueue } from './budget/fair-queue.ts'
+import { type Exchange, gone } from './exchange.ts'
+import { HttpError, tooMany } from './http-error.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
+import { TokenClient } from './token-client.ts'
 
 /** A client is closed after this time without a request. */
 const IDLE_MS = 600_000
 /** For this long, a client that was removed finishes its streams and transactions. */
 const DRAIN_MS = 600_000
+/** The calls of a token that has ended get this long to fail with that reason, instead of with CLOSED. */
+const ENDED_DRAIN_MS = 1000
+/** For the wait until a login begins, and again for the login. */
 const LOGIN_TIMEOUT_MS = 10_000
-/** A login costs a key exchange at both ends. */
-const LOGINS_MAX = 64
-const FAILURE_WINDOW_MS = 10_000
-
-export interface TokenClient extends BodyAccount {
-  readonly token: string
-  readonly client: Client
-  readonly transport: Dialer | undefined
-  /** Requests and streams that use the client. */
-  users: number
-  /** Those of them that are streams of server-sent events. */
-  eventStreams: number
-  usedAtMs: number
-}
+/** A login costs a key exchange at both ends. So many run at once, and addresses take turns. */
+const LOGINS_MAX = 8
+/** A login that has failed keeps its place for this long, so the nodes see at most 40 in a second. */
+const FAILURE_PAUSE_MS = 200
+const SWEEP_MS = 10_000
 
 /**
  * One client of the cluster for each token, so that the nodes check all rights. Each has its own
@@ -33,86 +29,105 @@ export interface TokenClient extends BodyAccount {
 export class TokenClients {
   readonly #options: GatewayOptions
   readonly #limits: GatewayLimits
+  readonly #budget: Budget
   readonly #clients = new Map<string, TokenClient>()
+  readonly #transports = new WeakMap<TokenClient, Dialer>()
   readonly #logins = new Map<string, Promise<TokenClient>>()
+  /** Tokens that the cluster has refused since the last sweep. A client that repeats one costs no login. */
+  readonly #refused = new Map<string, QuorumliteError>()
+  readonly #waiting = new FairQueue<() => void>(false)
+  #freePlaces = LOGINS_MAX
+  /** Clients that were removed, until they are closed. */
   readonly #draining = new Set<Promise<void>>()
-  /** By address: logins that have failed in this window. */
-  readonly #failures = new Map<string, number>()
   /** Each ends a login in progress. */
   readonly #aborts = new Set<() => void>()
   #isClosed = false
-  readonly #sweeper = setInterval(() => this.#sweep(), FAILURE_WINDOW_MS).unref()
+  readonly #sweeper = setInterval(() => this.#sweep(), SWEEP_MS).unref()
 
-  constructor(options: GatewayOptions, limits: GatewayLimits) {
+  constructor(options: GatewayOptions, limits: GatewayLimits, budget: Budget) {
     this.#options = options
     this.#limits = limits
+    this.#budget = budget
   }
 
-  /** The client of a token that has one. The caller has to release it. */
-  acquire(token: string): TokenClient | undefined {
-    const entry = this.#clients.get(token)
-    if (entry) entry.users++
-    return entry
+  /** The client of a token that has one. */
+  find(token: string): TokenClient | undefined {
+    return this.#clients.get(token)
   }
 
-  /** As `acquire`, for any token. @throws HttpError 401, 429; the errors of `connect` */
-  async login(token: string, address: string): Promise<TokenClient> {
+  /** The client of any token. @throws HttpError 401, 429; the errors of `connect` */
+  async login(token: string, exchange: Exchange): Promise<TokenClient> {
     await loadToken(token).catch(() => {
       throw notAToken(token)
     })
-    const known = this.acquire(token)
+    const known = this.#findLogin(token)
     if (known) return known
-    let login = this.#logins.get(token)
-    if (!login) {
-      login = this.#login(token, address).finally(() => this.#logins.delete(token))
-      this.#logins.set(token, login)
+    await this.#takePlace(exchange)
+    const meanwhile = this.#findLogin(token)
+    if (meanwhile) {
+      this.#leavePlace()
+      return meanwhile
     }
-    const entry = await login
-    entry.users++
-    return entry
-  }
-
-  release(entry: TokenClient): void {
-    entry.users--
-    entry.usedAtMs = systemClock.nowMs()
-  }
-
-  /** For a client that cannot connect again, for example because its token was revoked. */
-  discard(entry: TokenClient): void {
-    if (this.#clients.get(entry.token) === entry) this.#remove(entry, 0)
+    const login = this.#login(token, exchange).finally(() => this.#logins.delete(token))
+    this.#logins.set(token, login)
+    void login.then(
+      () => this.#leavePlace(),
+      () => setTimeout(() => this.#leavePlace(), FAILURE_PAUSE_MS).unref(),
+    )
+    return login
   }
 
   async close(): Promise<void> {
     clearInterval(this.#sweeper)
     this.#isClosed = true
     for (const abort of this.#aborts) abort()
+    for (let begin; (begin = this.#waiting.take());) begin()
     await Promise.allSettled(this.#logins.values())
-    for (const entry of this.#clients.values()) this.#remove(entry, 0)
+    for (const token of this.#clients.keys()) this.#remove(token, 0)
     await Promise.all(this.#draining)
   }
 
-  async #login(token: string, address: string): Promise<TokenClient> {
-    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the gateway was closed')
-    const failures = this.#failures.get(address) ?? 0
-    if (failures >= this.#limits.failedLoginsMax)
-      throw tooMany('too many logins from this address have failed (limit failedLoginsMax)')
-    if (this.#logins.size >= LOGINS_MAX) throw tooMany('too many logins are in progress')
-    let entry: TokenClient
-    try {
-      entry = await this.#connect(token)
-    } catch (error) {
-      if (error instanceof QuorumliteError && error.code === 'AUTHENTICATION_FAILED')
-        this.#failures.set(address, (this.#failures.get(address) ?? 0) + 1)
-      throw error
-    }
+  #findLogin(token: string): Promise<TokenClient> | TokenClient | undefined {
+    const refusal = this.#isClosed ? closed() : this.#refused.get(token)
+    return refusal ? Promise.reject(refusal) : (this.#clients.get(token) ?? this.#logins.get(token))
+  }
+
+  async #takePlace({ holding: { path }, signal }: Exchange): Promise<void> {
+    if (signal.aborted) throw gone()
+    if (this.#freePlaces > 0) return void this.#freePlaces--
+    await new Promise<void>((resolve, reject) => {
+      const end = (error?: Error): void => {
+        timer.cancel()
+        signal.removeEventListener('abort', onAbort)
+        this.#waiting.remove(path, end)
+        if (error) reject(error)
+        else resolve()
+      }
+      const onAbort = (): void => end(gone())
+      const timer = systemClock.setTimer(LOGIN_TIMEOUT_MS, () =>
+        end(tooMany('too many logins from this address are waiting')),
+      )
+      signal.addEventListener('abort', onAbort)
+      this.#waiting.add(path, end)
+    })
+  }
+
+  #leavePlace(): void {
+    const begin = this.#waiting.take()
+    if (begin) begin()
+    else this.#freePlaces++
+  }
+
+  async #login(token: string, exchange: Exchange): Promise<TokenClient> {
+    const entry = await this.#connect(token, exchange)
     const hasRoom = this.#makeRoom()
     this.#clients.set(token, entry)
     if (hasRoom) return entry
-    this.#remove(entry, 0)
+    this.#remove(token, 0)
     throw tooMany('too many tokens have requests in progress (limit tokensMax)')
   }
 
-  async #connect(token: string): Promise<TokenClient> {
+  async #connect(token: string, { address }: Exchange): Promise<TokenClient> {
     const { addresses, createTransport, database = 'main' } = this.#options
     const transport = await createTransport?.()
     const login = new AbortController()
@@ -120,8 +135,12 @@ export class TokenClients {
     const timer = systemClock.setTimer(LOGIN_TIMEOUT_MS, abort)
     this.#aborts.add(abort)
     if (this.#isClosed) abort()
+    const onEnd = (cause: QuorumliteError): void => {
+      if (cause.code === 'AUTHENTICATION_FAILED') this.#refused.set(token, cause)
+      if (this.#clients.get(token)?.endedBy) this.#remove(token, ENDED_DRAIN_MS)
+    }
     try {
-      const client = await connect({
+      const options = {
         addresses: typeof addresses === 'function' ? addresses() : addresses,
         token,
         database,
@@ -130,20 +149,18 @@ export class TokenClients {
         rowsBytesMax: this.#limits.responseBytesMax,
         signal: login.signal,
         ...(transport && { transport }),
-      })
-      return {
-        token,
-        client,
-        transport,
-        users: 0,
-        eventStreams: 0,
-        usedAtMs: systemClock.nowMs(),
-        bodyBytes: 0,
-      }
+      } as const
+      const entry = await TokenClient.connect(options, address, this.#budget, onEnd)
+      if (transport) this.#transports.set(entry, transport)
+      if (!entry.endedBy) return entry
+      await entry.close(0)
+      throw entry.endedBy
     } catch (error) {
       await transport?.close()
+      if (!(error instanceof QuorumliteError)) throw error
+      onEnd(error)
+      if (error.code === 'AUTHENTICATION_FAILED') throw error
       // The errors of the driver name the addresses of nodes, and this caller is not known yet.
-      if (!(error instanceof QuorumliteError) || error.code === 'AUTHENTICATION_FAILED') throw error
       this.#options.logger?.error({ err: error }, 'the gateway cannot connect to the cluster')
       throw new QuorumliteError('UNAVAILABLE', 'the gateway cannot connect to the cluster')
     } finally {
@@ -154,29 +171,33 @@ export class TokenClients {
 
   #makeRoom(): boolean {
     if (this.#clients.size < this.#limits.tokensMax) return true
-    const idle = [...this.#clients.values()].filter(({ users }) => users === 0)
-    const [oldest] = idle.sort((a, b) => a.usedAtMs - b.usedAtMs)
-    if (oldest) this.#remove(oldest, DRAIN_MS)
+    const idle = [...this.#clients].filter(([, { isIdle }]) => isIdle)
+    const [oldest] = idle.sort(([, a], [, b]) => a.usedAtMs - b.usedAtMs)
+    if (oldest) this.#remove(oldest[0], DRAIN_MS)
     return oldest !== undefined
   }
 
   #sweep(): void {
-    this.#failures.clear()
+    this.#refused.clear()
     const idleSinceMs = systemClock.nowMs() - IDLE_MS
-    for (const entry of this.#clients.values()) {
-      if (entry.users === 0 && entry.usedAtMs < idleSinceMs) this.#remove(entry, DRAIN_MS)
-    }
+    for (const [token, { isIdle, usedAtMs }] of this.#clients)
+      if (isIdle && usedAtMs < idleSinceMs) this.#remove(token, DRAIN_MS)
   }
 
-  #remove({ token, client, transport }: TokenClient, drainMs: number): void {
+  #remove(token: string, drainMs: number): void {
+    const entry = this.#clients.get(token)!
     this.#clients.delete(token)
-    const closing = client
-      .close({ drainMs })
-      .then(() => transport?.close())
+    const closing = entry
+      .close(drainMs)
+      .then(() => this.#transports.get(entry)?.close())
       .catch((err: unknown) => this.#options.logger?.error({ err }, 'a client has failed to close'))
       .finally(() => this.#draining.delete(closing))
     this.#draining.add(closing)
   }
+}
+
+function closed(): QuorumliteError {
+  return new QuorumliteError('CLOSED', 'the gateway was closed')
 }
 
 function notAToken(text: string): HttpError {
@@ -185,8 +206,4 @@ function notAToken(text: string): HttpError {
     : 'this is not a token of quorumlite, or it is incomplete'
   const hint = 'A token begins with qlt_. Create one with `quorumlite tokens create`.'
   return new HttpError(401, 'AUTHENTICATION_FAILED', message, hint)
-}
-
-export function tooMany(message: string): HttpError {
-  return new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Try again in some seconds.')
 }

@@ -12,6 +12,15 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 export type LocalNode = Pick<Node, 'info' | 'failed' | 'connect'>
 
+/** One reaction for each node. One for each transport would keep all that a gateway has ever made for a login. */
+const HAS_FAILED = new WeakMap<LocalNode, boolean>()
+
+function watchFailure(node: LocalNode): void {
+  if (HAS_FAILED.has(node)) return
+  HAS_FAILED.set(node, false)
+  void node.failed.then(() => HAS_FAILED.set(node, true))
+}
+
 /**
  * Connects a client to the node in its own process directly, and to all other nodes over the
  * network. libp2p is loaded when it is first needed, which is never in a cluster of one node.
@@ -21,12 +30,11 @@ export class LocalTransport implements Dialer {
   readonly #identity: Identity
   #network: Promise<Transport> | undefined
   #isClosed = false
-  #hasNodeFailed = false
 
   constructor(node: LocalNode, identity: Identity) {
     this.#node = node
     this.#identity = identity
-    void node.failed.then(() => (this.#hasNodeFailed = true))
+    watchFailure(node)
   }
 
   get peerId(): string {
@@ -34,7 +42,7 @@ export class LocalTransport implements Dialer {
   }
 
   get inProcessNodeId(): number | undefined {
-    return this.#hasNodeFailed ? undefined : this.#node.info.nodeId
+    return HAS_FAILED.get(this.#node) ? undefined : this.#node.info.nodeId
   }
 
   /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */

@@ -1,18 +1,19 @@
 // The gateway in the process of a node. The package http is loaded only if one is asked for.
 
 import type { GatewayServer, GatewaySettings, ListenOptions } from '@quorumlite/http'
-import type { Logger, Node } from '@quorumlite/node'
-import { createIdentity } from '@quorumlite/transport'
-import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
+import type { Logger, Node, NodeOptions } from '@quorumlite/node'
+import { checkOption, rule } from '@quorumlite/wire'
 import { toGatewayArchive } from './archive/gateway-archive.ts'
 import type { ArchiveOptions } from './archive/archive-options.ts'
-import { LocalTransport } from './local-transport.ts'
+import { besideNode } from './gateway/beside-node.ts'
+import { toGatewayLogger } from './gateway/gateway-logger.ts'
+import { GatewayThread } from './gateway/gateway-thread.ts'
 
 /** The option `http` of `open`. */
 export interface HttpOptions extends ListenOptions, Omit<GatewaySettings, 'logger'> {}
 
 /** The options of the node that its gateway shares. */
-interface NodeSettings {
+interface NodeSettings extends Pick<NodeOptions, 'threads'> {
   readonly database?: string
   readonly logger?: Logger | undefined
   readonly archive?: ArchiveOptions | undefined
@@ -20,52 +21,41 @@ interface NodeSettings {
 
 export interface NodeGateway {
   readonly server: GatewayServer
-  /** Until this call, requests get status 503. */
-  attach(node: Node): void
+  /** Until this has resolved, requests get status 503. Never rejects. */
+  attach(node: Node): Promise<void>
 }
 
 /**
  * Listens before the node starts, so that a wrong option or a port in use creates no directory.
+ * The gateway has a thread of its own, unless the node has none.
  *
  * @throws as `serveGateway`
  */
 export async function serveNodeGateway(
   options: HttpOptions,
-  { database, logger, archive }: NodeSettings,
+  { database, logger, archive, threads }: NodeSettings,
 ): Promise<NodeGateway> {
-  const { LISTEN_RULES, SETTINGS_RULES, serveGateway } = await import('@quorumlite/http')
+  const { LISTEN_RULES, limitsOf, SETTINGS_RULES, serveGateway } = await import('@quorumlite/http')
   const { logger: _logger, ...settingsRules } = SETTINGS_RULES
   checkOption('http', options, rule.object<HttpOptions>({ ...LISTEN_RULES, ...settingsRules }))
+  const { archive: ownArchive, ...rest } = { ...options, database: options.database ?? database }
+  const gatewayLogger = logger && toGatewayLogger(logger)
+  if (threads !== 'inline') {
+    const server = await GatewayThread.start({
+      options: rest,
+      budgetBytes: limitsOf(options).memoryBytesMax,
+      ownArchive,
+      nodeArchive: archive,
+      logger: gatewayLogger,
+    })
+    return { server, attach: (node) => server.attach(node) }
+  }
   let attached: Node | undefined
-  const node = (): Node => {
-    if (attached) return attached
-    throw new QuorumliteError('UNAVAILABLE', 'the node of this gateway is starting')
-  }
   const server = await serveGateway({
-    ...options,
-    database: options.database ?? database,
-    archive: options.archive ?? (archive && toGatewayArchive(archive)),
-    logger: logger && toGatewayLogger(logger),
-    addresses() {
-      const { addresses, members, nodeId } = node().info
-      const others = members.filter((member) => member.nodeId !== nodeId)
-      return [...addresses, ...others.flatMap((member) => member.addresses)]
-    },
-    createTransport: async () => new LocalTransport(node(), await createIdentity()),
+    ...rest,
+    ...besideNode(() => attached),
+    archive: ownArchive ?? (archive && toGatewayArchive(archive)),
+    logger: gatewayLogger,
   })
-  return { server, attach: (started) => void (attached = started) }
-}
-
-export function toGatewayLogger(logger: Logger): NonNullable<GatewaySettings['logger']> {
-  const at = (level: 'info' | 'error') => (fields: { err?: unknown }, message: string) => {
-    const { err, ...facts } = fields
-    const cause = err instanceof Error ? `: ${err.message}` : ''
-    const stack = err instanceof Error && !(err instanceof QuorumliteError) && { stack: err.stack }
-    // As for the log of a node, a logger that fails is ignored.
-    void (async () =>
-      logger[level]({ event: 'http', ...facts, ...stack }, message + cause))().catch(
-      () => undefined,
-    )
-  }
-  return { info: at('info'), error: at('error') }
+  return { server, attach: async (started) => void (attached = started) }
 }

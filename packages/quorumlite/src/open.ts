@@ -52,7 +52,7 @@ export interface OpenOptions extends NodeOptions {
   readonly local?: LocalDatabasesOptions
   /**
    * Serves the protocols of libSQL and rqlite, and the console, to clients with a token: see
-   * docs/http.md. Default: no gateway, and its code is not loaded.
+   * docs/http.md. The gateway runs in a thread of its own. Default: no gateway, and its code is not loaded.
    *
    * @example
    * { listen: '127.0.0.1:4180' }
@@ -163,7 +163,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     await gateway?.server.close()
     throw cause
   })
-  gateway?.attach(node)
+  await gateway?.attach(node)
   const archiver = archive && startNodeArchiver(node, archive, options)
   const connecting = new AbortController()
   let failure: Error | undefined

@@ -339,6 +339,8 @@ export interface ClientRequest {
   readonly group: number
   /** How long the client will wait, from now. 0: no limit. */
   readonly timeoutMs: number
+  /** Set by a gateway: the IP address of its HTTP client. It is only recorded, and grants nothing. */
+  readonly forwardedFor?: string | undefined
   readonly body: OneOf<ClientRequestAlternatives> | undefined
 }
 
@@ -1349,6 +1351,8 @@ export interface Proof {
   readonly tokenId?: string | undefined
   /** Of an initiator with several secrets: one for each further secret. */
   readonly otherMacs?: readonly Uint8Array[] | undefined
+  /** Set by a gateway: the IP address of the HTTP client whose token this is, or "unknown". */
+  readonly forwardedFor?: string | undefined
 }
 
 export declare const Proof: MessageCodec<Proof>

@@ -2285,6 +2285,7 @@ export const ClientRequest = {
       (typeof m.timeoutMs === 'object' ? m.timeoutMs.low || m.timeoutMs.high : m.timeoutMs !== 0)
     )
       w.uint32(24).uint64(m.timeoutMs)
+    if (m.forwardedFor != null && m.forwardedFor !== '') w.uint32(34).string(m.forwardedFor)
     if (m.body.kind === 'openSession')
       OpenSession.encode(m.body.value, w.uint32(82).fork(), q + 1).ldelim()
     if (m.body.kind === 'keepSessions')
@@ -2394,6 +2395,12 @@ export const ClientRequest = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeoutMs = v
           else m.timeoutMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.forwardedFor = v
+          else delete m.forwardedFor
           continue
         }
         case 10: {
@@ -9492,6 +9499,7 @@ export const Proof = {
     if (m.otherMacs != null && m.otherMacs.length) {
       for (var i = 0; i < m.otherMacs.length; ++i) w.uint32(482).bytes(m.otherMacs[i])
     }
+    if (m.forwardedFor != null && m.forwardedFor !== '') w.uint32(490).string(m.forwardedFor)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9533,6 +9541,12 @@ export const Proof = {
           if (u !== 2) break
           if (!(m.otherMacs && m.otherMacs.length)) m.otherMacs = []
           m.otherMacs.push(r.bytes())
+          continue
+        }
+        case 61: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.forwardedFor = v
+          else delete m.forwardedFor
           continue
         }
       }

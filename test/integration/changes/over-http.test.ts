@@ -35,7 +35,7 @@ let fixture: GatewayFixture
 let databases = 0
 
 beforeAll(async () => {
-  fixture = await startGateway({ limits: { eventStreamsPerTokenMax: 2 } })
+  fixture = await startGateway()
 })
 afterAll(() => fixture.close())
 
@@ -96,14 +96,11 @@ describe('server-sent events', () => {
     expect(await outcome('')).toEqual([409, 'CHANGES_NOT_ENABLED'])
   })
 
-  test('are limited for each token, and end when it is revoked', async () => {
+  test('end when their token is revoked', async () => {
     const { token, get } = await setUp()
-    const [first, second] = [await get(), await get()]
-    expect((await get()).status).toBe(429)
-    await first.body!.cancel()
-    await expect.poll(async () => (await get('?follow=false')).status).toBe(200)
+    const stream = await get()
     await fixture.ql.cluster.access.revokeToken(token)
-    expect(await second.text()).toContain('event: error\ndata: {"code":"AUTHENTICATION_FAILED"')
+    expect(await stream.text()).toContain('event: error\ndata: {"code":"AUTHENTICATION_FAILED"')
     expect((await get()).status).toBe(401)
   })
 

@@ -56,7 +56,7 @@ let tokens: Record<'root' | 'writer' | 'reader' | 'tenant' | 'revoked', string>
 const agent = new Agent({ keepAlive: true })
 
 beforeAll(async () => {
-  fixture = await startGateway({ database: 'shop', limits: { failedLoginsMax: 1000 } })
+  fixture = await startGateway({ database: 'shop' })
   const { client, cluster } = fixture.ql
   for (const name of ['shop', 'other']) await client.createDatabase(name)
   await client
@@ -242,10 +242,9 @@ test("a baton is of no use with another token or database, and its owner's strea
   const owner = new HranaStream(`${fixture.url}/d/shop`, tokens.writer)
   await owner.run({ type: 'store_sql', sql_id: 1, sql: READ }, 'begin', WRITE)
   const thieves = [
-    [tokens.tenant, 'shop'],
     [tokens.tenant, 'other'],
     [tokens.root, 'shop'],
-    [tokens.writer, 'other'],
+    [tokens.reader, 'shop'],
   ]
   for (const [token, database] of thieves) {
     const thief = new HranaStream(`${fixture.url}/d/${database}`, token!)
@@ -263,6 +262,10 @@ test("a baton is of no use with another token or database, and its owner's strea
       'STREAM_EXPIRED',
     )
   }
+  const own = new HranaStream(`${fixture.url}/d/shop`, tokens.root)
+  await own.run({ type: 'store_sql', sql_id: 1, sql: READ })
+  own.url = `${fixture.url}/d/other`
+  await expect(own.run(READ)).rejects.toThrow('STREAM_EXPIRED')
   expect(await owner.run('select count(*) from customer', 'rollback', CLOSE)).toEqual([
     '2',
     'ok',

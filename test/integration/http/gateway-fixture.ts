@@ -1,9 +1,15 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type AccessRole, type HttpOptions, open, type Quorumlite } from 'quorumlite'
+import {
+  type AccessRole,
+  type HttpOptions,
+  open,
+  type OpenOptions,
+  type Quorumlite,
+} from 'quorumlite'
 
-/** One node with a gateway, in this thread. */
+/** One node with a gateway. Both run in this thread, unless the options of the node say otherwise. */
 export interface GatewayFixture {
   readonly ql: Quorumlite
   readonly url: string
@@ -13,12 +19,16 @@ export interface GatewayFixture {
   close(): Promise<void>
 }
 
-export async function startGateway(http: Partial<HttpOptions> = {}): Promise<GatewayFixture> {
+export async function startGateway(
+  http: Partial<HttpOptions> = {},
+  node: Partial<OpenOptions> = {},
+): Promise<GatewayFixture> {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-http-'))
   const ql = await open({
     dataDir: join(directory, 'node'),
     bootstrap: true,
     threads: 'inline',
+    ...node,
     http: { listen: '127.0.0.1:0', ...http },
   })
   let principals = 0

@@ -1,21 +1,20 @@
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { recordRuns } from '../live/observer.ts'
 import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
 beforeAll(async () => {
-  fixture = await startGateway({
-    limits: { eventStreamsPerTokenMax: 2, bodyBytesMax: 100_000, bodiesBytesMax: 200_000 },
-  })
+  fixture = await startGateway()
   await fixture.ql.db.execute('create table t (v)')
 })
 afterAll(() => fixture.close())
 
-async function follow(token: string, body: object) {
-  const response = await send(`${fixture.url}/api/databases/main/live`, token, body)
+async function follow(token: string, body: object, url = fixture.url) {
+  const response = await send(`${url}/api/databases/main/live`, token, body)
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   let text = ''
   /** The data of the next event; after the last one, the rest of the body. */
@@ -55,7 +54,6 @@ test('the streams of one token share their runs, and a revocation ends only its 
   const all = () => Promise.all([first.next(), second.next(), other.next()])
   const counted = (n: number): string => `{"columns":["n"],"rows":[[${n}]]}`
   expect(await all()).toEqual([counted(0), counted(0), counted(0)])
-  expect((await follow(ann, body)).status).toBe(429)
 
   const takeRuns = recordRuns()
   const results = all()
@@ -100,9 +98,12 @@ test('a stream that waits keeps neither its last rows nor their text', async () 
 
 test('a large request counts for as long as its stream lasts', async () => {
   const token = await fixture.tokenFor('read', 'main')
-  const body = { sql: 'select length(?)', params: ['x'.repeat(60_000)] }
-  await using first = await follow(token, body)
-  await using second = await follow(token, body)
+  const body = { sql: 'select length(?)', params: ['x'.repeat(300_000)] }
+  const limits = { memoryBytesMax: 2_000_000 }
+  const { addresses } = fixture.ql.node
+  await using server = await serveGateway({ addresses, listen: '127.0.0.1:0', limits })
+  await using first = await follow(token, body, server.url)
+  await using second = await follow(token, body, server.url)
   expect([first.status, second.status]).toEqual([200, 429])
 })
 

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { promisify } from 'node:util'
-import { type Dialer, generateToken, openLibp2pTransport } from '@quorumlite/transport'
+import { type Dialer, openLibp2pTransport } from '@quorumlite/transport'
 import { open } from 'quorumlite'
 import { createGateway, type ServeGatewayOptions, serveGateway } from 'quorumlite/http'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { DEFAULT_LIMITS } from '../../../packages/http/src/options.ts'
 import { read } from '../../architecture/sources.ts'
 import { quorumlite } from '../../support/command-line.ts'
@@ -86,20 +86,6 @@ describe('limits', () => {
     },
   )
 
-  test('bodies of one token leave memory for others, and release it', async () => {
-    const url = await serve({ limits: { bodyBytesMax: 100_000, bodiesBytesMax: 200_000 } })
-    const body = JSON.stringify(['select 1']).padEnd(60_000)
-    const statusOf = async (own: string): Promise<number> =>
-      (await send(`${url}/db/query`, own, body)).status
-    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
-    expect(await statusOf(token)).toBe(200)
-    socket.write(head('/db/query', 'content-length: 70000') + body)
-    await expect.poll(() => statusOf(token)).toBe(429)
-    expect(await statusOf(await fixture.tokenFor('read', 'main'))).toBe(200)
-    socket.destroy()
-    await expect.poll(() => statusOf(token)).toBe(200)
-  })
-
   test('the results of a request share one limit, and a write beyond it is not committed', async () => {
     const stream = new HranaStream(await serve({ limits: { responseBytesMax: 100_000 } }), token)
     const results = await stream.run(
@@ -107,91 +93,6 @@ describe('limits', () => {
       'insert into t values (1) returning zeroblob(60000)',
     )
     expect([results, await count()]).toEqual([['ok', 'RESPONSE_TOO_LARGE'], 0])
-  })
-
-  test('stored SQL cannot multiply a body', async () => {
-    const stream = new HranaStream(await serve({ limits: { bodyBytesMax: 100_000 } }), token)
-    const store = { type: 'store_sql', sql_id: 1, sql: 'select 1'.padEnd(50_000) }
-    const steps = Array.from({ length: 100 }, () => ({ stmt: { sql_id: 1 } }))
-    expect(await stream.run(store, { type: 'batch', batch: { steps } })).toEqual([
-      'ok',
-      'FRAME_TOO_LARGE',
-    ])
-  })
-
-  test('no form of a request has more statements than the limit', async () => {
-    const url = await serve({ limits: { statementsMax: 10 } })
-    const inserts = Array.from({ length: 11 }, () => 'insert into t values (1)')
-    const [script, steps] = [inserts.join(';'), inserts.map((sql) => ({ stmt: { sql } }))]
-    const half = { type: 'sequence', sql: 'select 1;'.repeat(5) }
-    const bodies = [
-      ['v2/pipeline', { requests: steps.map((step) => ({ type: 'execute', ...step })) }],
-      ['v2/pipeline', { requests: [{ type: 'batch', batch: { steps } }] }],
-      ['v2/pipeline', { requests: [{ type: 'sequence', sql: script }] }],
-      ['v2/pipeline', { requests: [half, half] }],
-      ['v3/cursor', { batch: { steps } }],
-      ['db/execute', inserts],
-      ['db/execute', [script]],
-      ['db/load', script],
-    ] as const
-    for (const [path, body] of bodies)
-      expect(await (await send(`${url}/${path}`, token, body)).text()).toContain('statementsMax')
-    expect(await count()).toBe(0)
-    await send(`${url}/db/load`, token, inserts.slice(1).join(';'))
-    expect(await count()).toBe(10)
-  })
-
-  test('column names and indentation cannot multiply a response', async () => {
-    const sql = `select 1 as ${'a'.repeat(20_000)} from json_each('[${'0,'.repeat(999)}0]')`
-    const response = await send(`${fixture.url}/db/query?associative&pretty`, token, [sql, sql])
-    const body = await response.text()
-    expect(body.slice(-200)).toContain('leave out ?associative')
-    expect(body.includes('\n')).toBe(false)
-  })
-
-  const post = (path: string, body: unknown): string =>
-    head(path, `content-length: ${JSON.stringify(body).length}`) + JSON.stringify(body)
-  const endless = 'with recursive n(i) as (values (1) union all select i from n) select i from n'
-  const large = 'select zeroblob(150000)'
-  const cursor = (...texts: string[]): string =>
-    post('/v3/cursor', { batch: { steps: texts.map((sql) => ({ stmt: { sql } })) } })
-
-  test.each([
-    ['results wait for a statement', () => [post('/db/request', [large, 'delete from t'])]],
-    [
-      'a response waits behind a cursor',
-      () => [cursor('select zeroblob(50000)', endless), post('/db/query', [large])],
-    ],
-    [
-      'a cursor is not read',
-      () => [cursor('select zeroblob(50000)', large, 'pragma recursive_triggers = on', endless)],
-    ],
-  ])('memory is counted while %s, until the connection closes', async (_, requests) => {
-    const url = await serve({ limits: { bodyBytesMax: 100_000, bodiesBytesMax: 200_000 } })
-    const status = async (): Promise<number> =>
-      (await send(`${url}/db/query`, token, ['select zeroblob(20000)'])).status
-    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
-    await using writer = await fixture.ql.db.begin()
-    await writer.execute('insert into t values (1)')
-    for (const [i, request] of requests().entries()) {
-      if (i > 0) await once(socket, 'readable')
-      socket.write(request)
-    }
-    await expect.poll(status).toBe(429)
-    socket.destroy()
-    await expect.poll(status).toBe(200)
-  })
-
-  test('one connection cannot have any number of unanswered requests', async () => {
-    const url = await serve({ limits: { connectionsMax: 3, streamsPerTokenMax: 1 } })
-    await using writer = await fixture.ql.db.begin()
-    await writer.execute('insert into t values (1)')
-    const answer = async (): Promise<string> => (await send(`${url}/api/me`, token)).text()
-    expect(await answer()).toContain('grants')
-    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1')
-    socket.write(post('/db/execute', ['delete from t']).repeat(5))
-    await expect.poll(answer).toContain('too many unanswered requests')
-    socket.destroy()
   })
 
   test('white space makes no other token of a token', async () => {
@@ -215,46 +116,15 @@ describe('limits', () => {
     ])
   })
 
-  test('streams are counted by token until they close', async () => {
-    const url = await serve({ limits: { streamsPerTokenMax: 1, tokensMax: 2 } })
-    const [first, second] = [new HranaStream(url, token), new HranaStream(url, token)]
-    await first.run('begin', 'insert into t values (1)')
-    await expect(second.run('begin readonly')).rejects.toThrow('429')
-    expect(await second.run('select 1')).toEqual(['1'])
-    // Each replaces the one before it, and not the token with the transaction.
+  test('a token with a transaction keeps its client while others replace each other', async () => {
+    const url = await serve({ limits: { tokensMax: 2 } })
+    const stream = new HranaStream(url, token)
+    await stream.run('begin', 'insert into t values (1)')
     for (let i = 0; i < 3; i++)
       expect(
         await new HranaStream(url, await fixture.tokenFor('read', 'main')).run('select 1'),
       ).toEqual(['1'])
-    expect([await first.run('commit'), await second.run('begin readonly'), await count()]).toEqual([
-      ['ok'],
-      ['ok'],
-      1,
-    ])
-  })
-
-  test('failed logins are limited, and tokens in use continue', async () => {
-    const url = `${await serve({ limits: { failedLoginsMax: 2 } })}/db/query?q=select+1`
-    await send(url, token)
-    await expect.poll(async () => (await send(url, generateToken())).status).toBe(429)
-    expect((await send(url, token)).status).toBe(200)
-  })
-
-  test.each([
-    [true, 200],
-    [false, 429],
-  ])('with trustProxy %s, failed logins of another client give %i', async (trustProxy, status) => {
-    // The count of failures begins again at an interval.
-    vi.useFakeTimers({ toFake: ['setInterval'] })
-    const url = `${await serve({ trustProxy, limits: { failedLoginsMax: 1 } })}/db/query?q=select+1`
-    vi.useRealTimers()
-    const from = async (forwarded: string, bearer: string): Promise<number> => {
-      const headers = { authorization: `Bearer ${bearer}`, 'x-forwarded-for': forwarded }
-      return (await fetch(url, { headers })).status
-    }
-    expect(await from('10.0.0.2, 10.0.0.1', generateToken())).toBe(401)
-    expect(await from('10.0.0.3, 10.0.0.1', generateToken())).toBe(429)
-    expect(await from('10.0.0.2', token)).toBe(status)
+    expect([await stream.run('commit'), await count()]).toEqual([['ok'], 1])
   })
 })
 

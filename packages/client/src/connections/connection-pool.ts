@@ -43,6 +43,7 @@ export interface ConnectionPoolOptions {
   readonly lifetime: Deadline
   /** Limits concurrent connection attempts. */
   readonly dials: Semaphore
+  readonly onClosed?: (() => void) | undefined
 }
 
 /** The connections of a client: at most one direct connection to each node, and one that another node forwards. */
@@ -292,6 +293,7 @@ export class ConnectionPool {
     connection.onClosed(() => {
       this.#channels.delete(connection)
       if (connections.get(nodeId) === connection) connections.delete(nodeId)
+      this.#options.onClosed?.()
     })
     return connection
   }

@@ -218,7 +218,7 @@ export class NodeConnection {
       if (this.#closeError) throw this.#closeError
       requireKnownRequest(body, this.protocol, this.nodeId)
       const id = this.#nextId++
-      this.#enqueue({ id, timeoutMs, body })
+      this.#enqueue({ id, timeoutMs, body, forwardedFor: deadline.forwardedFor })
       const isLimited = LIMITED_KINDS.has(body.kind)
       if (isLimited) this.#limitedCount++
       const unsubscribe = deadline.onEnd(() => {
@@ -323,8 +323,8 @@ export class NodeConnection {
     if (request) this.#sendNow(request)
   }
 
-  #sendNow({ id, timeoutMs, body }: OutgoingRequest): void {
-    const frame = encodeClientRequest({ id, group: GROUP, timeoutMs, body })
+  #sendNow({ id, timeoutMs, body, forwardedFor = '' }: OutgoingRequest): void {
+    const frame = encodeClientRequest({ id, group: GROUP, timeoutMs, forwardedFor, body })
     if (this.#channel.send(frame, 'free') || this.#isCongested || !this.isOpen) return
     this.#isCongested = true
     const resume = (): void => {

@@ -15,6 +15,7 @@ export interface OutgoingRequest {
   readonly id: number
   readonly timeoutMs: number
   readonly body: ClientRequestBody
+  readonly forwardedFor?: string | undefined
 }
 
 /**
@@ -63,7 +64,8 @@ export class WriteCoalescer {
     // completed.
     const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
     const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
-    return { id: first.id, timeoutMs, body: { kind: 'write', value: { request, operation } } }
+    const body = { kind: 'write', value: { request, operation } } as const
+    return { id: first.id, timeoutMs, body, forwardedFor: first.forwardedFor }
   }
 
   #follows(id: number, { session, sequenceNumber }: RequestKey, write: EncodedWrites): boolean {

@@ -21,11 +21,14 @@ import type {
   StatementDescription,
   WriteOutcome,
 } from '../api/result.ts'
+import type { ResultMeter } from '../gateway-hooks.ts'
 
 export interface RowFormat {
   /** Rows as arrays of values instead of objects. */
   readonly values: boolean
   readonly integers: IntegerMode
+  /** Is asked before the results of a write or a transaction are decoded. */
+  readonly meter?: ResultMeter | undefined
 }
 
 /** Decodes rows to objects, or to arrays of values. The result does not refer to the encoded bytes. */

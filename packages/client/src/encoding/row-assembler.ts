@@ -1,4 +1,5 @@
 import {
+  decodedBytes,
   malformed,
   type LogPosition,
   ROW_BYTES_MAX,
@@ -8,6 +9,7 @@ import {
   type SqlValue,
 } from '@quorumlite/wire'
 import type { Row, Rows } from '../api/result.ts'
+import type { ResultMeter } from '../gateway-hooks.ts'
 import { formatRows, type RowFormat, toRows } from './decode-result.ts'
 
 export interface QueryFormat extends RowFormat {
@@ -18,14 +20,18 @@ export interface QueryFormat extends RowFormat {
 /** Builds the result of a query from its chunks. */
 export class RowAssembler {
   readonly #format: QueryFormat
+  readonly #meter: ResultMeter | undefined
+  #heldBytes = 0
   #columns: readonly string[] | undefined
   #rows: (Row | SqlValue[])[] = []
   #joiner: ChunkJoiner | undefined
   #bytes = 0
   #last: RowsChunk | undefined
 
-  constructor(format: QueryFormat) {
+  /** With a meter, the caller has to call `release`. */
+  constructor(format: QueryFormat, meter?: ResultMeter) {
     this.#format = format
+    this.#meter = meter
   }
 
   /** Returns true for the last chunk. @throws QuorumliteError RESULT_TOO_LARGE, INTEGER_OUT_OF_RANGE, MALFORMED */
@@ -36,6 +42,8 @@ export class RowAssembler {
     if (this.#bytes > bytesMax) throw rowsTooLarge(bytesMax)
     if (received.unfinished) this.#joiner ??= new ChunkJoiner()
     const chunk = this.#joiner ? this.#joiner.add(received) : received
+    if (this.#meter)
+      this.#hold(chunk ? decodedBytes(chunk.cells, chunk.rowCount) : received.cells.length)
     if (!chunk) return false
     const rows = formatRows(chunk, this.#columns, this.#format)
     if (this.#rows.length === 0) this.#rows = rows
@@ -57,6 +65,15 @@ export class RowAssembler {
       position,
       nodeId,
     })
+  }
+
+  release(): void {
+    this.#meter?.release(this.#heldBytes)
+  }
+
+  #hold(bytes: number): void {
+    this.#meter!.hold(bytes, this.#heldBytes + bytes)
+    this.#heldBytes += bytes
   }
 }
 

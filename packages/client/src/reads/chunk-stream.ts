@@ -2,6 +2,7 @@ import type { Timer } from '@quorumlite/runtime'
 import { type ClientRequestBody, type ClientResponseBody, QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { NodeConnection } from '../connections/node-connection.ts'
+import type { ResultMeter } from '../gateway-hooks.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 
 export interface ChunkStreamOptions<Chunk> {
@@ -19,6 +20,8 @@ export interface ChunkStreamOptions<Chunk> {
   ) => Promise<void>
   /** Creates a decoder for the answers of one node. It returns undefined for a part of an incomplete chunk. */
   readonly createDecoder: () => (body: ClientResponseBody) => Chunk | undefined
+  /** Counts the encoded chunks that are not consumed yet. */
+  readonly meter?: ResultMeter | undefined
 }
 
 /**
@@ -30,6 +33,8 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
   readonly #options: ChunkStreamOptions<Chunk>
   /** Received, but not consumed. */
   readonly #received: Chunk[] = []
+  /** What the meter counts for each chunk of `#received`, and at last for an incomplete one. */
+  readonly #heldBytes: number[] = [0]
   /** Consumed chunks for which the node has no new credit yet. */
   #consumedCount = 0
   #grantCredit: (chunks: number) => void = () => undefined
@@ -76,6 +81,8 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
   consume(): void {
     const chunk = this.#received.shift()
     assert(chunk, 'a chunk is consumed after `peek`')
+    const bytes = this.#heldBytes.shift()!
+    this.#options.meter?.release(bytes)
     if (chunk.last) {
       this.#lastIsConsumed = true
       this.#scope?.[Symbol.dispose]()
@@ -87,6 +94,7 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
   close(): void {
     this.#scope ??= this.#options.openScope()
     this.#scope.end(new QuorumliteError('CLOSED', 'the stream was closed'))
+    this.#release()
   }
 
   /** Grants credit for half a window at a time, which takes fewer messages and does not let the node run out of it. */
@@ -112,6 +120,7 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     return new Promise((resolve, reject) => {
       let hasReceived = false
       const receive = (answer: ClientResponseBody): true | undefined => {
+        this.#hold(answer)
         const chunk = decode(answer)
         hasReceived = true
         resolve()
@@ -122,6 +131,7 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
           return undefined
         }
         this.#received.push(chunk)
+        this.#heldBytes.push(0)
         this.#lastIsReceived = chunk.last
         this.#wake()
         return chunk.last || undefined
@@ -157,9 +167,25 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
 
   #end(failure: QuorumliteError): QuorumliteError {
     this.#failure = failure
+    this.#release()
     this.#received.length = 0
     this.#scope?.[Symbol.dispose]()
     return failure
+  }
+
+  #hold({ kind, value }: ClientResponseBody): void {
+    const { meter } = this.#options
+    if (!meter) return
+    const bytes =
+      kind === 'rows' ? value.cells.length : kind === 'exportChunk' ? value.data.length : 0
+    const totalBytes = this.#heldBytes.at(-1)! + bytes
+    meter.hold(bytes, totalBytes)
+    this.#heldBytes[this.#heldBytes.length - 1] = totalBytes
+  }
+
+  #release(): void {
+    for (const bytes of this.#heldBytes) this.#options.meter?.release(bytes)
+    this.#heldBytes.fill(0)
   }
 
   /** Runs only while the reader waits. Time that the reader needs for its rows does not count. */

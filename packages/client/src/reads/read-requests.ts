@@ -20,6 +20,7 @@ import {
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/router.ts'
 import { ChunkJoiner, type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
+import type { ResultMeter } from '../gateway-hooks.ts'
 import { STREAM_WINDOW } from '../limits.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 import { toAttachments } from './attachments.ts'
@@ -45,9 +46,16 @@ export class ReadRequests {
   readonly #router: Router
   readonly #positions: PositionTracker
   readonly #topology: ClusterTopology
+  readonly #meter: ResultMeter | undefined
   #reportsLoss = true
 
-  constructor(router: Router, positions: PositionTracker, topology: ClusterTopology) {
+  constructor(
+    router: Router,
+    positions: PositionTracker,
+    topology: ClusterTopology,
+    meter?: ResultMeter,
+  ) {
+    this.#meter = meter
     this.#router = router
     this.#positions = positions
     this.#topology = topology
@@ -55,7 +63,7 @@ export class ReadRequests {
 
   /** For reads that the application does not await: they leave `throwIfLost` to its next call. */
   inBackground(): ReadRequests {
-    const reads = new ReadRequests(this.#router, this.#positions, this.#topology)
+    const reads = new ReadRequests(this.#router, this.#positions, this.#topology, this.#meter)
     reads.#reportsLoss = false
     return reads
   }
@@ -220,12 +228,16 @@ export class ReadRequests {
     format: QueryFormat,
     deadline: Deadline,
   ): Promise<Rows<Row>> {
-    const assembler = new RowAssembler(format)
-    await connection.requestStream(
-      body,
-      deadline,
-      (chunk) => assembler.add(expectAnswer(chunk, 'rows')) || undefined,
-    )
+    const assembler = new RowAssembler(format, this.#meter)
+    try {
+      await connection.requestStream(
+        body,
+        deadline,
+        (chunk) => assembler.add(expectAnswer(chunk, 'rows')) || undefined,
+      )
+    } finally {
+      assembler.release()
+    }
     return assembler.finish(this.observe(assembler.position))
   }
 
@@ -238,7 +250,14 @@ export class ReadRequests {
     const { window } = body.value
     const tryNodes: ChunkStreamOptions<Chunk>['tryNodes'] = (scope, attempt) =>
       this.tryNodes(readFrom, scope, attempt)
-    return new ChunkStream({ body, window, createDecoder, tryNodes, ...timeouts })
+    return new ChunkStream({
+      body,
+      window,
+      createDecoder,
+      tryNodes,
+      meter: this.#meter,
+      ...timeouts,
+    })
   }
 
   /** Waits if no node can be reached, also for one that was requested by its id: it may be restarting. */

@@ -9,6 +9,8 @@ export interface DeadlineOptions {
   readonly signal?: AbortSignal | undefined
   /** When the parent ends, this deadline ends with the same reason. */
   readonly parent?: Deadline | undefined
+  /** For a gateway: the IP address of the HTTP client whose operation this is. Default: that of the parent. */
+  readonly forwardedFor?: string | undefined
 }
 
 /**
@@ -17,6 +19,8 @@ export interface DeadlineOptions {
  */
 export class Deadline implements Disposable {
   readonly clock: Clock
+  /** Sent with each request of the operation. */
+  readonly forwardedFor: string | undefined
   readonly #timeoutMs: number
   #atMs: number
   readonly #listeners = new Listeners()
@@ -26,8 +30,9 @@ export class Deadline implements Disposable {
   #unsubscribeOther: (() => void) | undefined
   #reason: QuorumliteError | undefined
 
-  constructor({ clock, timeoutMs, signal, parent }: DeadlineOptions) {
+  constructor({ clock, timeoutMs, signal, parent, forwardedFor }: DeadlineOptions) {
     this.clock = clock
+    this.forwardedFor = forwardedFor ?? parent?.forwardedFor
     this.#timeoutMs = timeoutMs ?? Infinity
     this.#atMs = timeoutMs === undefined ? Infinity : clock.nowMs() + timeoutMs
     if (parent?.reason) {

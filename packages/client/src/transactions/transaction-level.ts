@@ -29,6 +29,7 @@ import {
   toDescription,
   toRows,
 } from '../encoding/decode-result.ts'
+import { admitResults } from '../gateway-hooks.ts'
 import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import { CounterCheck } from '../scripts/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
@@ -94,6 +95,8 @@ export abstract class TransactionLevel implements Transaction {
     options?: RowOptions,
   ): Promise<ExecuteResult<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
+      const { meter } = this.#context.format
+      if (meter) admitResults([result], meter)
       const format = this.#format(options)
       return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
     })

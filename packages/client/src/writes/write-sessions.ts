@@ -92,6 +92,7 @@ export class SequenceNumber {
 }
 
 interface Waiter {
+  readonly forwardedFor: string | undefined
   resolve(sequenceNumber: SequenceNumber): void
   reject(error: Error): void
 }
@@ -145,6 +146,7 @@ export class WriteSessions {
     return new Promise((resolve, reject) => {
       if (deadline.reason) return reject(deadline.reason)
       const waiter: Waiter = {
+        forwardedFor: deadline.forwardedFor,
         resolve: (sequenceNumber) => {
           unsubscribe()
           resolve(sequenceNumber)
@@ -267,7 +269,9 @@ export class WriteSessions {
   }
 
   async #openOnce(): Promise<void> {
-    using deadline = this.#deadline(this.#timeoutMs)
+    // A refusal is recorded with the address of the first caller that waits.
+    const [[first] = []] = this.#waiters.values()
+    using deadline = this.#deadline(this.#timeoutMs, first?.forwardedFor)
     const sentAtMs = this.#clock.nowMs()
     try {
       const body = { kind: 'openSession' as const, value: { ttlMs: SESSION_TTL_MS } }
@@ -308,8 +312,8 @@ export class WriteSessions {
     }
   }
 
-  #deadline(timeoutMs: number): Deadline {
-    return new Deadline({ clock: this.#clock, timeoutMs, parent: this.#lifetime })
+  #deadline(timeoutMs: number, forwardedFor?: string): Deadline {
+    return new Deadline({ clock: this.#clock, timeoutMs, parent: this.#lifetime, forwardedFor })
   }
 }
 

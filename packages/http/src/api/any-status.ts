@@ -1,6 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import type { NodeStatus } from '@quorumlite/wire'
-import { endsClient } from '../authenticate.ts'
+import { endsClient } from '../http-error.ts'
 
 /** A member that hangs delays the figures and lists of the others by this time. */
 export const MEMBER_TIMEOUT_MS = 1_000

@@ -29,6 +29,7 @@ export const CHANGES_ENDPOINTS = [
       summary:
         'The change feed as server-sent events, one for each batch. An event `error` ends it',
       needs: '`read` for the database',
+      isForReaders: true,
       query: v.object({
         after: described(
           v.optional(v.string()),
@@ -57,7 +58,14 @@ export const CHANGES_ENDPOINTS = [
   ),
 ]
 
+/** The memory of a batch and its text, as a multiple of the text. */
+const BATCH_COPIES = 4
+
 async function* toEvents(stream: ChangeStream): AsyncGenerator<ServerEvent> {
-  for await (const batch of stream) yield { id: batch.cursor, data: batchToJson(batch) }
+  for await (const batch of stream) {
+    const data = batchToJson(batch)
+    // The stream keeps the batch, and the rows of the feed from which it is.
+    yield { id: batch.cursor, data, heldBytes: BATCH_COPIES * data.length }
+  }
   yield { event: 'end', data: '{}' }
 }

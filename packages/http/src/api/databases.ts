@@ -1,4 +1,4 @@
-import type { Client, ExportStream, OperationOptions } from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { Count, described, Done, endpoint, FILE } from './endpoint.ts'
@@ -74,9 +74,10 @@ export const DATABASE_ENDPOINTS = [
       needs: '`admin` for the database',
       result: FILE,
     },
-    async ({ client, param, signal }) => {
+    async ({ client, param, signal, exchange, toBodyStream }) => {
       const database = client.database(param('database'))
       const file = database.export({ signal })
+      exchange.onEnd(() => void file.close())
       const { bytesTotal } = await file.head()
       const headers = {
         'content-type': FILE,
@@ -84,7 +85,7 @@ export const DATABASE_ENDPOINTS = [
         'content-disposition': `attachment; filename="${database.name}.db"`,
         'cache-control': 'no-store',
       }
-      return new Response(toReadable(file), { headers })
+      return new Response(toBodyStream(file[Symbol.asyncIterator]()), { headers })
     },
   ),
   endpoint(
@@ -106,7 +107,7 @@ export const DATABASE_ENDPOINTS = [
     async ({ client, param, query, file, signal }) => {
       const name = param('database')
       if (query.replace !== 'true') await refuseIfFilled(client, name, { signal })
-      await client.importDatabase(name, file.chunks(), { signal })
+      await client.importDatabase(name, file.toUpload(file.chunks()), { signal })
       return {}
     },
   ),
@@ -127,17 +128,5 @@ async function refuseIfFilled(client: Client, name: string, options: OperationOp
   if (objects.length === 0) return
   throw new QuorumliteError('DATABASE_EXISTS', `database '${name}' has tables`, {
     hint: 'Choose another name, or ask to replace its content.',
-  })
-}
-
-function toReadable(file: ExportStream): ReadableStream<Uint8Array> {
-  const chunks = file[Symbol.asyncIterator]()
-  return new ReadableStream({
-    async pull(controller) {
-      const { value } = await chunks.next()
-      if (value) controller.enqueue(value)
-      else controller.close()
-    },
-    cancel: () => file.close(),
   })
 }

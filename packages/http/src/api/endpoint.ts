@@ -1,9 +1,13 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
 import type { BodyReader } from '../body-reader.ts'
 import type { GatewayContext, RequestContext } from '../context.ts'
+import type { Exchange } from '../exchange.ts'
 import { badRequest } from '../http-error.ts'
+import { validate } from '../json/validate.ts'
+import { JSON_TYPE, toBodyStream } from '../respond.ts'
 import { type OpenEvents, respondEvents } from './event-stream.ts'
 
 /** Stands for a body that is an SQLite file. */
@@ -28,6 +32,11 @@ export interface Description<Body = Schema, Query = QuerySchema, Result = AnyRes
   readonly summary: string
   /** The role that the token needs. */
   readonly needs: string
+  /**
+   * Set if `read` for the database in the path is enough. Otherwise a body in JSON is only read for
+   * `admin` of all databases.
+   */
+  readonly isForReaders?: boolean
   readonly query?: Query
   readonly body?: Body | typeof FILE
   readonly result: Result
@@ -49,6 +58,8 @@ export interface Call<Body, Query> {
   readonly query: Query
   readonly body: Body
   readonly file: BodyReader
+  readonly exchange: Exchange
+  readonly toBodyStream: (chunks: AsyncIterator<Uint8Array, void>) => ReadableStream<Uint8Array>
   readonly respondEvents: (open: OpenEvents) => Promise<Response>
   readonly gateway: GatewayContext
 }
@@ -65,11 +76,14 @@ export function endpoint<
 ): Endpoint {
   const { body, query = v.object({}) } = description
   const answer: Endpoint['answer'] = async (c, gateway) => {
-    const parsed = v.safeParse(query, c.req.query())
-    if (!parsed.success) {
-      const [issue] = parsed.issues
-      throw badRequest(`${v.getDotPath(issue)}: ${issue.message}`.slice(0, 500))
-    }
+    const { exchange } = c.env
+    if (description.isForReaders) {
+      const database = c.req.param('database')!
+      checkDatabaseName(database)
+      await c.var.caller.authorize(exchange, { role: 'read', database })
+    } else if (typeof body === 'object')
+      await c.var.caller.authorize(exchange, { role: 'admin', database: ALL_DATABASES })
+    const parsedQuery = validate(query, c.req.query())
     const result = await handle({
       client: c.var.client,
       cluster: clusterOf(c.var.client),
@@ -77,15 +91,20 @@ export function endpoint<
       timeLimit: { timeoutMs: gateway.limits.timeoutMs },
       param: (name) => c.req.param(name)!,
       header: (name) => c.req.header(name),
-      query: parsed.output,
+      query: parsedQuery,
       body: typeof body === 'object' ? await c.var.body.json(body) : undefined,
       file: c.var.body,
+      exchange,
+      toBodyStream: (chunks) => toBodyStream(c, chunks),
       respondEvents: (open) => respondEvents(c, gateway, open),
       gateway,
     })
-    return result instanceof Response
-      ? result
-      : c.json(result as object, 200, { 'cache-control': 'no-store' })
+    if (result instanceof Response) return result
+    if (exchange.isDue) await exchange.turn()
+    const text = JSON.stringify(result)
+    // A `Response` makes a copy. Only a request without an effect can still be refused.
+    if (description.method === 'GET') exchange.hold(2 * text.length)
+    return c.body(text, 200, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
   }
   return { ...description, answer }
 }

@@ -2,12 +2,10 @@
 
 import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { endsClient } from '../authenticate.ts'
-import { SMALL_BODY_BYTES, tooManyBodies } from '../body-reader.ts'
 import type { GatewayContext, RequestContext } from '../context.ts'
-import { describeError } from '../http-error.ts'
-import { signalOf } from '../sql/request-scope.ts'
-import { tooMany } from '../token-clients.ts'
+import { describeError, endsClient } from '../http-error.ts'
+import { PIECE_CHARS, type Pieces } from '../json/encode-rows.ts'
+import { joined, toBodyStream } from '../respond.ts'
 
 export const EVENTS = 'text/event-stream'
 
@@ -18,7 +16,9 @@ export interface ServerEvent {
   /** A client that connects again sends the last one as `Last-Event-ID`. */
   readonly id?: string
   /** JSON. Without it, the client only remembers `id`. */
-  readonly data?: string
+  readonly data?: string | Pieces
+  /** The memory that stays in use until the client has read the event. */
+  readonly heldBytes?: number
 }
 
 /**
@@ -29,6 +29,8 @@ export type OpenEvents = (signal: AbortSignal) => Promise<AsyncIterable<ServerEv
 
 /** Below the 60 s after which common proxies close a silent connection. */
 const KEEP_ALIVE_MS = 15_000
+/** A source that waits, with its subscription and timers. */
+const SOURCE_BYTES = 16 * 1024
 
 const HEADERS = {
   'content-type': EVENTS,
@@ -41,7 +43,7 @@ const HEADERS = {
  * Answers with events, which are produced as fast as the client reads them. An error of the source
  * becomes a last event `error`, with the body of a failed request.
  *
- * @throws HttpError 429, and the errors of `open`
+ * @throws the errors of `Exchange.hold` and of `open`
  */
 export async function respondEvents(
   c: RequestContext,
@@ -50,37 +52,37 @@ export async function respondEvents(
 ): Promise<Response> {
   // Hono answers HEAD with the handler of GET, and drops the body without cancelling it.
   if (c.req.method === 'HEAD') return c.body(null, 200, HEADERS)
+  c.env.exchange.hold(SOURCE_BYTES)
   const stream = new EventStream(c, gateway)
   try {
-    return c.body(stream.toBody(await open(stream.signal)), 200, HEADERS)
+    const events = (await open(stream.signal))[Symbol.asyncIterator]()
+    // The headers leave with the first bytes.
+    return c.body(toBodyStream(c, stream.toChunks(events), 'retry: 1000\n\n'), 200, HEADERS)
   } catch (error) {
     stream.end()
     throw gateway.draining.aborted ? new QuorumliteError('CLOSED', 'the gateway closes') : error
   }
 }
 
+const DONE = { done: true, value: undefined } as const
+const COMMENT = { value: ':\n\n' } as const
+
 class EventStream {
   readonly #c: RequestContext
   readonly #gateway: GatewayContext
   readonly #ended = new AbortController()
-  /** Of the memory of the event that the client has not read yet. */
-  #release: (() => void) | undefined
-  /** Of the memory of the request, which its source keeps. */
-  readonly #releaseRequest: (() => void) | undefined
+  /** The rest of the event that the client is reading. */
+  #pieces: Pieces | undefined
+  #heldBytes = 0
+  #isFetching = false
+  #wake: (() => void) | undefined
 
   constructor(c: RequestContext, gateway: GatewayContext) {
-    const { caller, body } = c.var
-    if (caller.eventStreams >= gateway.limits.eventStreamsPerTokenMax)
-      throw tooMany('the token has too many streams of events (limit eventStreamsPerTokenMax)')
-    if (body.heldBytes > SMALL_BODY_BYTES) {
-      this.#releaseRequest = body.holdResponse(body.heldBytes)
-      if (!this.#releaseRequest) throw tooManyBodies()
-    }
     this.#c = c
     this.#gateway = gateway
-    caller.eventStreams++
-    caller.users++
-    for (const signal of [signalOf(c), gateway.draining]) {
+    const { exchange } = c.env
+    exchange.onEnd(() => this.end())
+    for (const signal of [exchange.signal, gateway.draining]) {
       if (signal.aborted) this.end()
       else signal.addEventListener('abort', () => this.end(), { signal: this.signal })
     }
@@ -91,80 +93,93 @@ class EventStream {
   }
 
   end(): void {
-    if (this.signal.aborted) return
     this.#ended.abort()
-    this.#release?.()
-    this.#release = undefined
-    this.#releaseRequest?.()
-    this.#c.var.caller.eventStreams--
-    this.#gateway.clients.release(this.#c.var.caller)
   }
 
-  toBody(source: AsyncIterable<ServerEvent>): ReadableStream<Uint8Array> {
-    const events = source[Symbol.asyncIterator]()
-    let isCancelled = false
-    return new ReadableStream(
-      {
-        // The headers leave with the first bytes. Hono keeps the first two chunks until the stream ends.
-        start: (controller) => {
-          for (const line of ['retry: 1000\n', '\n']) controller.enqueue(Buffer.from(line))
-        },
-        pull: async (controller) => {
-          const timer = this.#keepAlive(controller, () => isCancelled)
-          const value = await this.#nextText(events).finally(() => timer.cancel())
-          if (isCancelled) return
-          if (value === undefined) controller.close()
-          else controller.enqueue(Buffer.from(value))
-        },
-        cancel: () => {
-          isCancelled = true
-          this.end()
-          events.return?.().catch(() => undefined)
-        },
+  /** Not a generator, which would keep each event in memory until the next. */
+  toChunks(events: AsyncIterator<ServerEvent>): AsyncIterator<string, void> {
+    this.#fetch(events)
+    // Within an event, the next one is refused instead.
+    this.#c.env.exchange.onRevoked = (cause) => this.#isFetching && this.#fail(cause)
+    return {
+      next: () => this.#nextChunk(events),
+      return: async () => {
+        await events.return?.()
+        return DONE
       },
-      { highWaterMark: 0 },
-    )
+    }
   }
 
-  #keepAlive(controller: ReadableStreamDefaultController<Uint8Array>, isOver: () => boolean) {
-    const send = (): void => {
-      if (isOver()) return
-      if (controller.desiredSize === 0) controller.enqueue(Buffer.from(':\n\n'))
-      timer = systemClock.setTimer(KEEP_ALIVE_MS, send)
+  async #nextChunk(events: AsyncIterator<ServerEvent>): Promise<IteratorResult<string, void>> {
+    for (;;) {
+      const next = this.#pieces?.next()
+      if (next && !next.done) return next
+      this.#pieces = undefined
+      this.#c.env.exchange.release(this.#heldBytes)
+      this.#heldBytes = 0
+      if (this.signal.aborted) return DONE
+      if (!this.#isFetching) this.#fetch(events)
+      const hasEvent = await new Promise<boolean>((resolve) => {
+        const timer = systemClock.setTimer(KEEP_ALIVE_MS, () => resolve(false))
+        this.#wake = () => {
+          timer.cancel()
+          resolve(true)
+        }
+      })
+      if (!hasEvent) return COMMENT
     }
-    let timer = systemClock.setTimer(KEEP_ALIVE_MS, send)
-    return { cancel: () => timer.cancel() }
   }
 
-  /** Undefined after the last event. Not a generator, which would keep each event in memory until the next. */
-  async #nextText(events: AsyncIterator<ServerEvent>): Promise<string | undefined> {
-    this.#release?.()
-    this.#release = undefined
-    try {
-      const next = this.signal.aborted ? undefined : await events.next()
-      if (!next || next.done || this.signal.aborted) {
-        this.end()
-        return undefined
-      }
-      const text = encodeEvent(next.value)
-      if (text.length > SMALL_BODY_BYTES) {
-        this.#release = this.#c.var.body.holdResponse(text.length)
-        if (!this.#release) throw tooManyBodies()
-      }
-      return text
-    } catch (err) {
-      if (this.signal.aborted) return undefined
-      const { status, body } = describeError(err)
-      if (status === 500) this.#gateway.options.logger?.error({ err }, 'a stream has failed')
-      if (endsClient(err)) this.#gateway.clients.discard(this.#c.var.caller)
-      this.end()
-      return encodeEvent({ event: 'error', data: JSON.stringify(body) })
+  /** An event counts from its arrival, also if the client is not reading then. */
+  #fetch(events: AsyncIterator<ServerEvent>): void {
+    this.#isFetching = true
+    const fetch = async (): Promise<IteratorResult<ServerEvent>> => {
+      const { revocation } = this.#c.env.exchange
+      if (revocation) throw revocation
+      return events.next()
     }
+    void fetch()
+      .then((next) => {
+        if (next.done || this.signal.aborted) return this.end()
+        const { heldBytes = 0 } = next.value
+        // A stream is not ended for a small event, which `SOURCE_BYTES` would cover.
+        if (heldBytes > SOURCE_BYTES) this.#c.env.exchange.hold(heldBytes)
+        else this.#c.env.exchange.count(heldBytes)
+        this.#heldBytes = heldBytes
+        this.#isFetching = false
+        this.#pieces = joined(encodeEvent(next.value))
+      })
+      .catch((error: unknown) => this.#fail(error))
+      .finally(() => this.#wake?.())
+  }
+
+  #fail(err: unknown): void {
+    if (this.signal.aborted) return
+    const { status, body } = describeError(err)
+    if (status === 500) this.#gateway.options.logger?.error({ err }, 'a stream has failed')
+    this.#pieces = joined(encodeEvent({ event: 'error', data: JSON.stringify(body) }))
+    this.end()
+    this.#wake?.()
+    if (endsClient(err)) this.#c.var.caller.end(err as QuorumliteError)
   }
 }
 
-function encodeEvent({ event, id, data }: ServerEvent): string {
-  const line = (name: string, value: string | undefined): string =>
-    value === undefined ? '' : `${name}: ${value}\n`
-  return `${line('event', event)}${line('id', id)}${line('data', data)}\n`
+function* encodeEvent({ event, id, data }: ServerEvent): Pieces {
+  if (event !== undefined) yield `event: ${event}\n`
+  if (id !== undefined) yield `id: ${id}\n`
+  if (data !== undefined) {
+    yield 'data: '
+    yield* typeof data === 'string' ? slices(data) : data
+    yield '\n'
+  }
+  yield '\n'
+}
+
+/** Each slice becomes UTF-8 by itself, so none ends within a surrogate pair. */
+function* slices(text: string): Pieces {
+  for (let at = 0, end; at < text.length; at = end) {
+    end = at + PIECE_CHARS
+    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end++
+    yield text.slice(at, end)
+  }
 }

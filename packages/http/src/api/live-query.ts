@@ -2,6 +2,8 @@ import type { Rows } from '@quorumlite/client'
 import { convertedLiveQuery, valueToJson } from '@quorumlite/feed'
 import { QuorumliteError, real, type SqlParameter, type SqlValue } from '@quorumlite/wire'
 import * as v from 'valibot'
+import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
+import { list } from '../json/validate.ts'
 import { Count, described, endpoint } from './endpoint.ts'
 import type { ServerEvent } from './event-stream.ts'
 
@@ -35,9 +37,10 @@ export const LIVE_QUERY_ENDPOINTS = [
       summary:
         'The rows of a query as a server-sent event, and again when they change. An event `error` ends it',
       needs: '`read` for the database, and for attached ones',
+      isForReaders: true,
       body: v.strictObject({
         sql: v.string(),
-        params: v.optional(v.union([v.array(Parameter), v.record(v.string(), Parameter)])),
+        params: v.optional(v.union([list(Parameter), v.record(v.string(), Parameter)])),
         attach: described(
           v.optional(v.record(v.string(), v.string())),
           'Databases by their alias.',
@@ -67,6 +70,23 @@ export const LIVE_QUERY_ENDPOINTS = [
 
 const STALENESS_MIN_MS = 10_000
 
+/** The rows of a result up to this size become one text. */
+const SHARED_BYTES_MAX = 256 * 1024
+
+const ROW_SYNTAX: RowSyntax = {
+  open: '[',
+  close: ']',
+  separator: ',',
+  encodeValue: valueToJson,
+  text: { open: '', close: '' },
+  blob: {
+    open: '{"$blob":"',
+    close: '"}',
+    separator: '',
+    encode: (bytes) => bytes.toString('hex'),
+  },
+}
+
 /** Streams that share a run share its text. */
 const EVENTS = new WeakMap<object, ServerEvent>()
 
@@ -79,13 +99,20 @@ async function begin(source: AsyncIterable<ServerEvent>): Promise<AsyncIterable<
 }
 
 function toEvent(result: Rows<SqlValue[]>): ServerEvent {
-  if (!EVENTS.has(result)) {
-    const { columns, position } = result
-    const rows = result.map((row) => `[${row.map(valueToJson).join()}]`).join()
-    const data = `{"columns":${JSON.stringify(columns)},"rows":[${rows}],"index":${position.index}}`
-    EVENTS.set(result, { data })
-  }
-  return EVENTS.get(result)!
+  const shared = EVENTS.get(result)
+  if (shared) return shared
+  const { memoryBytes } = measureRows(result)
+  if (memoryBytes > SHARED_BYTES_MAX) return { data: encodeResult(result), heldBytes: memoryBytes }
+  const data = [...encodeResult(result)].join('')
+  const event = { data, heldBytes: data.length }
+  EVENTS.set(result, event)
+  return event
+}
+
+function* encodeResult(result: Rows<SqlValue[]>): Pieces {
+  yield `{"columns":${JSON.stringify(result.columns)},"rows":[`
+  yield* encodeRows(result, ROW_SYNTAX)
+  yield `],"index":${result.position.index}}`
 }
 
 function toParameter(value: v.InferOutput<typeof Parameter>): SqlParameter {

@@ -1,5 +1,6 @@
 import { Hono } from 'hono'
 import type { GatewayContext, GatewayEnv } from '../context.ts'
+import { JSON_TYPE, toSharedBody } from '../respond.ts'
 import { ACCESS_ENDPOINTS } from './access.ts'
 import { ACTIVITY_ENDPOINTS } from './activity.ts'
 import { ARCHIVE_ENDPOINTS } from './archive.ts'
@@ -23,9 +24,11 @@ export function createApiRoutes(context: GatewayContext): Hono<GatewayEnv> {
   const routes = new Hono<GatewayEnv>()
   for (const each of Object.values(ENDPOINTS).flat())
     routes.on(each.method, each.path, context.authenticate, (c) => each.answer(c, context))
-  let description: Promise<object> | undefined
+  let description: Promise<Buffer> | undefined
   return routes.get('/openapi.json', async (c) => {
-    description ??= import('./openapi.ts').then(({ toOpenApi }) => toOpenApi(ENDPOINTS))
-    return c.json(await description)
+    description ??= import('./openapi.ts').then(({ toOpenApi }) =>
+      Buffer.from(JSON.stringify(toOpenApi(ENDPOINTS))),
+    )
+    return c.body(toSharedBody(c, await description), 200, { 'content-type': JSON_TYPE })
   })
 }

@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { Hono } from 'hono'
 import type { GatewayEnv } from '../context.ts'
+import { toSharedBody } from '../respond.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -62,9 +63,13 @@ export function createConsoleRoutes(): Hono<GatewayEnv> {
       etag: file.etag,
     }
     if (c.req.header('if-none-match') === file.etag) return c.body(null, 304, headers)
-    return c.req.header('accept-encoding')?.includes('gzip')
-      ? c.body(file.compressed, 200, { ...headers, 'content-encoding': 'gzip' })
-      : c.body(file.plain, 200, headers)
+    const isCompressed = c.req.header('accept-encoding')?.includes('gzip')
+    const bytes = isCompressed ? file.compressed : file.plain
+    return c.body(toSharedBody(c, bytes), 200, {
+      ...headers,
+      'content-length': String(bytes.length),
+      ...(isCompressed && { 'content-encoding': 'gzip' }),
+    })
   })
 }
 

@@ -6,11 +6,13 @@
 import { randomBytes } from 'node:crypto'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { HttpError } from '../http-error.ts'
+import type { Budget, Holding } from '../budget/budget.ts'
+import type { Exchange } from '../exchange.ts'
+import { HttpError, tooLittleMemory } from '../http-error.ts'
 import type { GatewayLimits } from '../options.ts'
 import { SessionSettings } from '../sql/session-settings.ts'
 import { SqlSession } from '../sql/sql-session.ts'
-import type { TokenClient } from '../token-clients.ts'
+import type { TokenClient, TokenUser } from '../token-client.ts'
 import { Stream } from './stream.ts'
 
 const BATON = /^(idle|stored|transaction)\.([\da-f])(?:\.[\w-]{24})?$/
@@ -26,15 +28,23 @@ interface Waiting extends Owner {
   readonly timers: readonly Timer[]
 }
 
+/** The account of a stream that waits, or may do so after its request. */
+interface Reservation extends TokenUser {
+  readonly holding: Holding
+  /** Set while the stream waits. */
+  baton: string | undefined
+}
+
 /** The streams that wait for their next request. */
 export class Batons {
   readonly #limits: GatewayLimits
   readonly #closing: AbortSignal
   readonly #waiting = new Map<string, Waiting>()
-  /** By token: the streams that wait, or may do so after their request. */
-  readonly #counted = new Map<TokenClient, Set<Stream>>()
+  readonly #budget: Budget
+  readonly #reservations = new Map<Stream, Reservation>()
 
-  constructor(limits: GatewayLimits, closing: AbortSignal) {
+  constructor(limits: GatewayLimits, budget: Budget, closing: AbortSignal) {
+    this.#budget = budget
     this.#limits = limits
     this.#closing = closing
     closing.addEventListener('abort', () => {
@@ -43,7 +53,11 @@ export class Batons {
   }
 
   /** The stream of a baton, or a new one. The caller has to `keep` or `close` it. @throws HttpError 400 */
-  take(baton: string | null | undefined, { caller, database }: Owner): Stream {
+  take(
+    baton: string | null | undefined,
+    { caller, database }: Owner,
+    { address }: Exchange,
+  ): Stream {
     const waiting = baton ? this.#waiting.get(baton) : undefined
     if (waiting?.caller === caller && waiting.database === database) {
       this.#remove(baton!)
@@ -56,20 +70,14 @@ export class Batons {
     // After an error status, Turso's client would send the rest of the transaction on a new
     // stream, in autocommit mode. So this one continues, and all its statements fail.
     const loss = kind === 'transaction' ? expired() : undefined
-    return new Stream(new SqlSession(caller.client, database, settings), loss)
+    return new Stream(new SqlSession(caller.clientFor(address), database, settings), loss)
   }
 
-  /** Before a request after which the stream may have to wait here. @throws HttpError 429 */
-  reserve(stream: Stream, { caller }: Owner): void {
-    const streams = this.#counted.get(caller) ?? new Set()
-    if (streams.has(stream)) return
-    if (streams.size >= this.#limits.streamsPerTokenMax) {
-      const message = `the token has ${streams.size} streams with a transaction or stored SQL (limit streamsPerTokenMax)`
-      throw new HttpError(429, 'TOO_MANY_REQUESTS', message, 'Close some, or try again later.')
-    }
-    this.#counted.set(caller, streams.add(stream))
-    // Its client is not closed for being idle.
-    caller.users++
+  /** Before a request after which the stream may have to wait here, with so much memory. @throws HttpError 429 */
+  reserve(stream: Stream, bytes: number, owner: Owner, exchange: Exchange): void {
+    const { holding } = this.#reservations.get(stream) ?? this.#open(stream, owner, exchange)
+    if (bytes <= holding.bytes) holding.release(holding.bytes - bytes)
+    else if (!holding.tryHold(bytes - holding.bytes)) throw tooLittleMemory()
   }
 
   /** Returns the baton for the next request, and whether only this gateway knows it. */
@@ -84,7 +92,8 @@ export class Batons {
     const kind = session.isAutocommit ? 'stored' : 'transaction'
     const baton = `${kind}.${bits}.${randomBytes(18).toString('base64url')}`
     // A stream that only replaces a lost one is not counted, and the next request replaces it again.
-    if (this.#closing.aborted || !this.#counted.get(owner.caller)?.has(stream)) {
+    const reservation = this.#reservations.get(stream)
+    if (this.#closing.aborted || !reservation || reservation.holding.isClosed) {
       this.close(stream, owner)
       return { baton, isLocal: false }
     }
@@ -95,21 +104,37 @@ export class Batons {
         systemClock.setTimer(transactionIdleMs, () => session.fail(tooIdle(transactionIdleMs))),
       )
     this.#waiting.set(baton, { ...owner, stream, timers })
+    reservation.baton = baton
     return { baton, isLocal: true }
   }
 
   /** Rolls back its transaction. Idempotent. */
   close(stream: Stream, { caller }: Owner): void {
     stream.session.close()
-    const streams = this.#counted.get(caller)
-    if (!streams?.delete(stream)) return
-    if (streams.size === 0) this.#counted.delete(caller)
-    caller.users--
+    const reservation = this.#reservations.get(stream)
+    if (!reservation) return
+    this.#reservations.delete(stream)
+    reservation.holding.close()
+    caller.removeUser(reservation)
   }
 
   /** For a stream whose baton the client will not get. */
   discard(baton: string): void {
     if (this.#waiting.has(baton)) this.#expire(baton)
+  }
+
+  #open(stream: Stream, { caller, database }: Owner, { address }: Exchange): Reservation {
+    // A stream whose request runs is closed after that, since its holding is closed then.
+    const end = (): void => {
+      holding.close()
+      if (reservation.baton) this.#expire(reservation.baton)
+    }
+    const holding = this.#budget.open(caller.principal, address, { isWaiting: true, giveWay: end })
+    const reservation: Reservation = { holding, baton: undefined, revoke: end }
+    this.#reservations.set(stream, reservation)
+    // Its client is not closed for being idle.
+    caller.addUser(reservation, { role: 'read', database })
+    return reservation
   }
 
   #expire(baton: string): void {
@@ -120,6 +145,7 @@ export class Batons {
   #remove(baton: string): Waiting {
     const waiting = this.#waiting.get(baton)!
     this.#waiting.delete(baton)
+    this.#reservations.get(waiting.stream)!.baton = undefined
     for (const timer of waiting.timers) timer.cancel()
     return waiting
   }

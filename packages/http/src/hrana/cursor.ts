@@ -1,12 +1,22 @@
 import type { Database } from '@quorumlite/client'
-import { endsClient } from '../authenticate.ts'
+import { endsClient } from '../http-error.ts'
+import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
+import { joined } from '../respond.ts'
 import { NO_RESULT, type RequestScope, type SqlResult } from '../sql/request-scope.ts'
 import { ROW_OPTIONS, type SqlError, type SqlSession } from '../sql/sql-session.ts'
 import { isProbe, type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
-import { encodeChanges, encodeColumns, encodeError, encodeRow } from './encode.ts'
+import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.ts'
 
 /** Turso's protocol ends a cursor with it, so that a client can tell the end from a lost connection. */
 const END = '{"type":"replication_index","replication_index":null}\n'
+/** A chunk of rows has up to 256 KiB. */
+const CHUNKS_AHEAD = 2
+const LINE_SYNTAX: RowSyntax = {
+  ...ROW_SYNTAX,
+  open: '{"type":"row","row":[',
+  close: ']}\n',
+  separator: '',
+}
 
 /**
  * A batch whose results are lines of JSON. The first line has the baton, which depends on the state
@@ -20,6 +30,7 @@ export class Cursor {
   readonly #runner: StepRunner
   /** Has ended the batch early. */
   #error: SqlError | undefined
+  #failure: Outcome
 
   constructor(steps: readonly Step[], session: SqlSession, scope: RequestScope) {
     this.#steps = steps
@@ -44,33 +55,52 @@ export class Cursor {
   /** @throws as `start` */
   async *lines(): AsyncGenerator<string, void> {
     const { outcomes } = this.#runner
-    for (const [step, outcome] of outcomes.entries()) yield encodeOutcome(step, outcome)
+    const { exchange } = this.#scope
+    yield* joined(encodeOutcomes(outcomes))
     if (this.#error) return yield `{"type":"error","error":${encodeError(this.#error)}}\n`
     const database = await this.#session.openDatabase()
     for (let index = outcomes.length; index < this.#steps.length; index++) {
+      if (exchange.isDue) await exchange.turn()
       const step = this.#steps[index]!
       if (!this.#runner.holds(step.condition)) outcomes.push(undefined)
       else if (!isProbe(step)) outcomes.push(yield* this.#stream(database, step, index))
       else {
         outcomes.push({ result: { ...NO_RESULT, columns: ['1'] } })
-        yield encodeOutcome(index, outcomes[index])
+        yield* encodeOutcome(index, outcomes[index])
       }
     }
     yield END
   }
 
   async *#stream(database: Database, step: Step, index: number): AsyncGenerator<string, Outcome> {
+    const { exchange, signal } = this.#scope
+    let heldBytes = 0
+    const holdOnly = (bytes: number): void => {
+      exchange.release(heldBytes)
+      heldBytes = 0
+      // The driver has a copy of the text, too.
+      exchange.hold(bytes + step.parsed.sql.length)
+      heldBytes = bytes + step.parsed.sql.length
+    }
     try {
-      const options = { ...ROW_OPTIONS, signal: this.#scope.signal }
+      holdOnly(0)
+      const options = { ...ROW_OPTIONS, signal, window: CHUNKS_AHEAD }
       await using rows = database.stream(step.parsed.sql, step.params, options)
       yield encodeBegin(index, await rows.head())
-      for await (const batch of rows.batches()) if (step.wantsRows) yield encodeRows(batch)
+      for await (const batch of rows.batches()) {
+        holdOnly(measureRows(batch).memoryBytes)
+        if (exchange.isDue) await exchange.turn()
+        if (step.wantsRows) yield* joined(encodeRows(batch, LINE_SYNTAX))
+      }
       yield encodeEnd(NO_RESULT)
       return { result: NO_RESULT }
     } catch (cause) {
       const error = this.#toReported(cause)
-      yield encodeOutcome(index, { error })
-      return { error }
+      yield* encodeOutcome(index, { error })
+      // Later conditions only ask whether it has failed, so one error stands for all.
+      return (this.#failure ??= { error })
+    } finally {
+      exchange.release(heldBytes)
     }
   }
 
@@ -80,19 +110,21 @@ export class Cursor {
   }
 }
 
-function encodeOutcome(step: number, outcome: Outcome): string {
-  if (!outcome) return ''
+function* encodeOutcomes(outcomes: readonly Outcome[]): Pieces {
+  for (const [step, outcome] of outcomes.entries()) yield* encodeOutcome(step, outcome)
+}
+
+function* encodeOutcome(step: number, outcome: Outcome): Pieces {
+  if (!outcome) return
   const { result, error } = outcome
-  if (error) return `{"type":"step_error","step":${step},"error":${encodeError(error)}}\n`
-  return encodeBegin(step, result) + encodeRows(result.rows) + encodeEnd(result)
+  if (error) return yield `{"type":"step_error","step":${step},"error":${encodeError(error)}}\n`
+  yield encodeBegin(step, result)
+  if (result.rows.length > 0) yield* encodeRows(result.rows, LINE_SYNTAX)
+  yield encodeEnd(result)
 }
 
 function encodeBegin(step: number, head: Pick<SqlResult, 'columns' | 'columnTypes'>): string {
   return `{"type":"step_begin","step":${step},"cols":${encodeColumns(head.columns, head.columnTypes)}}\n`
-}
-
-function encodeRows(rows: SqlResult['rows']): string {
-  return rows.map((row) => `{"type":"row","row":${encodeRow(row)}}\n`).join('')
 }
 
 function encodeEnd(result: SqlResult): string {

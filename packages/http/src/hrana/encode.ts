@@ -3,6 +3,7 @@
 
 import type { ColumnTypes } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
+import { encodeRows, type Pieces, type RowSyntax, toBuffer } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
@@ -50,11 +51,13 @@ export function encodeError(error: SqlError): string {
   return JSON.stringify({ message, code: `SQLITE_${primary}`, extended_code: `SQLITE_${extended}` })
 }
 
-export function encodeResult(result: SqlResult): string {
+export function* encodeResult(result: SqlResult): Pieces {
   const { columns, columnTypes, rows, changes } = result
+  yield `{"cols":${encodeColumns(columns, columnTypes)},"rows":[`
+  if (rows.length > 0) yield* encodeRows(rows, ROW_SYNTAX)
   // Some clients demand the statistics. The time is not measured.
   const statistics = `"rows_read":${rows.length},"rows_written":${changes},"query_duration_ms":0`
-  return `{"cols":${encodeColumns(columns, columnTypes)},"rows":[${rows.map(encodeRow).join()}],${encodeChanges(result)},${statistics}}`
+  yield `],${encodeChanges(result)},${statistics}}`
 }
 
 /** Two fields, without braces. */
@@ -67,8 +70,13 @@ export function encodeColumns(columns: readonly string[], types: ColumnTypes = [
   return JSON.stringify(columns.map((name, i) => ({ name, decltype: types[i] ?? null })))
 }
 
-export function encodeRow(row: readonly SqlValue[]): string {
-  return `[${row.map(encodeValue).join()}]`
+export const ROW_SYNTAX: RowSyntax = {
+  open: '[',
+  close: ']',
+  separator: ',',
+  encodeValue,
+  text: { open: '{"type":"text","value":', close: '}' },
+  blob: { open: '{"type":"blob","base64":"', close: '"}', separator: '', encode: toBase64 },
 }
 
 function encodeValue(value: SqlValue): string {
@@ -76,7 +84,10 @@ function encodeValue(value: SqlValue): string {
   if (typeof value === 'bigint') return `{"type":"integer","value":"${value}"}`
   if (typeof value === 'string') return `{"type":"text","value":${JSON.stringify(value)}}`
   if (typeof value === 'number') return `{"type":"float","value":${realToJson(value)}}`
-  const padded = Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
-  // The client for Go refuses padding.
-  return `{"type":"blob","base64":"${padded.slice(0, Math.ceil((value.length * 4) / 3))}"}`
+  return `{"type":"blob","base64":"${toBase64(toBuffer(value))}"}`
+}
+
+/** The client for Go refuses padding. */
+function toBase64(bytes: Buffer): string {
+  return bytes.toString('base64').slice(0, Math.ceil((bytes.length * 4) / 3))
 }

@@ -3,6 +3,7 @@
 
 import { real, type SqlParameter } from '@quorumlite/wire'
 import * as v from 'valibot'
+import { list } from '../json/validate.ts'
 import type { Condition } from '../sql/step-runner.ts'
 
 type Optional<T> = T | null | undefined
@@ -75,8 +76,8 @@ const sqlReference = { sql: v.nullish(v.string()), sql_id: v.nullish(int32) }
 
 const stmt = v.object({
   ...sqlReference,
-  args: v.nullish(v.array(value)),
-  named_args: v.nullish(v.array(v.object({ name: v.string(), value }))),
+  args: v.nullish(list(value)),
+  named_args: v.nullish(list(v.object({ name: v.string(), value }))),
   want_rows: v.nullish(v.boolean()),
 })
 
@@ -86,13 +87,13 @@ function conditionOf(depth: number): v.GenericSchema<unknown, Condition> {
   return v.variant('type', [
     v.object({ type: v.picklist(['ok', 'error']), step: v.pipe(int32, v.minValue(0)) }),
     v.object({ type: v.literal('not'), cond: inner }),
-    v.object({ type: v.picklist(['and', 'or']), conds: v.array(inner) }),
+    v.object({ type: v.picklist(['and', 'or']), conds: list(inner) }),
     v.object({ type: v.literal('is_autocommit') }),
   ])
 }
 
 const batch = v.object({
-  steps: v.array(v.object({ condition: v.nullish(conditionOf(CONDITION_DEPTH_MAX)), stmt })),
+  steps: list(v.object({ condition: v.nullish(conditionOf(CONDITION_DEPTH_MAX)), stmt })),
 })
 
 const baton = v.nullish(v.string())
@@ -102,7 +103,7 @@ export const PIPELINE_BODY: v.GenericSchema<
   { readonly baton?: Optional<string>; readonly requests: readonly StreamRequest[] }
 > = v.object({
   baton,
-  requests: v.array(
+  requests: list(
     v.variant('type', [
       v.object({ type: v.literal('execute'), stmt }),
       v.object({ type: v.picklist(['close', 'get_autocommit']) }),

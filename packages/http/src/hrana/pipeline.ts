@@ -1,8 +1,9 @@
 import { firstWord } from '@quorumlite/wire'
-import { endsClient } from '../authenticate.ts'
-import { badRequest } from '../http-error.ts'
+import { gone, type Steps } from '../exchange.ts'
+import { badRequest, endsClient, HttpError } from '../http-error.ts'
+import type { Pieces } from '../json/encode-rows.ts'
 import type { ParsedSql } from '../sql/parse-sql.ts'
-import type { RequestScope } from '../sql/request-scope.ts'
+import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import type { SqlError } from '../sql/sql-session.ts'
 import {
   type Outcome,
@@ -22,61 +23,104 @@ type Planned =
   | { readonly type: 'store_sql' | 'close_sql' | 'close' | 'get_autocommit' }
   | { readonly type: 'error'; readonly error: SqlError }
 
+/** What a request has answered. A text has the fields of the response after its type. */
+type Answer =
+  | { readonly type: Planned['type']; readonly fields: string | SqlResult | readonly Outcome[] }
+  | { readonly error: SqlError }
+
 /** The requests of one body. They run in order, and one that fails does not stop the others. */
 export class Pipeline {
   readonly closesStream: boolean
   /** All statements, in order. */
-  readonly steps: readonly Step[]
+  readonly steps: Step[] = []
   readonly #stream: Stream
-  readonly #requests: readonly Planned[]
+  readonly #requests: Planned[] = []
+  readonly #answers: Answer[] = [];
 
-  /** Stores and looks up all texts first, so that a statement can be judged by those after it. @throws HttpError 400, 413, 429 */
-  constructor(requests: readonly StreamRequest[], stream: Stream, scope: RequestScope) {
+  /**
+   * Stores and looks up all texts first, so that a statement can be judged by those after it.
+   *
+   * @throws HttpError 400; as `Exchange.hold`
+   */
+  static *plan(
+    requests: readonly StreamRequest[],
+    stream: Stream,
+    scope: RequestScope,
+  ): Steps<Pipeline> {
     const close = requests.findIndex(({ type }) => type === 'close')
     if (close >= 0 && close < requests.length - 1)
       throw badRequest('close has to be the last request')
-    this.closesStream = close >= 0
     scope.countStatements(requests.length)
-    this.#stream = stream
-    this.#requests = requests.map((request) => {
+    const pipeline = new Pipeline(stream, close >= 0)
+    for (const request of requests) {
+      let planned: Planned
       try {
-        return this.#plan(request, scope)
+        planned = yield* pipeline.#plan(request, scope)
       } catch (error) {
-        return { type: 'error', error: toSqlError(error) }
+        // Nothing has run yet, so a refusal of the budget is that of the whole body.
+        if (!(error instanceof HttpError) || error.status !== 400) throw error
+        planned = { type: 'error', error: scope.keepError(error) }
       }
-    })
-    this.steps = this.#requests.flatMap((request) => ('steps' in request ? request.steps : []))
-    if (this.closesStream) refuseUnusedOff(this.steps)
+      pipeline.#requests.push(planned)
+      if ('steps' in planned) for (const step of planned.steps) pipeline.steps.push(step)
+      yield
+    }
+    if (pipeline.closesStream) yield* refuseUnusedOff(pipeline.steps, scope)
+    return pipeline
   }
 
-  /** Returns the results as a JSON array. @throws QuorumliteError if the token has ended */
-  async run(scope: RequestScope): Promise<string> {
-    const results: string[] = []
+  private constructor(stream: Stream, closesStream: boolean) {
+    this.#stream = stream
+    this.closesStream = closesStream
+  }
+
+  /** @throws QuorumliteError if the token has ended, or the client has gone */
+  async run(scope: RequestScope): Promise<void> {
+    const { exchange, signal } = scope
     for (const request of this.#requests) {
+      if (exchange.isDue) await exchange.turn()
+      if (signal.aborted) throw gone()
       try {
-        const result = await this.#run(request, scope)
-        results.push(`{"type":"ok","response":{"type":"${request.type}"${result}}}`)
+        this.#answers.push({ type: request.type, fields: await this.#run(request, scope) })
       } catch (error) {
         if (endsClient(error) && !scope.hasWritten) throw error
-        results.push(`{"type":"error","error":${encodeError(toSqlError(error))}}`)
+        this.#answers.push({ error: scope.keepError(toSqlError(error)) })
       }
     }
-    return `[${results.join()}]`
   }
 
-  #plan(request: StreamRequest, scope: RequestScope): Planned {
+  /** The response, after `run`. `head` has its other fields. */
+  *encode(head: string): Pieces {
+    yield `{${head},"results":[`
+    for (const [i, answer] of this.#answers.entries()) {
+      const comma = i > 0 ? ',' : ''
+      if ('error' in answer) {
+        yield `${comma}{"type":"error","error":${encodeError(answer.error)}}`
+        continue
+      }
+      const { type, fields } = answer
+      const isText = typeof fields === 'string'
+      yield `${comma}{"type":"ok","response":{"type":"${type}"${isText ? `${fields}}}` : ',"result":'}`
+      if (isText) continue
+      yield* 'rows' in fields ? encodeResult(fields) : encodeOutcomes(fields)
+      yield '}}'
+    }
+    yield ']}'
+  }
+
+  *#plan(request: StreamRequest, scope: RequestScope): Steps<Planned> {
     const stream = this.#stream
     switch (request.type) {
       case 'execute':
-        return { type: 'execute', steps: [stream.toStep(request.stmt)] }
+        return { type: 'execute', steps: [yield* stream.toStep(request.stmt, scope)] }
       case 'batch':
-        return { type: 'batch', steps: stream.toSteps(request.batch, scope) }
+        return { type: 'batch', steps: yield* stream.toSteps(request.batch, scope) }
       case 'sequence':
-        return { type: 'sequence', steps: stream.toScript(request, scope) }
+        return { type: 'sequence', steps: yield* stream.toScript(request, scope) }
       case 'describe':
-        return { type: 'describe', parsed: stream.resolve(request) }
+        return { type: 'describe', parsed: yield* stream.resolve(request) }
       case 'store_sql':
-        stream.store(request.sql_id, request.sql)
+        yield* stream.store(request.sql_id, request.sql)
         return { type: 'store_sql' }
       case 'close_sql':
         stream.forget(request.sql_id)
@@ -86,8 +130,7 @@ export class Pipeline {
     }
   }
 
-  /** Returns the fields of the response after its type. */
-  async #run(request: Planned, scope: RequestScope): Promise<string> {
+  async #run(request: Planned, scope: RequestScope): Promise<string | SqlResult | Outcome[]> {
     const { session } = this.#stream
     if (request.type === 'error') throw request.error
     if (request.type === 'get_autocommit') return `,"is_autocommit":${session.isAutocommit}`
@@ -97,16 +140,20 @@ export class Pipeline {
     const runner = new StepRunner(request.steps, session, scope)
     await runner.run()
     const { outcomes } = runner
-    if (request.type === 'batch') return `,"result":${encodeOutcomes(outcomes)}`
+    if (request.type === 'batch') return outcomes
     for (const outcome of outcomes) if (outcome?.error) throw outcome.error
-    return request.type === 'execute' ? `,"result":${encodeResult(outcomes[0]!.result!)}` : ''
+    return request.type === 'execute' ? outcomes[0]!.result! : ''
   }
 
   async #describe(parsed: ParsedSql, scope: RequestScope): Promise<string> {
     const refusal = refusalOf(parsed)
     if (refusal) throw refusal
     scope.bytesLeft()
-    const { columns, parameters, readOnly } = await this.#stream.session.describe(parsed, scope)
+    // The driver has a copy of the text while it waits.
+    scope.exchange.hold(parsed.sql.length)
+    const { columns, parameters, readOnly } = await this.#stream.session
+      .describe(parsed, scope)
+      .finally(() => scope.exchange.release(parsed.sql.length))
     const names = columns.map(({ name }) => name)
     const columnTypes = columns.map(({ type }) => type)
     scope.keep({ columns: names, columnTypes, rows: [parameters] })
@@ -117,10 +164,15 @@ export class Pipeline {
   }
 }
 
-function encodeOutcomes(outcomes: readonly Outcome[]): string {
-  const results = outcomes.map((outcome) =>
-    outcome?.result ? encodeResult(outcome.result) : 'null',
-  )
-  const errors = outcomes.map((outcome) => (outcome?.error ? encodeError(outcome.error) : 'null'))
-  return `{"step_results":[${results.join()}],"step_errors":[${errors.join()}]}`
+function* encodeOutcomes(outcomes: readonly Outcome[]): Pieces {
+  yield '{"step_results":['
+  for (const [i, outcome] of outcomes.entries()) {
+    if (i > 0) yield ','
+    if (outcome?.result) yield* encodeResult(outcome.result)
+    else yield 'null'
+  }
+  yield '],"step_errors":['
+  for (const [i, outcome] of outcomes.entries())
+    yield (i > 0 ? ',' : '') + (outcome?.error ? encodeError(outcome.error) : 'null')
+  yield ']}'
 }

@@ -1,11 +1,11 @@
 import { Hono } from 'hono'
 import {
-  databaseOf,
+  authorizedDatabase,
   type GatewayContext,
   type GatewayEnv,
   type RequestContext,
 } from '../context.ts'
-import { respondChunks, respondJson } from '../respond.ts'
+import { respondChunks, respondPieces } from '../respond.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import type { Step } from '../sql/step-runner.ts'
 import { Batons, type Owner } from './batons.ts'
@@ -43,48 +43,48 @@ class HranaEndpoints {
 
   constructor(context: GatewayContext) {
     this.#context = context
-    this.#batons = new Batons(context.limits, context.closing)
+    this.#batons = new Batons(context.limits, context.budget, context.closing)
   }
 
   async pipeline(c: RequestContext): Promise<Response> {
+    const database = await authorizedDatabase(c, this.#context, 'read')
     const { baton, requests } = await c.get('body').json(PIPELINE_BODY)
-    return this.#withStream(c, baton, async (turn) => {
-      const pipeline = new Pipeline(requests, turn.stream, turn.scope)
+    return this.#withStream(c, database, baton, async (turn) => {
+      const pipeline = await c.env.exchange.run(Pipeline.plan(requests, turn.stream, turn.scope))
       if (!pipeline.closesStream) turn.prepare(pipeline.steps)
-      const results = await pipeline.run(turn.scope)
+      await pipeline.run(turn.scope)
       const next = pipeline.closesStream ? '"baton":null,"base_url":null' : turn.keepStream()
-      return respondJson(c, `{${next},"results":${results}}`, turn.scope.hasWritten)
+      return respondPieces(c, pipeline.encode(next))
     })
   }
 
   async cursor(c: RequestContext): Promise<Response> {
+    const database = await authorizedDatabase(c, this.#context, 'read')
     const { baton, batch } = await c.get('body').json(CURSOR_BODY)
-    return this.#withStream(c, baton, async (turn) => {
-      const steps = turn.stream.toSteps(batch, turn.scope)
+    return this.#withStream(c, database, baton, async (turn) => {
+      const steps = await c.env.exchange.run(turn.stream.toSteps(batch, turn.scope))
       turn.prepare(steps)
       const cursor = new Cursor(steps, turn.stream.session, turn.scope)
       await cursor.start()
-      return respondChunks(c, `{${turn.keepStream()}}\n`, cursor.lines(), turn.scope.hasWritten)
+      return respondChunks(c, `{${turn.keepStream()}}\n`, cursor.lines())
     })
   }
 
   /** Closes the stream, unless its client gets the next baton. */
   async #withStream(
     c: RequestContext,
+    database: string,
     baton: string | null | undefined,
     work: (turn: Turn) => Promise<Response>,
   ): Promise<Response> {
-    const { limits } = this.#context
-    const owner: Owner = { caller: c.get('caller'), database: databaseOf(c, this.#context) }
-    const stream = this.#batons.take(baton, owner)
-    const scope = new RequestScope(c, limits)
-    stream.startRequest(limits.bodyBytesMax)
+    const { exchange } = c.env
+    const owner: Owner = { caller: c.get('caller'), database }
+    const stream = this.#batons.take(baton, owner, exchange)
+    const scope = new RequestScope(exchange, this.#context.limits)
     let next: string | undefined
     const prepare = (steps: readonly Step[]): void => {
-      const begins = steps.some(
-        ({ parsed }) => parsed.kind === 'begin' || parsed.kind === 'savepoint',
-      )
-      if (begins || stream.hasStoredSql) this.#batons.reserve(stream, owner)
+      const bytes = stream.prepare(steps)
+      if (bytes > 0) this.#batons.reserve(stream, bytes, owner, exchange)
     }
     const keepStream = (): string => {
       const kept = this.#batons.keep(stream, owner)

@@ -1,13 +1,17 @@
+import { PARAMETERS_MAX } from '@quorumlite/wire'
+import type { Steps } from '../exchange.ts'
 import { HttpError } from '../http-error.ts'
-import { type ParsedSql, parseSql } from '../sql/parse-sql.ts'
+import { keyBytes } from '../json/parse-json.ts'
+import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
+import type { ParsedSql } from '../sql/parse-sql.ts'
 import type { RequestScope } from '../sql/request-scope.ts'
 import type { SqlSession } from '../sql/sql-session.ts'
 import { type Condition, type Step, toScriptSteps } from '../sql/step-runner.ts'
 import type { Batch, SqlReference, Stmt } from './messages.ts'
 
-/** `@libsql/client` stores up to 30 texts of less than 5000 characters. */
-const STORED_TEXTS_MAX = 128
-const STORED_CHARS_MAX = 256 * 1024
+/** A session with its timers, or with a transaction of the driver. */
+const STREAM_BYTES = 16 * 1024
+const TEXT_BYTES = 128
 
 /** A session with the SQL texts that its client has stored. All methods throw HttpError. */
 export class Stream {
@@ -15,9 +19,8 @@ export class Stream {
   readonly #stored = new Map<number, ParsedSql>()
   /** Set if it replaces a stream that is lost, with its stored texts. */
   readonly #loss: HttpError | undefined
-  #storedChars = 0
-  /** Of stored texts, in this request: a small body can refer to a large text very often. */
-  #charsLeft = 0
+  #storedBytes = 0
+  #savepointBytes = 0
 
   constructor(session: SqlSession, loss?: HttpError) {
     this.session = session
@@ -29,68 +32,84 @@ export class Stream {
     return this.#stored.size > 0
   }
 
-  startRequest(bodyBytesMax: number): void {
-    this.#charsLeft = 4 * bodyBytesMax
+  /** Returns the most memory that the stream can keep after these steps. */
+  prepare(steps: readonly Step[]): number {
+    if (this.session.isAutocommit) this.#savepointBytes = 0
+    let begins = false
+    for (const { parsed } of steps) {
+      if (parsed.kind === 'savepoint') this.#savepointBytes += 2 * parsed.name.length + 32
+      begins ||= parsed.kind === 'begin' || parsed.kind === 'savepoint'
+    }
+    const mayWait = begins || this.hasStoredSql || (!this.session.isAutocommit && !this.#loss)
+    return mayWait ? STREAM_BYTES + this.#storedBytes + this.#savepointBytes : 0
   }
 
-  store(id: number, sql: string): void {
+  *store(id: number, sql: string): Steps<void> {
     if (this.#stored.has(id)) throw invalid('SQL_STORE_EXISTS', `SQL text ${id} is stored already`)
-    if (
-      this.#stored.size >= STORED_TEXTS_MAX ||
-      this.#storedChars + sql.length > STORED_CHARS_MAX
-    ) {
-      const message = `a stream stores at most ${STORED_TEXTS_MAX} SQL texts, with ${STORED_CHARS_MAX} characters in all`
-      throw invalid('SQL_STORE_TOO_MANY', message)
-    }
-    this.#stored.set(id, parseSql(sql))
-    this.#storedChars += sql.length
+    // Its statement may be a short slice of the text, which keeps all of it in memory.
+    const parsed = yield* parseSqlInSteps(sql)
+    const own = parsed.sql === sql ? parsed : (structuredClone(parsed) as ParsedSql)
+    this.#stored.set(id, own)
+    this.#storedBytes += bytesOf(own)
   }
 
   forget(id: number): void {
-    this.#storedChars -= this.#stored.get(id)?.sql.length ?? 0
+    const parsed = this.#stored.get(id)
+    if (parsed) this.#storedBytes -= bytesOf(parsed)
     this.#stored.delete(id)
   }
 
-  toStep(stmt: Stmt, condition?: Condition | null): Step {
-    const parsed = this.resolve(stmt)
+  *toStep(stmt: Stmt, scope: RequestScope, condition?: Condition | null): Steps<Step> {
+    const parsed = yield* this.resolve(stmt)
     const { args, named_args: named } = stmt
+    if (named && named.length > PARAMETERS_MAX)
+      throw invalid('ARGS_INVALID', `a statement has at most ${PARAMETERS_MAX} arguments`)
+    if (named?.length) scope.exchange.hold(named.reduce((sum, { name }) => sum + keyBytes(name), 0))
     const params = named?.length
       ? Object.fromEntries(named.map(({ name, value }) => [name, value]))
       : (args ?? undefined)
-    const refusal =
+    const problem =
       args?.length && named?.length
         ? invalid('ARGS_BOTH_POSITIONAL_AND_NAMED', 'give the arguments by position or by name')
         : refusalOf(parsed)
+    const refusal = problem && scope.keepError(problem)
     return { parsed, params, condition, wantsRows: stmt.want_rows ?? true, refusal }
   }
 
-  toSteps({ steps }: Batch, scope: RequestScope): Step[] {
+  *toSteps({ steps }: Batch, scope: RequestScope): Steps<Step[]> {
     scope.countStatements(steps.length)
-    return steps.map(({ stmt, condition }, index) => {
+    const planned: Step[] = []
+    for (const [index, { stmt, condition }] of steps.entries()) {
       if (condition && !refersBefore(condition, index))
         throw invalid('BATCH_COND_BAD_STEP', `the condition of step ${index} names no earlier step`)
-      return this.toStep(stmt, condition)
-    })
+      planned.push(yield* this.toStep(stmt, scope, condition))
+      yield
+    }
+    return planned
   }
 
-  toScript(reference: SqlReference, scope: RequestScope): Step[] {
+  *toScript(reference: SqlReference, scope: RequestScope): Steps<Step[]> {
     const { sql, sql_id: id } = reference
-    return toScriptSteps(
-      typeof sql === 'string' && typeof id !== 'number' ? sql : this.resolve(reference).sql,
-      scope,
-    )
+    const isGiven = typeof sql === 'string' && typeof id !== 'number'
+    if (isGiven) return yield* toScriptSteps(sql, scope)
+    const stored = yield* this.resolve(reference)
+    // Each use makes its own copies of the statements.
+    scope.exchange.hold(stored.sql.length)
+    return yield* toScriptSteps(stored.sql, scope)
   }
 
-  resolve({ sql, sql_id: id }: SqlReference): ParsedSql {
+  *resolve({ sql, sql_id: id }: SqlReference): Steps<ParsedSql> {
     if ((typeof sql === 'string') === (typeof id === 'number'))
       throw invalid('MALFORMED', 'give either sql or sql_id')
-    if (typeof sql === 'string') return parseSql(sql)
+    if (typeof sql === 'string') return yield* parseSqlInSteps(sql)
     const parsed = this.#stored.get(id!)
     if (!parsed) throw this.#loss ?? invalid('SQL_NOT_FOUND', `SQL text ${id} is not stored`)
-    this.#charsLeft -= parsed.sql.length
-    if (this.#charsLeft >= 0) return parsed
-    throw invalid('FRAME_TOO_LARGE', 'the request uses too much stored SQL (limit bodyBytesMax)')
+    return parsed
   }
+}
+
+function bytesOf({ sql }: ParsedSql): number {
+  return TEXT_BYTES + 2 * sql.length
 }
 
 /** For a text that is not one statement. */

@@ -4,7 +4,6 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { formatAddress } from '@quorumlite/transport'
 import type { RequestContext } from '../context.ts'
-import { signalOf } from '../sql/request-scope.ts'
 
 /** The release of rqlite whose API this is. Some clients compare it. */
 const API_VERSION = 'v8.0.0'
@@ -26,7 +25,7 @@ export async function answerStatus(c: RequestContext): Promise<Response> {
 
 export async function answerNodes(c: RequestContext): Promise<Response> {
   const leaderId = await leaderOf(c)
-  const status = await clusterOf(c.var.client).status({ signal: signalOf(c) })
+  const status = await clusterOf(c.var.client).status({ signal: c.env.exchange.signal })
   const { ver, nonvoters } = c.req.query()
   const nodes = status.nodes
     .filter(({ role }) => role === 'voter' || nonvoters !== undefined)
@@ -51,5 +50,5 @@ export async function answerReady(c: RequestContext): Promise<Response> {
 }
 
 function leaderOf(c: RequestContext): Promise<number> {
-  return c.var.client.waitForLeader({ timeoutMs: TIMEOUT_MS, signal: signalOf(c) })
+  return c.var.client.waitForLeader({ timeoutMs: TIMEOUT_MS, signal: c.env.exchange.signal })
 }

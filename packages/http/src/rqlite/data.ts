@@ -3,11 +3,13 @@
 import type { AttachOptions, ReadOptions } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { checkAttachments, QuorumliteError } from '@quorumlite/wire'
-import { endsClient } from '../authenticate.ts'
-import { databaseOf, type GatewayContext, type RequestContext } from '../context.ts'
-import { badRequest, describeError, mayBeCommitted } from '../http-error.ts'
-import { respondJson } from '../respond.ts'
+import { authorizedDatabase, type GatewayContext, type RequestContext } from '../context.ts'
+import type { Steps } from '../exchange.ts'
+import { badRequest, describeError, endsClient, mayBeCommitted } from '../http-error.ts'
+import type { Pieces } from '../json/encode-rows.ts'
+import { joined, respondPieces } from '../respond.ts'
 import { codeOf } from '../sql/error-text.ts'
+import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import { type ParsedSql, parseSql } from '../sql/parse-sql.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { type SqlError, SqlSession, type Statement } from '../sql/sql-session.ts'
@@ -18,7 +20,7 @@ import {
   StepRunner,
   toSqlError,
 } from '../sql/step-runner.ts'
-import { encodeResult, errorText } from './encode.ts'
+import { encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
 
 export type Endpoint = 'execute' | 'query' | 'request'
@@ -33,8 +35,6 @@ const BEGIN = parseSql('BEGIN')
 const COMMIT = parseSql('COMMIT')
 /** Nothing is weaker than `linearizable` here, except `none`. */
 const LEVELS = ['none', 'weak', 'strong', 'linearizable', 'auto']
-/** Indentation can multiply a text by 15. */
-const PRETTY_CHARS_MAX = 1 << 20
 const UNITS_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
@@ -52,40 +52,66 @@ export async function answerStatements(
   const startMs = systemClock.nowMs()
   const flags = c.req.query()
   const reads = { ...toReadOptions(flags), ...toAttachOptions(c.req.queries('attach'), endpoint) }
-  const scope = new RequestScope(c, context.limits, reads)
-  const statements = (await readStatements(c, scope)).filter(
-    ({ parsed }) => parsed.kind !== 'empty',
-  )
-  // The driver splits a script, too.
-  for (const { parsed } of statements) if (parsed.kind === 'script') scope.parseScript(parsed.sql)
-  const steps = statements.map(({ parsed, params }): Step => {
-    const refusal = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
-    // As in rqlite, the rows of RETURNING are sent, and those of a query are not.
-    return { parsed, params, wantsRows: endpoint !== 'execute' || parsed.kind !== 'read', refusal }
-  })
-  const session = new SqlSession(c.var.client, databaseOf(c, context))
+  const database = await authorizedDatabase(c, context, endpoint === 'execute' ? 'write' : 'read')
+  const scope = new RequestScope(c.env.exchange, context.limits, reads)
+  const steps = await scope.exchange.run(toSteps(await readStatements(c, scope), endpoint, scope))
+  const session = new SqlSession(c.var.client, database)
   const { outcomes, error } = await ('transaction' in flags
     ? runTransaction(steps, session, scope, endpoint === 'query')
     : runSteps(steps, session, scope))
   throwIfNothingRan(outcomes[0]?.error ?? error, scope)
   const format = { associative: 'associative' in flags, blobArray: 'blob_array' in flags }
-  const keys = { chars: 0 }
-  const results = outcomes.flatMap((outcome, i) => {
-    if (!outcome) return []
-    if (outcome.error) return JSON.stringify({ error: errorText(outcome.error) })
-    return steps[i]!.wantsRows ? encodeResult(outcome.result, format, keys) : '{}'
-  })
   const fields = [
-    `"results":[${results.join()}]`,
-    error ? `"error":${JSON.stringify(errorText(error))},"code":"${codeOf(error)}"` : '',
-    'timings' in flags ? `"time":${(systemClock.nowMs() - startMs) / 1000}` : '',
-    'queue' in flags ? `"sequence_number":${c.var.client.position?.index ?? 0}` : '',
+    error ? `,"error":${JSON.stringify(errorText(error))},"code":"${codeOf(error)}"` : '',
+    'timings' in flags ? `,"time":${(systemClock.nowMs() - startMs) / 1000}` : '',
+    'queue' in flags ? `,"sequence_number":${c.var.client.position?.index ?? 0}` : '',
   ]
-  const json = `{${fields.filter(Boolean).join()}}`
-  const text = 'pretty' in flags && json.length <= PRETTY_CHARS_MAX ? indent(json) : json
+  const json = encodeResponse(steps, outcomes, format, fields.join(''))
   // A result with an error means to clients that its statement had no effect.
-  if (mayBeCommitted(error)) return c.body(text, 409, { 'content-type': 'application/json' })
-  return respondJson(c, text, scope.hasWritten)
+  return respondPieces(
+    c,
+    'pretty' in flags ? indent(json) : json,
+    mayBeCommitted(error) ? 409 : 200,
+  )
+}
+
+function* toSteps(
+  statements: readonly Statement[],
+  endpoint: Endpoint,
+  scope: RequestScope,
+): Steps<Step[]> {
+  const steps: Step[] = []
+  for (const { parsed, params } of statements) {
+    if (parsed.kind === 'empty') continue
+    // The driver splits a script, too.
+    if (parsed.kind === 'script') yield* scope.parseScript(parsed.sql)
+    const problem = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
+    // As in rqlite, the rows of RETURNING are sent, and those of a query are not.
+    const wantsRows = endpoint !== 'execute' || parsed.kind !== 'read'
+    steps.push({ parsed, params, wantsRows, refusal: problem && scope.keepError(problem) })
+    yield
+  }
+  return steps
+}
+
+/** `fields` follow the results. */
+function* encodeResponse(
+  steps: readonly Step[],
+  outcomes: readonly Outcome[],
+  format: ResultFormat,
+  fields: string,
+): Pieces {
+  yield '{"results":['
+  let isFirst = true
+  for (const [i, outcome] of outcomes.entries()) {
+    if (!outcome) continue
+    if (!isFirst) yield ','
+    isFirst = false
+    if (outcome.error) yield JSON.stringify({ error: errorText(outcome.error) })
+    else if (steps[i]!.wantsRows) yield* encodeResult(outcome.result, format)
+    else yield '{}'
+  }
+  yield `]${fields}}`
 }
 
 /** Runs steps to the end of their session. A transaction that they leave open is rolled back. */
@@ -94,7 +120,7 @@ export async function runSteps(
   session: SqlSession,
   scope: RequestScope,
 ): Promise<RunOutcome> {
-  refuseUnusedOff(steps)
+  await scope.exchange.run(refuseUnusedOff(steps, scope))
   const runner = new StepRunner(steps, session, scope)
   const { outcomes } = runner
   try {
@@ -127,11 +153,7 @@ async function runTransaction(
 ): Promise<RunOutcome> {
   const control = (parsed: ParsedSql): Step => ({ parsed, wantsRows: false })
   const begin = control(isQuery ? { sql: BEGIN.sql, kind: 'begin', mode: 'readOnly' } : BEGIN)
-  const rest = [...statements.map(refusingControl), control(COMMIT)]
-  const steps = [
-    begin,
-    ...rest.map((step, i) => ({ ...step, condition: { type: 'ok', step: i } as const })),
-  ]
+  const steps = await scope.exchange.run(chain(begin, statements, control(COMMIT)))
   const { outcomes: all, error } = await runSteps(steps, session, scope)
   const outcomes = all.slice(1, statements.length + 1)
   if (error) return { outcomes: [], error }
@@ -140,11 +162,25 @@ async function runTransaction(
   return ofCommit ? failLast(outcomes, ofCommit) : { outcomes, error: undefined }
 }
 
-/** Statements after a COMMIT or ROLLBACK would run outside the transaction. */
-function refusingControl(step: Step): Step {
-  if (step.parsed.kind !== 'commit' && step.parsed.kind !== 'rollback') return step
+/** Each step runs if the one before it has succeeded. */
+function* chain(begin: Step, statements: readonly Step[], commit: Step): Steps<Step[]> {
+  const steps = [begin]
+  let ending: QuorumliteError | undefined
+  for (const step of [...statements, commit]) {
+    const { parsed, params, wantsRows } = step
+    // Statements after a COMMIT or ROLLBACK would run outside the transaction.
+    const ends = step !== commit && (parsed.kind === 'commit' || parsed.kind === 'rollback')
+    const refusal = ends ? (ending ??= endsTransaction()) : step.refusal
+    const condition = { type: 'ok', step: steps.length - 1 } as const
+    steps.push({ parsed, params, wantsRows, refusal, condition })
+    yield
+  }
+  return steps
+}
+
+function endsTransaction(): QuorumliteError {
   const message = 'a request with ?transaction cannot end its transaction itself'
-  return { ...step, refusal: new QuorumliteError('STATEMENT_REFUSED', message, { hint: '' }) }
+  return new QuorumliteError('STATEMENT_REFUSED', message, { hint: '' })
 }
 
 /** Some clients read only the errors of results, and others only that of the request. */
@@ -156,11 +192,12 @@ async function readStatements(c: RequestContext, scope: RequestScope): Promise<S
   if (c.req.method !== 'POST') {
     const sql = c.req.query('q')
     if (!sql) throw badRequest('the parameter q is missing', 'Send /db/query?q=SELECT+1.')
-    return [{ parsed: parseSql(sql) }]
+    return [{ parsed: await scope.exchange.run(parseSqlInSteps(sql)) }]
   }
   const text = await c.var.body.text()
   const isPlain = c.req.header('content-type')?.startsWith('text/plain') && !/^\s*\[/.test(text)
-  return isPlain ? [{ parsed: parseSql(text) }] : parseStatements(text, scope)
+  if (isPlain) return [{ parsed: await scope.exchange.run(parseSqlInSteps(text)) }]
+  return scope.exchange.run(parseStatements(text, scope))
 }
 
 function refusalOfQuery({ kind }: ParsedSql): QuorumliteError | undefined {
@@ -210,16 +247,18 @@ function toMs(duration: string): number {
 }
 
 /** Works on the text, because parsing would round large integers. */
-function indent(json: string): string {
+function* indent(json: Pieces): Pieces {
   let depth = 0
   let isInString = false
   const newLine = (): string => `\n${'    '.repeat(depth)}`
-  const indented = json.replaceAll(/\\.|"|\[\]|\{\}|[[\]{},:]/g, (token) => {
+  const replace = (token: string): string => {
     if (token === '"') isInString = !isInString
     if (isInString || token === '"' || token.length === 2) return token
     if (token === ':') return ': '
     depth += '[{'.includes(token) ? 1 : ']}'.includes(token) ? -1 : 0
     return ']}'.includes(token) ? newLine() + token : token + newLine()
-  })
-  return `${indented}\n`
+  }
+  // No piece ends within an escape.
+  for (const text of joined(json)) yield text.replaceAll(/\\.|"|\[\]|\{\}|[[\]{},:]/g, replace)
+  yield '\n'
 }

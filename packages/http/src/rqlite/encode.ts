@@ -1,6 +1,7 @@
 // The results of rqlite, as JSON text: integers have all their digits, and empty fields are left out.
 
 import type { SqlValue } from '@quorumlite/wire'
+import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
@@ -18,15 +19,20 @@ const TIME_TYPES: ReadonlySet<string> = new Set(['date', 'datetime', 'timestamp'
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/
 /** As in go-sqlite3, a larger number is in milliseconds. */
 const SECONDS_MAX = 1e12
-/** The names that all rows of a response repeat. The limit of its size does not count them. */
-const KEYS_CHARS_MAX = 32 << 20
+const BASE64 = {
+  open: '"',
+  close: '"',
+  separator: '',
+  encode: (bytes: Buffer) => bytes.toString('base64'),
+}
+const BYTE_ARRAY = {
+  open: '[',
+  close: ']',
+  separator: ',',
+  encode: (bytes: Buffer) => bytes.join(),
+}
 
-/** @param repeated counts the column names in the rows of the response so far */
-export function encodeResult(
-  result: SqlResult,
-  format: ResultFormat,
-  repeated: { chars: number },
-): string {
+export function* encodeResult(result: SqlResult, format: ResultFormat): Pieces {
   const { columns, columnTypes, rows, changes, lastInsertRowid } = result
   if (columns.length === 0) {
     const fields = [
@@ -34,24 +40,30 @@ export function encodeResult(
       changes ? `"rows_affected":${changes}` : '',
       format.associative ? '"rows":null' : '',
     ]
-    return `{${fields.filter(Boolean).join()}}`
+    return yield `{${fields.filter(Boolean).join()}}`
   }
   const types = columns.map((_, i) => columnTypes?.[i]?.toLowerCase() ?? typeOf(rows[0]?.[i]))
-  const valuesOf = (row: readonly SqlValue[]): string[] =>
-    row.map((value, i) => encodeValue(value, types[i]!, format))
-  if (!format.associative) {
-    const values = rows.map((row) => `[${valuesOf(row).join()}]`).join()
-    return `{"columns":${JSON.stringify(columns)},"types":${JSON.stringify(types)}${values && `,"values":[${values}]`}}`
+  const syntax: RowSyntax = {
+    open: '[',
+    close: ']',
+    separator: ',',
+    encodeValue: (value, column) => encodeValue(value, types[column]!, format),
+    text: { open: '', close: '' },
+    blob: format.blobArray ? BYTE_ARRAY : BASE64,
   }
-  const keys = columns.map((name) => `${JSON.stringify(name)}:`)
-  const chars = repeated.chars + keys.join('').length * rows.length
-  if (chars > KEYS_CHARS_MAX)
-    return '{"error":"the statement has run, but its rows are too large with their column names: leave out ?associative"}'
-  repeated.chars = chars
-  const toObject = (values: readonly string[]): string =>
-    `{${values.map((value, i) => keys[i] + value).join()}}`
-  const objects = rows.map((row) => toObject(valuesOf(row)))
-  return `{"types":${toObject(types.map((type) => JSON.stringify(type)))},"rows":[${objects.join()}]}`
+  if (format.associative) {
+    const keys = columns.map((name) => `${JSON.stringify(name)}:`)
+    const head = `{"types":{${types.map((type, i) => keys[i] + JSON.stringify(type)).join()}},"rows":[`
+    if (rows.length === 0) return yield `${head}]}`
+    yield head
+    yield* encodeRows(rows, { ...syntax, open: '{', close: '}', keys })
+  } else {
+    const head = `{"columns":${JSON.stringify(columns)},"types":${JSON.stringify(types)}`
+    if (rows.length === 0) return yield `${head}}`
+    yield `${head},"values":[`
+    yield* encodeRows(rows, syntax)
+  }
+  yield ']}'
 }
 
 /** rqlite has no field for a code, so the text begins with it, unless it is from SQLite. */

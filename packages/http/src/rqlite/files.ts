@@ -1,9 +1,14 @@
 // `/db/backup` and `/db/load`. Files are streamed, and may have any size.
 
-import { databaseOf, type GatewayContext, type RequestContext } from '../context.ts'
+import {
+  authorizedDatabase,
+  databaseOf,
+  type GatewayContext,
+  type RequestContext,
+} from '../context.ts'
 import { badRequest, mayBeCommitted } from '../http-error.ts'
 import { respondJson, toBodyStream } from '../respond.ts'
-import { RequestScope, signalOf } from '../sql/request-scope.ts'
+import { RequestScope } from '../sql/request-scope.ts'
 import { SqlSession } from '../sql/sql-session.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
 import { runSteps, throwIfNothingRan } from './data.ts'
@@ -19,20 +24,20 @@ export async function answerBackup(c: RequestContext, context: GatewayContext): 
     const hint = 'Leave out fmt, compress and tables. `sqlite3 FILE .dump` makes SQL of the file.'
     throw badRequest('a backup is always a whole SQLite file', hint)
   }
-  const file = c.var.client.database(databaseOf(c, context)).export({ signal: signalOf(c) })
+  const { exchange } = c.env
+  const file = c.var.client.database(databaseOf(c, context)).export({ signal: exchange.signal })
+  exchange.onEnd(() => void file.close())
   const { bytesTotal } = await file.head()
   // With the length, a client notices a file that ends early.
   const headers = { 'content-type': 'application/octet-stream', 'content-length': `${bytesTotal}` }
-  if (c.req.method !== 'HEAD')
-    return c.body(toBodyStream(file[Symbol.asyncIterator]()), 200, headers)
-  await file.close()
-  return c.body(null, 200, headers)
+  return c.body(toBodyStream(c, file[Symbol.asyncIterator]()), 200, headers)
 }
 
 /** An SQLite file replaces the database. Anything else is a script, which runs in it. */
 export async function answerLoad(c: RequestContext, context: GatewayContext): Promise<Response> {
   const { body, client } = c.var
-  const database = databaseOf(c, context)
+  const { exchange } = c.env
+  const database = await authorizedDatabase(c, context, 'write')
   const chunks = body.chunks()
   let head = Buffer.alloc(0)
   while (head.length < MODE_OFFSET + 2) {
@@ -46,15 +51,18 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
   }
   if (head.length >= MODE_OFFSET + 2 && head.toString('latin1', 0, MAGIC.length) === MAGIC) {
     head.fill(1, MODE_OFFSET, MODE_OFFSET + 2)
-    await client.importDatabase(database, whole(), { create: false, signal: signalOf(c) })
-    return respondJson(c, '{"results":[]}', true)
+    await client.importDatabase(database, body.toUpload(whole()), {
+      create: false,
+      signal: exchange.signal,
+    })
+    return respondJson(c, '{"results":[]}')
   }
-  const scope = new RequestScope(c, context.limits)
-  const steps = toScriptSteps(await body.textOf(whole()), scope)
+  const scope = new RequestScope(exchange, context.limits)
+  const steps = await exchange.run(toScriptSteps(await body.textOf(whole()), scope))
   if (steps.length === 0) throw badRequest('the body is neither an SQLite file nor SQL')
   const ran = await runSteps(steps, new SqlSession(client, database), scope)
   const error = ran.error ?? ran.outcomes.find((outcome) => outcome?.error)?.error
   throwIfNothingRan(error, scope)
   if (error && mayBeCommitted(error)) throw error
-  return c.json({ results: [error ? { error: errorText(error) } : {}] })
+  return respondJson(c, JSON.stringify({ results: [error ? { error: errorText(error) } : {}] }))
 }

@@ -1,87 +1,86 @@
 // The body of rqlite's data API: https://rqlite.io/docs/api/api/
 
-import { real, type SqlParameter, type SqlParameters } from '@quorumlite/wire'
-import { parseJson } from '../body-reader.ts'
-import { badRequest, HttpError } from '../http-error.ts'
-import { parseSql } from '../sql/parse-sql.ts'
+import { isNumberObject } from 'node:util/types'
+import {
+  DECODED_BYTES,
+  PARAMETERS_MAX,
+  real,
+  type Real,
+  type SqlParameter,
+  type SqlParameters,
+} from '@quorumlite/wire'
+import type { Exchange, Steps } from '../exchange.ts'
+import { badRequest } from '../http-error.ts'
+import { keyBytes, parseJson } from '../json/parse-json.ts'
+import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import type { RequestScope } from '../sql/request-scope.ts'
 import type { Statement } from '../sql/sql-session.ts'
 
 const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]].'
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
 const INTEGER = /^-?\d{1,19}$/
-/** Each takes 200 bytes of memory for as few as 4 of the body. */
-const MARKS_MAX = 1_000_000
 
-/** @throws HttpError 400, 413, 429 */
-export function parseStatements(text: string, scope: RequestScope): Statement[] {
-  let body = parseJson(text)
-  const marked = markNumbers(text)
-  if (marked !== text) body = JSON.parse(marked)
+/** @throws HttpError 400; as `Exchange.hold` */
+export function* parseStatements(text: string, scope: RequestScope): Steps<Statement[]> {
+  const body = yield* parseJson(text, scope.exchange, toNumber)
   if (!Array.isArray(body) || body.length === 0)
     throw badRequest('the body has no statements', SHAPE)
   scope.countStatements(body.length)
-  return body.map((item: unknown, index) => {
-    const [sql, ...values] = Array.isArray(item) ? (item as unknown[]) : [item]
+  for (const [index, item] of (body as unknown[]).entries()) {
+    const values: unknown[] = Array.isArray(item) ? item : [item]
+    const sql = values.shift()
     if (typeof sql !== 'string') throw badRequest(`statement ${index} has no SQL text`, SHAPE)
-    return { parsed: parseSql(sql), params: toParameters(values) }
-  })
+    const params = toParameters(values, scope.exchange)
+    // In the place of its item, whose memory it takes over.
+    body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies Statement
+    yield
+  }
+  return body as Statement[]
 }
 
-/**
- * `JSON.parse` rounds large integers, and reads `2.0` as `2`. This replaces such numbers in valid
- * JSON by `[null, "their text"]`.
- */
-function markNumbers(json: string): string {
-  const parts: string[] = []
-  let copied = 0
-  const token = /"|-?\d[\d.eE+-]*/g
-  for (let match; (match = token.exec(json));) {
-    const [text] = match
-    if (text === '"') token.lastIndex = endOfString(json, token.lastIndex)
-    else if (INTEGER.test(text) ? text.length > 15 : Number.isInteger(Number(text))) {
-      if (parts.length === 2 * MARKS_MAX) {
-        const message = `the request has more than ${MARKS_MAX} whole reals and long integers`
-        throw new HttpError(413, 'FRAME_TOO_LARGE', message, 'Send less at once.')
-      }
-      parts.push(json.slice(copied, match.index), `[null,"${text}"]`)
-      copied = token.lastIndex
+function toParameters(values: readonly unknown[], exchange: Exchange): SqlParameters {
+  checkCount(values.length)
+  const toCounted = (value: unknown): SqlParameter => {
+    const parameter = toValue(value)
+    if (parameter !== value) exchange.hold(DECODED_BYTES.blob)
+    return parameter
+  }
+  const named = values.filter(
+    (it) => typeof it === 'object' && it !== null && !Array.isArray(it) && !isNumberObject(it),
+  )
+  if (named.length === 0) return values.map(toCounted)
+  if (named.length < values.length) throw badRequest('give the parameters by position or by name')
+  const entries: [string, SqlParameter][] = []
+  for (const object of named) {
+    for (const [name, value] of Object.entries(object as object)) {
+      exchange.hold(keyBytes(name))
+      checkCount(entries.push([name, toCounted(value)]))
     }
   }
-  return copied === 0 ? json : parts.join('') + json.slice(copied)
+  return Object.fromEntries(entries)
 }
 
-function endOfString(json: string, start: number): number {
-  let at = start
-  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1
-  return at + 1
-}
-
-function toParameters(values: readonly unknown[]): SqlParameters {
-  const named = values.filter((it) => typeof it === 'object' && it !== null && !Array.isArray(it))
-  if (named.length === 0) return values.map(toValue)
-  if (named.length < values.length) throw badRequest('give the parameters by position or by name')
-  const entries = named.flatMap((object) => Object.entries(object as Record<string, unknown>))
-  return Object.fromEntries(entries.map(([name, value]) => [name, toValue(value)]))
+function checkCount(count: number): void {
+  if (count > PARAMETERS_MAX)
+    throw badRequest(`a statement has more than ${PARAMETERS_MAX} parameters`)
 }
 
 function toValue(value: unknown): SqlParameter {
   if (value === null || typeof value === 'number' || typeof value === 'boolean') return value
+  if (typeof value === 'bigint' || isNumberObject(value)) return value as bigint | Real
   if (typeof value === 'string') {
     const hex = HEX_BLOB.exec(value)?.[1]
     return hex !== undefined && hex.length % 2 === 0 ? Buffer.from(hex, 'hex') : value
   }
-  if (Array.isArray(value)) {
-    const [first, text] = value as unknown[]
-    if (first === null && typeof text === 'string' && !Number.isNaN(Number(text)))
-      return toNumber(text)
-    if (value.every((byte: unknown) => typeof byte === 'number' && byte === (byte & 0xff)))
-      return Uint8Array.from(value as number[])
-  }
+  const isByte = (byte: unknown): boolean => typeof byte === 'number' && byte === (byte & 0xff)
+  if (Array.isArray(value) && value.every(isByte)) return new Uint8Array(value as number[])
   throw badRequest('a parameter is not null, a boolean, a number, a text or an array of bytes')
 }
 
+/** `JSON.parse` would round large integers, and read `2.0` as `2`. */
 function toNumber(text: string): SqlParameter {
-  const fits = INTEGER.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text)
-  return fits ? BigInt(text) : real(Number(text))
+  const number = Number(text)
+  if (!INTEGER.test(text)) return Number.isInteger(number) ? real(number) : number
+  if (text.length <= 15) return number
+  return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? BigInt(text) : real(number)
 }

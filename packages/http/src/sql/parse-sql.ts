@@ -47,7 +47,7 @@ export function unquote(text: string): string {
 }
 
 /** A statement with a syntax error is a `write`, for which the node reports that error. */
-function parseStatement(sql: string, verb: string): ParsedSql {
+export function parseStatement(sql: string, verb: string): ParsedSql {
   if (READING_VERBS.has(verb)) return { sql, kind: 'read' }
   switch (verb) {
     case 'pragma':

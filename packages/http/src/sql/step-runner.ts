@@ -1,10 +1,12 @@
 // Both protocols send lists of statements, each of which may depend on the outcome of earlier ones.
 // These are Hrana's batches; a script and a request of rqlite are special cases.
 
-import { BATCH_STATEMENTS_MAX, QuorumliteError } from '@quorumlite/wire'
-import { endsClient } from '../authenticate.ts'
-import { HttpError, mayBeCommitted } from '../http-error.ts'
-import { parseScript, type ParsedSql } from './parse-sql.ts'
+import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
+import { gone, type Steps } from '../exchange.ts'
+import { endsClient, HttpError, mayBeCommitted } from '../http-error.ts'
+import { ResultRefusal } from '../token-client.ts'
+import { STEP_CHARS } from './parse-in-steps.ts'
+import type { ParsedSql } from './parse-sql.ts'
 import { NO_RESULT, type RequestScope, type SqlResult } from './request-scope.ts'
 import type { SqlError, SqlSession, Statement } from './sql-session.ts'
 
@@ -29,8 +31,8 @@ export type Outcome =
   | undefined
 
 /** The statements of a script. The first error ends it. */
-export function toScriptSteps(sql: string, scope: RequestScope): Step[] {
-  return scope.parseScript(sql).map((parsed, i) => ({
+export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> {
+  return (yield* scope.parseScript(sql)).map((parsed, i) => ({
     parsed,
     condition: i > 0 ? { type: 'ok', step: i - 1 } : undefined,
     wantsRows: false,
@@ -41,15 +43,18 @@ export function toScriptSteps(sql: string, scope: RequestScope): Step[] {
  * For the last steps of a session: refuses a `PRAGMA foreign_keys = OFF` that would end unused. Its
  * sender believes that it lasts, and would drop a table next, with the rows of all its children.
  */
-export function refuseUnusedOff(steps: readonly Step[]): void {
+export function* refuseUnusedOff(steps: readonly Step[], scope: RequestScope): Steps<void> {
+  let refusal: SqlError | undefined
   for (const step of steps.toReversed()) {
     if (step.refusal) continue
     const { kind, sql } = step.parsed
-    for (const parsed of kind === 'script' ? parseScript(sql).reverse() : [step.parsed]) {
+    for (const parsed of kind === 'script'
+      ? (yield* scope.parseScript(sql)).reverse()
+      : [step.parsed]) {
       if (USES_SETTINGS.has(parsed.kind)) return
       if (parsed.kind !== 'setting' || parsed.name !== 'foreign_keys') continue
       if (parsed.on) return
-      step.refusal = unusedOff()
+      step.refusal = refusal ??= unusedOff()
     }
   }
 }
@@ -57,6 +62,10 @@ export function refuseUnusedOff(steps: readonly Step[]): void {
 const USES_SETTINGS = new Set<ParsedSql['kind']>(['write', 'alterColumn', 'begin'])
 /** What `Database.batch` can run. */
 const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'setting'])
+/** The driver encodes the text of a statement, joins it with others, and sends a copy. */
+const TEXT_COPIES = 3
+/** The driver reads all tokens of a batch that has one of these, in one step. */
+const INSPECTED = /pragma|last_insert_rowid|changes\s*\(/i
 
 /** Runs one list of steps in a session. */
 export class StepRunner {
@@ -79,14 +88,19 @@ export class StepRunner {
    * take that for a rollback. Also if the client has gone, or its token has ended
    */
   async run(end: number = this.#steps.length): Promise<void> {
+    const { exchange, signal } = this.#scope
     for (let i = this.outcomes.length; i < end; i = this.outcomes.length) {
-      if (this.#scope.signal.aborted) throw new QuorumliteError('ABORTED', 'the client has gone')
+      if (exchange.isDue) await exchange.turn()
+      if (signal.aborted) throw gone()
       const step = this.#steps[i]!
       if (!this.holds(step.condition)) this.outcomes.push(undefined)
       else if (step.refusal) this.outcomes.push({ error: step.refusal })
       else if (step.parsed.kind === 'begin' && this.#session.isAutocommit) await this.#begin(i)
       else if (isProbe(step)) this.#succeed({ ...NO_RESULT, columns: ['1'] })
-      else await this.#record(this.#session.run(step, this.#scope))
+      else
+        await this.#record(
+          this.#sending(step.parsed.sql.length, () => this.#session.run(step, this.#scope)),
+        )
     }
   }
 
@@ -120,7 +134,8 @@ export class StepRunner {
     if (block.some(({ parsed }) => parsed.kind === 'alterColumn')) return beginAs('long')
     const fits =
       block.length <= BATCH_STATEMENTS_MAX - 2 &&
-      block.every(({ parsed }) => BLOCK_KINDS.has(parsed.kind))
+      block.every(({ parsed }) => BLOCK_KINDS.has(parsed.kind)) &&
+      (charsOf(block) <= SQL_TEXT_BYTES_MAX || (await this.#scope.exchange.run(isPlain(block))))
     return fits ? this.#runBlock(block) : this.#record(this.#session.run(begin, this.#scope))
   }
 
@@ -138,7 +153,9 @@ export class StepRunner {
   async #runBlock(block: readonly Step[]): Promise<void> {
     let results: SqlResult[]
     try {
-      results = await this.#session.runBlock(block, 'commit', this.#scope)
+      results = await this.#sending(charsOf(block), () =>
+        this.#session.runBlock(block, 'commit', this.#scope),
+      )
     } catch (error) {
       return this.#onBlockFailure(block, toSqlError(error))
     }
@@ -156,12 +173,29 @@ export class StepRunner {
     // A batch that fails returns no results, so the steps before the error run again for theirs.
     const before = block.slice(0, index)
     const results = before.some(({ wantsRows }) => wantsRows)
-      ? await this.#session.runBlock(before, 'rollback', this.#scope).catch(() => [])
+      ? await this.#sending(charsOf(before), () =>
+          this.#session.runBlock(before, 'rollback', this.#scope),
+        ).catch(() => [])
       : []
     this.#succeed(NO_RESULT)
     for (const i of before.keys()) this.#succeed(results[i] ?? NO_RESULT)
     this.#session.fail(error)
     this.#fail(error)
+  }
+
+  /** Pays for texts while they are sent. A stored one can be used any number of times. */
+  #sending<T>(chars: number, send: () => Promise<T>): Promise<T> {
+    return chars <= STEP_CHARS ? send() : this.#sendingLong(chars * TEXT_COPIES, send)
+  }
+
+  async #sendingLong<T>(bytes: number, send: () => Promise<T>): Promise<T> {
+    const { exchange } = this.#scope
+    exchange.hold(bytes)
+    try {
+      return await send()
+    } finally {
+      exchange.release(bytes)
+    }
   }
 
   #record(running: Promise<SqlResult>): Promise<void> {
@@ -180,8 +214,23 @@ export class StepRunner {
 
   #fail(error: SqlError): void {
     if (mayBeCommitted(error) || endsClient(error)) throw error
-    this.outcomes.push({ error })
+    // The statement has run, and a COMMIT must not keep what its client takes for failed.
+    if (error instanceof ResultRefusal && this.#session.holdsWriter) this.#session.fail(error)
+    this.outcomes.push({ error: this.#scope.keepError(error) })
   }
+}
+
+function charsOf(steps: readonly Step[]): number {
+  return steps.reduce((sum, { parsed }) => sum + parsed.sql.length, 0)
+}
+
+/** Whether the driver can send these steps as a batch without reading their tokens. */
+function* isPlain(steps: readonly Step[]): Steps<boolean> {
+  for (const { parsed } of steps) {
+    if (parsed.kind === 'script' || INSPECTED.test(parsed.sql)) return false
+    yield
+  }
+  return true
 }
 
 /** Turso's client appends it to each statement, only to learn whether its condition holds. */

@@ -1,7 +1,7 @@
 // A pool of connections, such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and
 // DROP TABLE on the next. That would delete the rows of the table's children.
 
-import type { Client } from '@quorumlite/client'
+import { type Client, sharedClientOf } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { firstWords, QuorumliteError } from '@quorumlite/wire'
 import { type ParsedSql, parseScript } from './parse-sql.ts'
@@ -20,7 +20,8 @@ export interface SessionState {
 
 /** Called before each statement. @throws QuorumliteError STATEMENT_REFUSED */
 export function checkStrandedSetting(parsed: ParsedSql, session: SessionState): void {
-  const { client, database } = session
+  const { database } = session
+  const client = sharedClientOf(session.client)
   const isSetting = parsed.kind === 'setting' && parsed.name === 'foreign_keys'
   if (isSetting && !parsed.on && session.isAutocommit)
     return void unused.set(client, { database, atMs: systemClock.nowMs() })

@@ -21,6 +21,11 @@ export interface Node extends AsyncDisposable {
   /** The same for another thread, which calls `openPortChannel` with the other end of `port`. Absent if the node has no threads. */
   connectPort?(peerId: string, port: MessagePort): void
   /**
+   * Lets another thread open streams while this one is blocked: it calls `connectThrough` with the
+   * other end of `port`. Absent if the node has no threads.
+   */
+  acceptConnections?(port: MessagePort): void
+  /**
    * Opens the databases of this node for reads in the calling thread. May be called once.
    *
    * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory

@@ -21,13 +21,15 @@ import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
 import { SharedTimeline } from './shared-timeline.ts'
-import { openPortChannel } from './thread-channel.ts'
+import { type ConnectRequest, openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
 /** Messages from the host thread to the replica worker. */
 export type HostCommand =
   /** Opens a client stream. Its frames travel on `port`, which is transferred. */
   | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
+  /** Each message on `port` is a `ConnectRequest`. */
+  | { readonly kind: 'acceptConnections'; readonly port: MessagePort }
   /** Answered by `metrics`, in the order of the commands. */
   | { readonly kind: 'collectMetrics' }
   /** Answers `openBlocks`, with the error of LevelDB if it has failed. */
@@ -137,6 +139,11 @@ export function startReplicaWorker({
   async function handle(command: HostCommand): Promise<void> {
     if (command.kind === 'blocksOpened') return onBlocksOpened(command.error)
     if (command.kind === 'foundingDecided') return onFoundingDecided(command.refusal)
+    if (command.kind === 'acceptConnections') {
+      const connect = (request: ConnectRequest): void =>
+        void handle({ kind: 'connect', ...request })
+      return command.port.on('message', connect).unref()
+    }
     if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started

@@ -1,4 +1,4 @@
-import type { MessagePort } from 'node:worker_threads'
+import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import {
@@ -64,6 +64,19 @@ export function createThreadChannel(
 export function openPortChannel(port: MessagePort, remotePeer: string): Channel {
   const frames = createThreadPort(port, systemClock, THREAD_FRAME_PACKING)
   return new ThreadChannel(frames, remotePeer, CLIENT_PROTOCOL)
+}
+
+/** Opens a client stream. Its frames travel on `port`, which is transferred. */
+export interface ConnectRequest {
+  readonly peerId: string
+  readonly port: MessagePort
+}
+
+/** Opens a client stream to the node that has got the other end of `connector` in `acceptConnections`. */
+export function connectThrough(connector: MessagePort, peerId: string, nodePeer: string): Channel {
+  const { port1, port2: port } = new MessageChannel()
+  connector.postMessage({ peerId, port } satisfies ConnectRequest, [port])
+  return openPortChannel(port1, nodePeer)
 }
 
 class ThreadChannel implements Channel {

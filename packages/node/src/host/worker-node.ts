@@ -123,6 +123,10 @@ class WorkerNode implements Node {
     this.#hostPort.postMessage([{ kind: 'connect', port, peerId } satisfies HostCommand], [port])
   }
 
+  acceptConnections(port: MessagePort): void {
+    this.#hostPort.postMessage([{ kind: 'acceptConnections', port } satisfies HostCommand], [port])
+  }
+
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
     const functions = await importFunctions(this.#functions)
     const pages = (await this.#blocks)?.pages

@@ -205,6 +205,7 @@ export class ClientConnection implements ActiveClient {
       // After a malformed frame, the rest of the stream cannot be trusted.
       return this.#channel.abort(cause as Error)
     }
+    this.#noteForwarded(request)
     if (request.body.kind === 'status') this.#transactions.keepAlive()
     this.#metrics?.onRequest(request.body.kind, responder)
     try {
@@ -215,6 +216,14 @@ export class ClientConnection implements ActiveClient {
       this.#refuse(request, responder, cause)
     }
     this.#replica.wake()
+  }
+
+  /** The probes of a gateway's driver are no use of its token. All other requests are, with or without an address. */
+  #noteForwarded({ forwardedFor, body }: ClientRequest): void {
+    const { forwarded } = this.#login
+    if (!forwarded || (!forwardedFor && body.kind === 'status')) return
+    forwarded.atMs = this.#replica.clock.wallMs()
+    if (forwardedFor) forwarded.address = forwardedFor
   }
 
   #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
@@ -266,7 +275,7 @@ export class ClientConnection implements ActiveClient {
       return reads.wait(LINEARIZABLE, timeoutMs, again, refuse, this.#responses.tasks.schedule)
     }
     if (refusal) throw refusal
-    if (isAct) this.#auditWhenAnswered(body, responder)
+    if (isAct) this.#auditWhenAnswered(request, responder)
     this.#attribute(body, bytes, responder)
     this.#dispatch(request, responder)
   }
@@ -281,23 +290,25 @@ export class ClientConnection implements ActiveClient {
       this.#responses.attribute(responder, value.operation.value.database, 'writes', bytes)
   }
 
-  #auditWhenAnswered(body: ClientRequest['body'], responder: Responder): void {
+  #auditWhenAnswered(request: ClientRequest, responder: Responder): void {
     // This stream has no end, and its reader must not stay unknown for so long.
-    if (body.kind === 'commits') return this.#audit.recordRequest(this.#login, body, DONE)
+    if (request.body.kind === 'commits')
+      return this.#audit.recordRequest(this.#login, request, DONE)
     const wasLeader = this.#replica.raft.role === 'leader'
     responder.whenAnswered((response) => {
       const isRedirect =
         !wasLeader && response?.kind === 'failure' && REDIRECTS.has(response.value.code)
-      if (response && !isRedirect) this.#audit.recordRequest(this.#login, body, response)
+      if (response && !isRedirect) this.#audit.recordRequest(this.#login, request, response)
     })
   }
 
-  #refuse({ body }: ClientRequest, responder: Responder, cause: unknown): void {
+  #refuse(request: ClientRequest, responder: Responder, cause: unknown): void {
+    const { body } = request
     // The transaction would keep the writer.
     if (body.kind === 'commit' && (cause as QuorumliteError).code === 'SESSION_EXPIRED')
       this.#transactions.abandon(body.value.transaction)
     if ((cause as QuorumliteError).code === 'PERMISSION_DENIED') {
-      this.#audit.recordRequest(this.#login, body, {
+      this.#audit.recordRequest(this.#login, request, {
         kind: 'failure',
         value: errorToFailure(cause),
       })

@@ -43,8 +43,8 @@ function advance(
     return { ...progress, state: 'unreachable', reason: stalls.refusal('it cannot purge').message }
   if (progress.state !== 'purged') return progress
   // The database of an upload may have been dropped since it began.
-  const upload = [...files.open].find(({ database }) => !state.databases.find(database))
+  const upload = [...files.open].find(({ target }) => !state.databases.find(target.database))
   if (!upload) return progress
-  const reason = `it has a scratch file for a load into '${upload.database}'`
+  const reason = `it has a scratch file for a load into '${upload.target.database}'`
   return { state: 'working', reason, needsLog: false }
 }

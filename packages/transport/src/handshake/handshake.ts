@@ -73,16 +73,19 @@ export interface Credential {
 export interface TokenCredential {
   readonly role: string
   readonly token: ScramKeys
+  /** For a gateway: the IP address of the HTTP client that has sent the token. */
+  readonly forwardedFor?: string | undefined
 }
 
 /**
  * Resolves with the verifier of the token with this id, if the token is valid and `isProven`
- * accepts the verifier. `id` is any text that a stranger has sent, and an error is sent to the
- * stranger.
+ * accepts the verifier. `id` and `forwardedFor` are any texts that a stranger has sent, and an
+ * error is sent to the stranger.
  */
 export type FindToken = (
   id: string,
   isProven: (verifier: TokenVerifier) => boolean,
+  forwardedFor?: string,
 ) => Promise<TokenVerifier | undefined>
 
 /** The proven identity of the other side. */
@@ -233,13 +236,14 @@ function initiatorProof(credential: InitiateOptions['credential'], transcript: T
     const [mac, ...otherMacs] = keysOf(credential).map((key) => hmac(key, message))
     return { mac: mac!, otherMacs }
   }
-  return { mac: credential.token.clientProof(message), tokenId: credential.token.id }
+  const { token, forwardedFor = '' } = credential
+  return { mac: token.clientProof(message), tokenId: token.id, forwardedFor }
 }
 
 /** Returns what the initiator has proven, and the key for the proof of the responder. */
 async function verifyInitiator(
   channel: Channel,
-  { mac, otherMacs = [], tokenId }: Proof,
+  { mac, otherMacs = [], tokenId, forwardedFor }: Proof,
   transcript: Transcript,
   { credentials, findToken, onWrongProof }: AcceptOptions,
 ): Promise<{ key: Uint8Array } & Pick<HandshakeResult, 'role' | 'tokenId'>> {
@@ -259,7 +263,11 @@ async function verifyInitiator(
       `peer ${transcript.initiatorPeer} does not know the secret`,
     )
   }
-  const verifier = await findToken?.(tokenId, (each) => isClientProof(mac, each, message))
+  const verifier = await findToken?.(
+    tokenId,
+    (each) => isClientProof(mac, each, message),
+    forwardedFor,
+  )
   if (verifier) return { role: 'token', key: verifier.serverKey, tokenId }
   onWrongProof?.(channel)
   throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted', {

@@ -17,14 +17,19 @@ import { decodeBatch, encodeBatch } from './statement-codec.ts'
 const CONSISTENCIES: readonly Consistency[] = ['linearizable', 'session', 'stale']
 const ROLES: readonly ChangeRoleRequest['role'][] = ['voter', 'standby', 'spare', 'auto']
 
-export function encodeClientRequest({ id, group, timeoutMs, body }: ClientRequest): Uint8Array {
-  return encodeMessage(pb.ClientRequest, { id, group, timeoutMs, body: writeBody(body) })
+export function encodeClientRequest(request: ClientRequest): Uint8Array {
+  const { id, group, timeoutMs, forwardedFor = '', body } = request
+  const message = { id, group, timeoutMs, forwardedFor, body: writeBody(body) }
+  return encodeMessage(pb.ClientRequest, message)
 }
 
 /** Byte fields are views of `bytes`. */
 export function decodeClientRequest(bytes: Uint8Array): ClientRequest {
-  const { id, group, timeoutMs, body } = decodeMessage(pb.ClientRequest, bytes)
-  return { id, group, timeoutMs, body: readBody(readOneOf(body, 'the body of a request')) }
+  const { id, group, timeoutMs, forwardedFor, body: given } = decodeMessage(pb.ClientRequest, bytes)
+  const body = readBody(readOneOf(given, 'the body of a request'))
+  return forwardedFor
+    ? { id, group, timeoutMs, forwardedFor, body }
+    : { id, group, timeoutMs, body }
 }
 
 type Body = pb.OneOf<pb.ClientRequestAlternatives>

@@ -184,13 +184,27 @@ export function decodeRows(
   const reader = new CellReader(cells, 0)
   const nameByColumn = (i: number): string => `column '${columns[i]}'`
   const rows: SqlValue[][] = []
-  for (let row = 0; row < rowCount; row++) {
-    const values: SqlValue[] = []
-    for (let i = 0; i < width; i++) values.push(reader.next(integers, nameByColumn, i))
-    rows.push(values)
-  }
+  // An array that grows by `push` has room for at least 17 values. `map` allocates the exact size.
+  const readValue = (_: string, i: number): SqlValue => reader.next(integers, nameByColumn, i)
+  for (let row = 0; row < rowCount; row++) rows.push(columns.map(readValue))
   reader.end()
   return rows
+}
+
+/** What V8 takes for the array of a row, and for a value beyond its content. */
+export const DECODED_BYTES = { row: 64, null: 8, value: 32, blob: 208 } as const
+
+/** Estimates the memory that `decodeRows` needs for these rows. That can be 50 times their size. */
+export function decodedBytes(cells: Uint8Array, rowCount: number): number {
+  let total = rowCount * DECODED_BYTES.row
+  for (let at = 0; at + TAG_BYTES <= cells.length;) {
+    const tag = readInt32(cells, at)
+    const [type, bytes] = [tag & 7, tag >>> 3]
+    if (type === CellType.null) total += DECODED_BYTES.null
+    else total += bytes + (type === CellType.blob ? DECODED_BYTES.blob : DECODED_BYTES.value)
+    at += TAG_BYTES + padded(bytes || (NUMBER_BYTES[type] ?? 0))
+  }
+  return total
 }
 
 /** Decodes one value; undefined for no bytes, as in `lastInsertRowid` of a statement that inserted nothing. */

@@ -2,6 +2,7 @@ import type { Clock } from '@quorumlite/runtime'
 import { type Channel, tokenIdOf } from '@quorumlite/transport'
 import {
   decodeRecordedResult,
+  type ClientRequest,
   type ClientRequestBody,
   type ClientResponseBody,
   type WriteOperation,
@@ -10,7 +11,7 @@ import {
 import { toAuditEvent, type AuditFacts } from '../../api/audit-event.ts'
 import type { AuditEvent, NodeEventListener } from '../../api/events.ts'
 import type { Counter, MetricFamily, MetricRegistry } from '../../monitoring/metrics.ts'
-import type { Login } from './login.ts'
+import { forwardedAddress, type Login } from './login.ts'
 
 const LOGIN_FAILURES = [
   'wrong_secret',
@@ -106,7 +107,7 @@ export class AuditLog {
   /** Records a request with its last response. */
   recordRequest(
     { principal, tokenId, peer, address }: Login,
-    request: ClientRequestBody,
+    { body: request, forwardedFor }: ClientRequest,
     response: ClientResponseBody,
   ): void {
     const outcome = outcomeOf(response)
@@ -119,7 +120,7 @@ export class AuditLog {
       principal: principal.name,
       ...(tokenId && { tokenId }),
       peer,
-      address,
+      address: forwardedAddress(address, forwardedFor),
       ...describe(request),
       ...outcome,
     })
@@ -128,6 +129,7 @@ export class AuditLog {
   recordLoginFailure(
     { remotePeer: peer, remoteAddress: address }: Pick<Channel, 'remotePeer' | 'remoteAddress'>,
     { reason, tokenId, principal = '(unknown)' }: LoginFailure,
+    forwardedFor?: string,
   ): void {
     this.#loginFailures.with({ reason }).add()
     if (reason === 'incomplete') return
@@ -135,7 +137,7 @@ export class AuditLog {
       principal,
       ...(tokenId && { tokenId: printable(tokenId) }),
       peer,
-      address,
+      address: forwardedAddress(address, forwardedFor),
       action: 'authenticate',
       details: { reason },
       outcome: 'denied',

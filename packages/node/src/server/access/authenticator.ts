@@ -45,7 +45,9 @@ export class Authenticator {
   /** Resolves with the negotiated version as well; with undefined if the stream was refused and closed. */
   async admit(channel: Channel): Promise<{ login: Login; protocol: number } | undefined> {
     let failure: LoginFailure = { reason: 'wrong_secret' }
-    const findToken: FindToken = async (id, isProven) => {
+    let forwardedFor: string | undefined
+    const findToken: FindToken = async (id, isProven, claimed) => {
+      forwardedFor = claimed
       // A spare does not learn of revocations.
       if (this.#replica.membership.spare.isActive) throw cannotVerify()
       let result = this.#verify(channel, id, isProven)
@@ -65,10 +67,16 @@ export class Authenticator {
     try {
       const { tokenId, version } = await this.#network.admit(channel, findToken)
       const login = this.#logIn(channel, tokenId)
+      if (login && forwardedFor)
+        login.forwarded = { address: forwardedFor, atMs: this.#replica.clock.wallMs() }
       return login && { login, protocol: version }
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
-      this.#audit.recordLoginFailure(channel, isRefused ? failure : { reason: 'incomplete' })
+      this.#audit.recordLoginFailure(
+        channel,
+        isRefused ? failure : { reason: 'incomplete' },
+        forwardedFor,
+      )
       return undefined
     }
   }

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { ACCESS_ROLES, ALL_DATABASES, type AccessRole, JOIN_PRINCIPAL } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 
@@ -16,11 +17,25 @@ export interface Login {
    * again.
    */
   readonly hasEnded: boolean
+  /** Of a gateway's stream: the HTTP client that has used it last, and when. See `forwardedAddress`. */
+  forwarded?: { address: string; atMs: number } | undefined
   /**
    * Calls `stop` if the token or one of its rights ends before `until` resolves, also after the
    * stream has closed. Absent for the cluster secret.
    */
   whenRevoked?(stop: () => void, until: Promise<void>): void
+}
+
+/** The longest form of an IPv6 address. */
+const IP_CHARS_MAX = 45
+
+/**
+ * The address to record for a request. Any client can claim to be a gateway, so the address that it
+ * names never replaces that of its own connection: `203.0.113.7 via gateway 10.0.0.5:40112`.
+ */
+export function forwardedAddress(address: string, forwardedFor: string | undefined): string {
+  const isValid = forwardedFor && forwardedFor.length <= IP_CHARS_MAX && isIP(forwardedFor) !== 0
+  return isValid ? `${forwardedFor} via gateway ${address}` : address
 }
 
 /** Stands for all holders of the cluster secret. No other principal can have this id or name. */

@@ -41,7 +41,7 @@ export class Logins {
     this.#open.add(login)
     void login.whenUnused().then(() => this.#open.delete(login))
     if (login.hasEnded) return undefined
-    this.#uses.add(tokenId, channel)
+    this.#uses.add(login, channel.closed)
     return login
   }
 
@@ -64,6 +64,7 @@ class TokenLogin implements Login {
   readonly tokenId: string
   principal: Principal
   hasEnded = false
+  forwarded: Login['forwarded'] = undefined
   readonly #channel: Channel
   #expiry: Timer | undefined
   #work: { readonly stop: () => void; readonly until: Promise<void> } | undefined

@@ -1,8 +1,10 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { DiskQueue } from '@quorumlite/storage'
-import type { Channel } from '@quorumlite/transport'
 import type { TokenUse } from '@quorumlite/wire'
 import type { AccessTable } from '../../replica/state-machine/access-table.ts'
+import { forwardedAddress, type Login } from './login.ts'
+
+type TokenLogin = Login & { readonly tokenId: string }
 
 /** Keeps the uses across restarts. They only inform operators, so neither call fails a node. */
 export interface TokenUseFile {
@@ -23,8 +25,7 @@ export class TokenUses {
   readonly #disk: Pick<DiskQueue, 'run'>
   readonly #file: TokenUseFile | undefined
   readonly #uses: Map<string, TokenUse>
-  /** With the id of its token. */
-  readonly #open = new Map<Channel, string>()
+  readonly #open = new Set<TokenLogin>()
   #isChanged = false
   #saving: Promise<void> | undefined
 
@@ -41,18 +42,18 @@ export class TokenUses {
     this.#uses = new Map(saved.map((use) => [use.id, use]))
   }
 
-  /** The token is in use until the channel closes. */
-  add(id: string, channel: Channel): void {
-    this.#open.set(channel, id)
-    void channel.closed.then(() => {
-      this.#open.delete(channel)
-      this.#record(id, channel)
+  /** The token is in use until the stream of its login is closed. */
+  add(login: TokenLogin, closed: Promise<unknown>): void {
+    this.#open.add(login)
+    void closed.then(() => {
+      this.#open.delete(login)
+      this.#record(login)
     })
   }
 
   /** Also forgets tokens that no longer exist. */
   list(access: AccessTable): TokenUse[] {
-    for (const [channel, id] of this.#open) this.#record(id, channel)
+    for (const login of this.#open) this.#record(login)
     for (const id of this.#uses.keys()) if (!access.token(id)) this.#uses.delete(id)
     return [...this.#uses.values()]
   }
@@ -79,8 +80,11 @@ export class TokenUses {
     await this.#saving
   }
 
-  #record(id: string, { remoteAddress: address }: Channel): void {
-    this.#uses.set(id, { id, atMs: Math.floor(this.#clock.wallMs()), address })
+  /** A gateway keeps its streams open to all nodes, so only its latest request tells who uses the token. */
+  #record({ tokenId: id, address: own, forwarded }: TokenLogin): void {
+    const atMs = Math.floor(forwarded?.atMs ?? this.#clock.wallMs())
+    if (atMs < (this.#uses.get(id)?.atMs ?? 0) && forwarded) return
+    this.#uses.set(id, { id, atMs, address: forwardedAddress(own, forwarded?.address) })
     this.#isChanged = true
   }
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { serveGateway } from '@quorumlite/http'
 import { openArchive } from '../../../archive/archive.ts'
-import { toGatewayLogger } from '../../../node-gateway.ts'
+import { toGatewayLogger } from '../../../gateway/gateway-logger.ts'
 import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
 import { type DefineCommand, usage } from '../../command.ts'
 import { createLogger } from '../../create-logger.ts'

@@ -83,7 +83,7 @@ export const define: DefineCommand = (command, io) => {
       throw cause
     })
     if (!node) return
-    gateway?.attach(node)
+    await gateway?.attach(node)
     const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
     const archiver = archive && startNodeArchiver(node, archive, keys)
     const { nodeId, peerId, addresses, clusterId } = node.info

@@ -1,0 +1,73 @@
+// A service that embeds a node with a gateway. It answers each message with what it has measured.
+
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { open } from 'quorumlite'
+import { createGateway } from 'quorumlite/http'
+
+export interface ServiceSettings {
+  readonly dataDir: string
+  readonly listen: readonly string[]
+  readonly peers: readonly string[]
+  readonly secretFile: string
+  /** Whether it has `createGateway` in a server of its own, instead of the option `http`. */
+  readonly hasOwnServer: boolean
+}
+
+export interface ServiceReady {
+  readonly url: string
+  readonly nodeId: number
+  readonly addresses: readonly string[]
+}
+
+/** With `collect`, the heap is measured after a collection. */
+export type ServiceQuestion = 'measure' | 'collect'
+
+export interface ServiceFigures {
+  /** The longest pause of the event loop since the last answer. */
+  readonly pauseMs: number
+  /** Heap and buffers of the main thread. */
+  readonly heapBytes: number
+  /** How often the thread of the gateway has ended. */
+  readonly restarts: number
+}
+
+process.once('disconnect', () => process.exit(1))
+const { secretFile, hasOwnServer, ...options } = JSON.parse(process.argv[2]!) as ServiceSettings
+let restarts = 0
+const ignore = (): void => undefined
+const error = (_: object, message: string): void => {
+  if (message.includes('thread of the gateway')) restarts++
+  console.error(message)
+}
+const service = await open({
+  ...options,
+  secret: { file: secretFile },
+  logger: { debug: ignore, info: ignore, warn: ignore, error },
+  http: hasOwnServer ? undefined : { listen: '127.0.0.1:0' },
+})
+const { nodeId, addresses } = service.node
+let url = service.http?.url
+if (!url) {
+  const server = createServer(createGateway({ addresses }).listener)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+let delay = monitorEventLoopDelay({ resolution: 2 })
+process.on('message', (question: ServiceQuestion) => {
+  // The timer of the histogram sees a pause only after it.
+  setTimeout(() => {
+    const pauseMs = delay.max / 1e6
+    delay.disable()
+    // The second collection waits until the buffers of the first are freed.
+    if (question === 'collect') for (let i = 0; i < 2; i++) globalThis.gc!()
+    const { heapUsed, external } = process.memoryUsage()
+    delay = monitorEventLoopDelay({ resolution: 2 })
+    delay.enable()
+    const figures: ServiceFigures = { pauseMs, heapBytes: heapUsed + external, restarts }
+    setTimeout(() => process.send!(figures), 5)
+  }, 5)
+})
+process.send!({ url, nodeId, addresses } satisfies ServiceReady)

@@ -1,0 +1,86 @@
+import type { Account } from './account.ts'
+
+/** The time that an account gets in each round. */
+export const QUANTUM_MS = 1
+
+interface Level<T> {
+  /** The accounts below this one that have waiting items, in the order of their turns. */
+  readonly below: Map<Account, Level<T>>
+  readonly items: T[]
+}
+
+/**
+ * Items wait under the path of their account. Principals take turns, and so do the addresses of
+ * each, and the holdings of each address. So a flood delays only its own items.
+ */
+export class FairQueue<T> {
+  size = 0
+  readonly #top: Level<T> = { below: new Map(), items: [] }
+  readonly #usesCredit: boolean
+
+  /**
+   * @param usesCredit whether it is a deficit round robin, in which an account keeps the turn until
+   * its `creditMs` is spent. Otherwise each turn is one item
+   */
+  constructor(usesCredit: boolean) {
+    this.#usesCredit = usesCredit
+  }
+
+  add(path: readonly Account[], item: T): void {
+    let level = this.#top
+    for (const account of path) {
+      let next = level.below.get(account)
+      if (!next) level.below.set(account, (next = { below: new Map(), items: [] }))
+      level = next
+    }
+    level.items.push(item)
+    this.size++
+  }
+
+  /** Does nothing if the item has been taken. */
+  remove(path: readonly Account[], item: T): void {
+    const levels = [this.#top]
+    for (const account of path) {
+      const next = levels.at(-1)!.below.get(account)
+      if (!next) return
+      levels.push(next)
+    }
+    const { items } = levels.at(-1)!
+    if (!items.includes(item)) return
+    items.splice(items.indexOf(item), 1)
+    this.size--
+    for (let i = path.length; i > 0 && isEmpty(levels[i]!); i--)
+      levels[i - 1]!.below.delete(path[i - 1]!)
+  }
+
+  /** The next item, without those of principals that `mayRun` rejects. */
+  take(mayRun: (party: Account) => boolean = () => true): T | undefined {
+    for (const party of this.#top.below.keys())
+      if (mayRun(party)) return this.#takeFrom(this.#top, mayRun)
+    return undefined
+  }
+
+  #takeFrom(level: Level<T>, mayRun?: (account: Account) => boolean): T {
+    if (level.items.length > 0) {
+      this.size--
+      return level.items.shift()!
+    }
+    // An iterator also visits the entries that are moved to the end meanwhile.
+    for (const [account, next] of level.below) {
+      if (mayRun && !mayRun(account)) continue
+      const hasTurn = !this.#usesCredit || account.creditMs > 0
+      const item = hasTurn ? this.#takeFrom(next) : undefined
+      if (!hasTurn) account.creditMs += QUANTUM_MS
+      if (!hasTurn || !this.#usesCredit || isEmpty(next)) {
+        level.below.delete(account)
+        if (!isEmpty(next)) level.below.set(account, next)
+      }
+      if (hasTurn) return item!
+    }
+    throw new Error('a level of the queue is empty')
+  }
+}
+
+function isEmpty<T>({ below, items }: Level<T>): boolean {
+  return below.size === 0 && items.length === 0
+}

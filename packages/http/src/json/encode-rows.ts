@@ -1,0 +1,88 @@
+// Results become JSON in pieces, as fast as the client reads them. So the text is never in memory as
+// a whole, however much larger than the rows it is.
+
+import { DECODED_BYTES, type SqlValue } from '@quorumlite/wire'
+
+export type Row = readonly SqlValue[]
+/** Pieces of a text, each of which is cheap to produce. */
+export type Pieces = Generator<string, void>
+
+/** A piece ends after about so many characters. */
+export const PIECE_CHARS: number = 16 * 1024
+/** A longer text or blob is encoded in slices. A multiple of 3, so that base64 has no padding within. */
+const SLICE_LENGTH = 3 * 1024
+
+/** How a protocol writes rows. */
+export interface RowSyntax {
+  /** Before and after the values of a row, and between two rows. */
+  readonly open: string
+  readonly close: string
+  readonly separator: string
+  /** Before the value of each column. */
+  readonly keys?: readonly string[]
+  encodeValue(value: SqlValue, column: number): string
+  /** What surrounds a long text, which is a string of JSON. */
+  readonly text: { readonly open: string; readonly close: string }
+  readonly blob: {
+    readonly open: string
+    readonly close: string
+    readonly separator: string
+    encode(slice: Buffer): string
+  }
+}
+
+export function* encodeRows(rows: readonly Row[], syntax: RowSyntax): Pieces {
+  const { open, close, separator, keys } = syntax
+  let text = ''
+  for (let index = 0; index < rows.length; index++) {
+    const row = rows[index]!
+    text += index > 0 ? separator + open : open
+    for (let column = 0; column < row.length; column++) {
+      const value = row[column]!
+      if (column > 0) text += ','
+      if (keys) text += keys[column]!
+      const isLong = lengthOf(value) > SLICE_LENGTH
+      if (!isLong) text += syntax.encodeValue(value, column)
+      if (!isLong && text.length < PIECE_CHARS) continue
+      yield text
+      text = ''
+      if (isLong) yield* encodeLong(value as string | Uint8Array, syntax)
+    }
+    text += close
+  }
+  yield text
+}
+
+/** A surrogate pair that is cut in two becomes two escapes, which a parser joins again. */
+function* encodeLong(value: string | Uint8Array, { text, blob }: RowSyntax): Pieces {
+  const isText = typeof value === 'string'
+  yield isText ? `${text.open}"` : blob.open
+  for (let at = 0; at < value.length; at += SLICE_LENGTH) {
+    const end = at + SLICE_LENGTH
+    if (isText) yield JSON.stringify(value.slice(at, end)).slice(1, -1)
+    else yield (at > 0 ? blob.separator : '') + blob.encode(toBuffer(value.subarray(at, end)))
+  }
+  yield isText ? `"${text.close}` : blob.close
+}
+
+export function toBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+/** The size of rows as the nodes count it for `responseBytesMax`, and their memory. */
+export function measureRows(rows: readonly Row[]): { encodedBytes: number; memoryBytes: number } {
+  let [encodedBytes, memoryBytes] = [0, rows.length * DECODED_BYTES.row]
+  for (const row of rows) {
+    for (const value of row) {
+      const length = lengthOf(value)
+      const kind = value === null ? 'null' : typeof value === 'object' ? 'blob' : 'value'
+      encodedBytes += 4 + length
+      memoryBytes += DECODED_BYTES[kind] + length
+    }
+  }
+  return { encodedBytes, memoryBytes }
+}
+
+function lengthOf(value: SqlValue): number {
+  return typeof value === 'string' || (typeof value === 'object' && value) ? value.length : 0
+}

@@ -1,0 +1,205 @@
+// A parser of JSON that works in steps, and pays for each value. `JSON.parse` cannot be interrupted,
+// and 16 MB of `[],` take it seconds and 300 MB.
+
+import { PARAMETERS_MAX } from '@quorumlite/wire'
+import type { Exchange, Steps } from '../exchange.ts'
+import { badRequest, type HttpError } from '../http-error.ts'
+
+/** Hrana's conditions need the most: two levels for each of their 16. */
+const DEPTH_MAX = 64
+const VALUES_PER_STEP = 256
+/** What V8 takes beyond the characters. A shape is a sequence of keys that no earlier object had. */
+const BYTES = { container: 56, member: 12, scalar: 16, shape: 512 } as const
+/** An array that grows by `push` has room for at least so many values. */
+const SHORT_ARRAY = 17
+
+const BLANK = /[ \t\n\r]*/y
+const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
+/** The repetition is bounded, because each one takes space on the stack. */
+const STRING_PART = /(?:[^"\\]+|\\[^]){1,1024}/y
+
+type Shape = Map<string, Shape>
+
+/** An array or an object that has begun. */
+interface Open {
+  readonly value: unknown[] | Record<string, unknown>
+  /** Of an object: the keys so far, and the last of them. */
+  shape: Shape | undefined
+  key: string
+  keys: number
+}
+
+/**
+ * Returns what `JSON.parse` would. The values do not refer to `text`, and are counted until the
+ * exchange ends.
+ *
+ * @param toNumber gets the text of each number
+ * @throws HttpError 400, and the errors of `Exchange.hold`
+ */
+export function parseJson(
+  text: string,
+  exchange: Pick<Exchange, 'hold'>,
+  toNumber: (text: string) => unknown = Number,
+): Steps<unknown> {
+  return new JsonParser(text, exchange, toNumber).parse()
+}
+
+/** The memory that a key adds to an object. For a small index, V8 allocates all elements up to it. */
+export function keyBytes(key: string): number {
+  return /^\d{1,10}$/.test(key) ? 160 + 12 * Math.min(Number(key), 1024) : BYTES.member
+}
+
+class JsonParser {
+  readonly #text: string
+  readonly #exchange: Pick<Exchange, 'hold'>
+  readonly #toNumber: (text: string) => unknown
+  readonly #emptyShape: Shape = new Map()
+  readonly #stack: Open[] = []
+  #at = 0
+  #unpaidBytes = 0
+
+  constructor(text: string, exchange: Pick<Exchange, 'hold'>, toNumber: (text: string) => unknown) {
+    this.#text = text
+    this.#exchange = exchange
+    this.#toNumber = toNumber
+  }
+
+  *parse(): Steps<unknown> {
+    const stack = this.#stack
+    for (let count = 1; ; count++) {
+      if (count % VALUES_PER_STEP === 0) yield this.#pay()
+      const parent = stack.at(-1)
+      if (parent?.shape) {
+        if (this.#peek() !== '"') throw this.#unexpected()
+        this.#addKey(parent, this.#shortString() ?? (yield* this.#longString()))
+      }
+      let value: unknown
+      const first = this.#peek()
+      if (first === '"') value = this.#shortString() ?? (yield* this.#longString())
+      else if (first !== '[' && first !== '{') value = this.#scalar()
+      else if (!(value = this.#open(first))) continue
+      for (let open; (open = stack.at(-1)); value = this.#close(open)) {
+        this.#add(open, value)
+        if (this.#skip(',')) break
+      }
+      if (stack.length > 0) continue
+      if (this.#peek() !== undefined) throw this.#unexpected()
+      this.#pay()
+      return value
+    }
+  }
+
+  /** Returns the container if it is empty, and so complete. */
+  #open(bracket: '[' | '{'): object | undefined {
+    this.#at++
+    this.#unpaidBytes += BYTES.container
+    const value = bracket === '[' ? [] : {}
+    if (this.#skip(bracket === '[' ? ']' : '}')) return value
+    const shape = bracket === '{' ? this.#emptyShape : undefined
+    if (this.#stack.push({ value, shape, key: '', keys: 0 }) > DEPTH_MAX)
+      throw badRequest(`the body is nested more than ${DEPTH_MAX} levels deep`)
+    return undefined
+  }
+
+  #close({ value }: Open): object {
+    const isArray = Array.isArray(value)
+    if (!this.#skip(isArray ? ']' : '}')) throw this.#unexpected()
+    this.#stack.pop()
+    return isArray && value.length < SHORT_ARRAY ? value.slice() : value
+  }
+
+  #addKey(open: Open, key: string): void {
+    if (!this.#skip(':')) throw this.#unexpected()
+    // The largest object of any request has the parameters of a statement.
+    if (++open.keys > PARAMETERS_MAX)
+      throw badRequest(`an object has more than ${PARAMETERS_MAX} keys`)
+    let shape = open.shape!.get(key)
+    if (!shape) {
+      open.shape!.set(key, (shape = new Map()))
+      this.#unpaidBytes += BYTES.shape
+    }
+    // Equal keys are one string.
+    this.#unpaidBytes += keyBytes(key) - BYTES.scalar
+    open.shape = shape
+    open.key = key
+  }
+
+  #add({ value: container, key }: Open, value: unknown): void {
+    if (Array.isArray(container)) {
+      this.#unpaidBytes += BYTES.member
+      container.push(value)
+    } else if (key === '__proto__') {
+      const property = { value, enumerable: true, writable: true, configurable: true }
+      Object.defineProperty(container, key, property)
+    } else container[key] = value
+  }
+
+  #scalar(): unknown {
+    SCALAR.lastIndex = this.#at
+    const [text] = SCALAR.exec(this.#text) ?? []
+    if (!text) throw this.#unexpected()
+    this.#at += text.length
+    if (text === 'null') return null
+    if (text === 'true' || text === 'false') return text === 'true'
+    const value = this.#toNumber(text)
+    if (typeof value !== 'number') this.#unpaidBytes += BYTES.container
+    else if (value !== (value | 0)) this.#unpaidBytes += BYTES.scalar
+    return value
+  }
+
+  /** Undefined for a string that is long, or may contain a quote. */
+  #shortString(): string | undefined {
+    const end = this.#text.indexOf('"', this.#at + 1)
+    const isShort = end > 0 && end - this.#at < 1024 && this.#text[end - 1] !== '\\'
+    return isShort ? this.#decodeString(end) : undefined
+  }
+
+  *#longString(): Steps<string> {
+    let end = this.#at + 1
+    while (this.#text[end] !== '"') {
+      STRING_PART.lastIndex = end
+      if (!STRING_PART.test(this.#text)) throw this.#unexpected(this.#text.length)
+      end = STRING_PART.lastIndex
+      yield
+    }
+    return this.#decodeString(end)
+  }
+
+  /** `JSON.parse` also makes a copy. A slice would keep the whole text in memory. */
+  #decodeString(end: number): string {
+    try {
+      const value = JSON.parse(this.#text.slice(this.#at, end + 1)) as string
+      this.#at = end + 1
+      this.#unpaidBytes += BYTES.scalar
+      return value
+    } catch {
+      throw badRequest(`the body is not JSON: the string at position ${this.#at} is invalid`)
+    }
+  }
+
+  /** The next character that is no white space. */
+  #peek(): string | undefined {
+    if (this.#text.charCodeAt(this.#at) <= 32) {
+      BLANK.lastIndex = this.#at
+      BLANK.test(this.#text)
+      this.#at = BLANK.lastIndex
+    }
+    return this.#text[this.#at]
+  }
+
+  #skip(character: string): boolean {
+    const isNext = this.#peek() === character
+    if (isNext) this.#at++
+    return isNext
+  }
+
+  #pay(): void {
+    this.#exchange.hold(this.#unpaidBytes)
+    this.#unpaidBytes = 0
+  }
+
+  #unexpected(at: number = this.#at): HttpError {
+    const what = at < this.#text.length ? `character at position ${at}` : 'end'
+    return badRequest(`the body is not JSON: unexpected ${what}`)
+  }
+}

@@ -1,0 +1,142 @@
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import type { Turns } from './budget/turns.ts'
+import type { Connection } from './connection.ts'
+
+/** This much input holds at most 230 requests, or 700 chunks of a body. */
+const PIECE_BYTES = 4096
+/** A socket that is paused still completes one read. */
+const READ_AHEAD_BYTES = 64 * 1024
+
+type Done = (error?: Error | null) => void
+
+/**
+ * Stands between a socket and Node's HTTP parser. The parser works through all that has arrived, on
+ * all connections, before the event loop turns. This stream gives it small pieces, each in a turn
+ * of the connection, and none while a pipelined request waits.
+ */
+export class PacedSocket extends Duplex {
+  readonly connection: Connection
+  readonly #socket: Socket
+  readonly #turns: Turns
+  /** Received, and not parsed yet. */
+  #input: Buffer | undefined
+  #heldBytes = 0
+  /** The next bytes that are certainly part of a body. They cost the parser little. */
+  #bodyBytes = 0
+  #isWanted = false
+  #isFeeding = false
+  #hasInputEnded = false
+
+  constructor(socket: Socket, connection: Connection, turns: Turns) {
+    super({ decodeStrings: false, readableHighWaterMark: 1 })
+    this.#socket = socket
+    this.connection = connection
+    this.#turns = turns
+    connection.onCaughtUp = () => this.#feed()
+    socket.on('data', (input: Buffer) => {
+      this.#input = input
+      this.#feed()
+    })
+    socket.on('end', () => {
+      this.#hasInputEnded = true
+      this.#feed()
+    })
+    socket.on('timeout', () => this.emit('timeout'))
+    socket.on('error', () => this.destroy()).on('close', () => this.destroy())
+  }
+
+  get encrypted(): boolean {
+    return 'encrypted' in this.#socket
+  }
+
+  /** For a request whose headers were in the last piece. */
+  expectBody(bytes: number): void {
+    this.#bodyBytes = bytes > 2 * PIECE_BYTES ? bytes - 2 * PIECE_BYTES : 0
+  }
+
+  setTimeout(timeoutMs: number): this {
+    this.#socket.setTimeout(timeoutMs)
+    return this
+  }
+
+  destroySoon(): void {
+    this.end(() => this.destroy())
+  }
+
+  override _read(): void {
+    this.#isWanted = true
+    this.#feed()
+  }
+
+  override _write(chunk: string | Buffer, encoding: BufferEncoding, done: Done): void {
+    this.#socket.write(chunk, encoding, done)
+  }
+
+  override _writev(
+    chunks: { chunk: string | Buffer; encoding: BufferEncoding }[],
+    done: Done,
+  ): void {
+    this.#socket.cork()
+    for (const [i, { chunk, encoding }] of chunks.entries())
+      this.#socket.write(chunk, encoding, i === chunks.length - 1 ? done : undefined)
+    this.#socket.uncork()
+  }
+
+  override _final(done: Done): void {
+    this.#socket.end(done)
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.#input = undefined
+    this.connection.abort()
+    done(error)
+  }
+
+  #feed(hasTurn: boolean = false): void {
+    if (this.#isFeeding || this.destroyed) return
+    this.#isFeeding = true
+    const { connection } = this
+    let mustWait = false
+    while (this.#input && !connection.hasWaitingRequests) {
+      if (connection.signal.aborted) return
+      if (!this.#isWanted) break
+      mustWait = !hasTurn && this.#turns.isDue(connection.holding)
+      if (mustWait) break
+      hasTurn = false
+      this.#isWanted = false
+      if (this.push(this.#takePiece(this.#input))) this.#isWanted = true
+    }
+    this.#isFeeding = mustWait
+    if (mustWait) void this.#turns.turn(connection.holding).then(() => this.#resume())
+    this.#holdInput()
+    if (!this.#input && this.#hasInputEnded) this.push(null)
+  }
+
+  #resume(): void {
+    this.#isFeeding = false
+    this.#feed(true)
+  }
+
+  #takePiece(input: Buffer): Buffer {
+    const bytes = Math.min(input.length, Math.max(PIECE_BYTES, this.#bodyBytes))
+    this.#bodyBytes = Math.max(0, this.#bodyBytes - bytes)
+    this.#input = bytes < input.length ? input.subarray(bytes) : undefined
+    return this.#input ? input.subarray(0, bytes) : input
+  }
+
+  /** While input waits, the socket is not read, and its memory counts. */
+  #holdInput(): void {
+    const { holding } = this.connection
+    if (this.#input && this.#heldBytes === 0) {
+      this.#socket.pause()
+      const { byteLength } = this.#input.buffer
+      this.#heldBytes = byteLength + (byteLength > PIECE_BYTES ? READ_AHEAD_BYTES : 0)
+      holding.count(this.#heldBytes)
+    } else if (!this.#input && this.#heldBytes > 0) {
+      holding.release(this.#heldBytes)
+      this.#heldBytes = 0
+      this.#socket.resume()
+    }
+  }
+}

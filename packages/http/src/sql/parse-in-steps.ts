@@ -1,0 +1,61 @@
+// As parse-sql.ts, for texts that are too long for one turn.
+
+import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
+import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
+import type { Steps } from '../exchange.ts'
+import { type ParsedSql, parseSql, parseStatement } from './parse-sql.ts'
+
+/** So many characters are at most as many tokens, which take about a millisecond. */
+export const STEP_CHARS = 4096
+
+/** As `parseSql`. */
+export function* parseSqlInSteps(sql: string): Steps<ParsedSql> {
+  if (sql.length <= STEP_CHARS) return parseSql(sql)
+  if (sql.length > SQL_TEXT_BYTES_MAX) return tooLong(sql)
+  const found: SplitStatement[] = []
+  for (const statements of splitInPieces(sql)) {
+    found.push(...statements)
+    if (found.length > 1) return { sql, kind: 'script' }
+    yield
+  }
+  return found[0] ? toParsed(found[0]) : { sql, kind: 'empty' }
+}
+
+/** As `parseScript`. `onStatements` gets the number of statements before they are kept. */
+export function* parseScriptInSteps(
+  sql: string,
+  onStatements: (count: number) => void,
+): Steps<ParsedSql[]> {
+  const parsed: ParsedSql[] = []
+  for (const statements of splitInPieces(sql)) {
+    onStatements(statements.length)
+    for (const statement of statements) parsed.push(toParsed(statement))
+    yield
+  }
+  return parsed
+}
+
+function toParsed({ text, verb }: SplitStatement): ParsedSql {
+  return text.length > SQL_TEXT_BYTES_MAX ? tooLong(text) : parseStatement(text, verb)
+}
+
+/** The driver refuses it for its length, before anything looks at it. */
+function tooLong(sql: string): ParsedSql {
+  return { sql, kind: 'read' }
+}
+
+/** Yields the statements that end in each piece of the text. Together they are those of `splitStatements`. */
+function* splitInPieces(sql: string): Generator<SplitStatement[], void> {
+  const splitter = new StatementSplitter()
+  let from = 0
+  // The splitter takes each piece for complete lines, so a piece has to end with a token.
+  for (const { start } of sql.length > STEP_CHARS ? tokenize(sql) : []) {
+    if (start - from < STEP_CHARS) continue
+    yield splitter.push(sql.slice(from, start))
+    from = start
+  }
+  yield splitter.push(`${sql.slice(from)}\n`)
+  const rest = splitter.pending.trim()
+  const last = splitter.end()
+  if (last) yield [last === 'broken' ? { text: rest, verb: '' } : last]
+}

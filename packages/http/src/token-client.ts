@@ -1,0 +1,234 @@
+import {
+  type Client,
+  type ConnectOptions,
+  connectWithHooks,
+  forwarding,
+  type ResultMeter,
+  sharedClientOf,
+} from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
+import { systemClock, type Timer } from '@quorumlite/runtime'
+import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
+import { anyStatus } from './api/any-status.ts'
+import { type Budget, type Holding, STRANGERS } from './budget/budget.ts'
+import type { ClientAddress } from './budget/client-address.ts'
+import type { Exchange } from './exchange.ts'
+import { endsClient, tooLittleMemory } from './http-error.ts'
+
+/** What a route needs before it reads a body. */
+export type Right =
+  | { readonly role: 'read' | 'write'; readonly database: string }
+  | { readonly role: 'admin'; readonly database: typeof ALL_DATABASES }
+
+/** A request or a stream that depends on a token. */
+export interface TokenUser {
+  /** The token has ended, or has lost the right that this user has needed. */
+  revoke(cause: QuorumliteError): void
+}
+
+/** The gateway has no room for a result that has arrived. */
+export class ResultRefusal extends QuorumliteError {}
+
+/** Requests wait this long at most for the answer whether their token still has its rights. */
+const VERIFICATION_MS = 1000
+/** A result of this size is never refused. The account of its request covers it. */
+const SMALL_RESULT_BYTES = 4096
+/** Results that the driver is still receiving count for their principal, and for none of its addresses. */
+const RESULTS: ClientAddress = { ip: '', networks: [] }
+
+const TOKENS = new WeakMap<Client, string>()
+
+/** The token of a client that a gateway has given to its archive. */
+export function tokenOf(client: Client): string {
+  return TOKENS.get(sharedClientOf(client))!
+}
+
+/**
+ * The client of one token, and what the gateway knows of its rights. The nodes check each request
+ * themselves. This knowledge only spares the gateway the work for requests that they would refuse.
+ */
+export class TokenClient {
+  principal: string = STRANGERS
+  /** Set while the nodes are asked whether the token still has its rights. Never rejects. */
+  verification: Promise<void> | undefined
+  /** Why the client can never connect again. */
+  endedBy: QuorumliteError | undefined
+  usedAtMs: number = systemClock.nowMs()
+  readonly #budget: Budget
+  readonly #onEnd: (cause: QuorumliteError) => void
+  readonly #results: Holding
+  readonly #users = new Map<TokenUser, Right | undefined>()
+  #client: Client | undefined
+  #grants = new Map<string, AccessRole>()
+  readonly #views = new WeakMap<ClientAddress, Client>()
+  /** Of the latest request, unless a connection has closed since. */
+  #lastIp = ''
+  /** The position in the log from which `#grants` is. A node that is behind it may lack a grant. */
+  #grantsIndex = 0
+  #isDoubted = false
+  #isClosed = false
+  #retry: Timer | undefined
+
+  /** @throws the errors of `connect` */
+  static async connect(
+    options: ConnectOptions & { readonly token: string; readonly signal: AbortSignal },
+    { ip }: ClientAddress,
+    budget: Budget,
+    onEnd: (cause: QuorumliteError) => void,
+  ): Promise<TokenClient> {
+    const entry = new TokenClient(budget, onEnd)
+    entry.#lastIp = ip
+    try {
+      entry.#client = await connectWithHooks(options, {
+        forwardedFor: () => entry.#lastIp || 'unknown',
+        meter: entry.#createMeter(),
+        onConnectionClosed: () => entry.#verify(),
+      })
+      TOKENS.set(entry.#client, options.token)
+      await entry.#readRights(options.signal)
+      return entry
+    } catch (error) {
+      await entry.close(0)
+      throw error
+    }
+  }
+
+  private constructor(budget: Budget, onEnd: (cause: QuorumliteError) => void) {
+    this.#budget = budget
+    this.#onEnd = onEnd
+    this.#results = budget.open(STRANGERS, RESULTS)
+  }
+
+  get isIdle(): boolean {
+    return this.#users.size === 0
+  }
+
+  /** A client whose requests tell the nodes this address. */
+  clientFor(address: ClientAddress): Client {
+    this.#lastIp = address.ip
+    let view = this.#views.get(address)
+    if (!view) this.#views.set(address, (view = forwarding(this.#client!, address.ip)))
+    return view
+  }
+
+  addUser(user: TokenUser, right?: Right): void {
+    this.#users.set(user, right)
+  }
+
+  removeUser(user: TokenUser): void {
+    this.#users.delete(user)
+    this.usedAtMs = systemClock.nowMs()
+  }
+
+  /**
+   * A right that the token is not known to have may be new. So the cluster gets a small request that
+   * needs the same right. It decides, and records a refusal as an audit event.
+   *
+   * @throws QuorumliteError PERMISSION_DENIED, and the other errors of that request
+   */
+  authorize(exchange: Exchange, right: Right): Promise<void> | undefined {
+    if (!this.#has(right)) return this.#ask(exchange, right)
+    this.addUser(exchange, right)
+    return undefined
+  }
+
+  /** Frees all that the token holds. For an error of which `endsClient` is true. */
+  end(cause: QuorumliteError): void {
+    if (this.endedBy) return
+    this.endedBy = cause
+    for (const user of this.#users.keys()) user.revoke(cause)
+    this.#onEnd(cause)
+  }
+
+  async close(drainMs: number): Promise<void> {
+    this.#isClosed = true
+    this.#retry?.cancel()
+    try {
+      await this.#client?.close({ drainMs })
+    } finally {
+      this.#results.close()
+    }
+  }
+
+  #has({ role, database }: Right): boolean {
+    const rankOf = (name: string): number => ACCESS_ROLES.indexOf(this.#grants.get(name)!)
+    return Math.max(rankOf(database), rankOf(ALL_DATABASES)) >= ACCESS_ROLES.indexOf(role)
+  }
+
+  async #ask(exchange: Exchange, right: Right): Promise<void> {
+    const client = this.clientFor(exchange.address)
+    const options = { signal: exchange.signal }
+    if (right.role === 'admin') await clusterOf(client).access.principals(options)
+    else if (right.role === 'read')
+      await client.database(right.database).query('select 1', [], options)
+    else await (await client.database(right.database).begin(options)).rollback()
+    if (!this.#has(right)) this.#grants.set(right.database, right.role)
+    this.#grantsIndex = Math.max(this.#grantsIndex, client.position?.index ?? 0)
+    this.addUser(exchange, right)
+  }
+
+  async #readRights(signal: AbortSignal): Promise<void> {
+    const status = await anyStatus(this.#client!, signal)
+    if (status.appliedIndex < this.#grantsIndex) return
+    this.#grantsIndex = status.appliedIndex
+    // An older node may not name the principal. Each right is then asked for once.
+    const { caller = { name: '(unnamed)', grants: [] } } = status
+    this.principal = caller.name
+    this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
+    this.#budget.assign(this.#results, caller.name, RESULTS)
+  }
+
+  /** A node closes the connections of a token when it revokes anything, so each closing is a reason to ask. */
+  #verify(): void {
+    this.#lastIp = ''
+    this.#isDoubted = true
+    if (this.verification || this.#isClosed || !this.#client) return
+    this.verification = this.#verifyNow().then((isAnswered) => {
+      this.verification = undefined
+      this.#retry?.cancel()
+      if (this.#isClosed || this.endedBy) return
+      if (isAnswered && this.#isDoubted) this.#verify()
+      // Requests go on meanwhile, since the nodes check them.
+      else if (!isAnswered)
+        this.#retry = systemClock.setTimer(VERIFICATION_MS, () => this.#verify())
+    })
+  }
+
+  /** Resolves with whether a node has answered. */
+  async #verifyNow(): Promise<boolean> {
+    this.#isDoubted = false
+    try {
+      await this.#readRights(AbortSignal.timeout(VERIFICATION_MS))
+    } catch (error) {
+      if (endsClient(error)) this.end(error as QuorumliteError)
+      return false
+    }
+    for (const [user, right] of this.#users)
+      if (right && !this.#has(right)) user.revoke(this.#lost(right))
+    return true
+  }
+
+  #lost({ role, database }: Right): QuorumliteError {
+    const scope = database === ALL_DATABASES ? 'all databases' : `database '${database}'`
+    const message = `principal '${this.principal}' no longer has the role '${role}' for ${scope}`
+    return new QuorumliteError('PERMISSION_DENIED', message)
+  }
+
+  #createMeter(): ResultMeter {
+    const { principalBytesMax } = this.#budget
+    return {
+      hold: (bytes, totalBytes) => {
+        if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes, 0)
+        if (this.#results.tryHold(bytes)) return
+        // Nearly all, because the request itself holds something, too.
+        if (totalBytes > principalBytesMax * 0.9) {
+          const message = `the rows take more than ${principalBytesMax} bytes of memory (limit memoryBytesMax)`
+          throw new ResultRefusal('RESULT_TOO_LARGE', message)
+        }
+        const { message, hint } = tooLittleMemory()
+        throw new ResultRefusal('TOO_MANY_REQUESTS', message, { hint, retryable: false })
+      },
+      release: (bytes) => this.#results.release(bytes),
+    }
+  }
+}

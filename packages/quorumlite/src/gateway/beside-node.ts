@@ -1,0 +1,28 @@
+// How a gateway reaches the node of its process, from whichever thread it runs in.
+
+import type { GatewayOptions } from '@quorumlite/http'
+import { createIdentity } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import { type LocalNode, LocalTransport } from '../local-transport.ts'
+
+export interface NodeAccess extends GatewayOptions {
+  readonly addresses: () => readonly string[]
+  readonly createTransport: NonNullable<GatewayOptions['createTransport']>
+}
+
+/** `attached` returns undefined while the node starts. Requests then get status 503. */
+export function besideNode(attached: () => LocalNode | undefined): NodeAccess {
+  const node = (): LocalNode => {
+    const started = attached()
+    if (started) return started
+    throw new QuorumliteError('UNAVAILABLE', 'the node of this gateway is starting')
+  }
+  return {
+    addresses() {
+      const { addresses, members, nodeId } = node().info
+      const others = members.filter((member) => member.nodeId !== nodeId)
+      return [...addresses, ...others.flatMap((member) => member.addresses)]
+    },
+    createTransport: async () => new LocalTransport(node(), await createIdentity()),
+  }
+}

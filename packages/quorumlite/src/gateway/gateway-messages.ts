@@ -1,0 +1,77 @@
+// What the host thread and the thread of the gateway send each other.
+
+import type { MessagePort } from 'node:worker_threads'
+import type { GatewayArchive, GatewaySettings, ListenOptions } from '@quorumlite/http'
+import type { NodeInfo } from '@quorumlite/node'
+import { errorToFailure, type Failure, failureToError, OptionError } from '@quorumlite/wire'
+import type { ArchiveOptions } from '../archive/archive-options.ts'
+
+export type ThreadOptions = ListenOptions & Omit<GatewaySettings, 'logger' | 'archive'>
+
+/** A node that has started. */
+export interface Attachment {
+  readonly info: NodeInfo
+  /** For `connectThrough`. */
+  readonly connector: MessagePort
+}
+
+export interface GatewayThreadData {
+  readonly options: ThreadOptions
+  /** That of the node, without a function for its credentials; or `host` for an object, which stays in the host thread. */
+  readonly archive: ArchiveOptions | 'host' | undefined
+  readonly asksForCredentials: boolean
+  /** Set when the thread replaces one that has ended. */
+  readonly attachment: Attachment | undefined
+}
+
+type WithoutSignal<T> = Omit<T, 'signal'>
+
+/** What only the host thread can do, because it has a function or an object of the application. */
+export type HostCall =
+  | { readonly kind: 'credentials' }
+  | {
+      readonly kind: 'list'
+      readonly options: WithoutSignal<Parameters<GatewayArchive['list']>[0]>
+    }
+  | {
+      readonly kind: 'restoreInto'
+      readonly token: string
+      readonly name: string
+      readonly options: WithoutSignal<Parameters<GatewayArchive['restoreInto']>[2]>
+    }
+
+export type GatewayReport =
+  | { readonly kind: 'listening'; readonly url: string }
+  | { readonly kind: 'notListening'; readonly error: SentError }
+  | { readonly kind: 'attached' }
+  | {
+      readonly kind: 'log'
+      readonly level: 'info' | 'error'
+      readonly fields: object
+      readonly message: string
+    }
+  | { readonly kind: 'call'; readonly id: number; readonly call: HostCall }
+  | { readonly kind: 'abortCall'; readonly id: number }
+
+export type GatewayCommand =
+  | ({ readonly kind: 'attach' } & Attachment)
+  | { readonly kind: 'nodeFailed' }
+  | {
+      readonly kind: 'answer'
+      readonly id: number
+      readonly value?: unknown
+      readonly error?: SentError
+    }
+  | { readonly kind: 'close'; readonly drainMs: number }
+
+/** An error loses its class and its fields between threads. */
+export type SentError = { readonly option: string; readonly problem: string } | Failure
+
+export function toSentError(error: unknown): SentError {
+  if (!(error instanceof OptionError)) return errorToFailure(error)
+  return { option: error.option, problem: error.message.slice(`option ${error.option} `.length) }
+}
+
+export function fromSentError(sent: SentError): Error {
+  return 'option' in sent ? new OptionError(sent.option, sent.problem) : failureToError(sent)
+}

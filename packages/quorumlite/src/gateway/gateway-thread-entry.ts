@@ -1,0 +1,101 @@
+// Entry point of the thread of the gateway. Started by gateway-thread.ts.
+
+import { parentPort, workerData } from 'node:worker_threads'
+import type { S3Credentials } from '@quorumlite/archive'
+import { type GatewayArchive, serveGateway, tokenOf } from '@quorumlite/http'
+import { connectThrough } from '@quorumlite/node/thread-channel'
+import { startBufferCollector, systemClock } from '@quorumlite/runtime'
+import { toGatewayArchive } from '../archive/gateway-archive.ts'
+import type { LocalNode } from '../local-transport.ts'
+import { besideNode } from './beside-node.ts'
+import { toGatewayLogger } from './gateway-logger.ts'
+import {
+  type Attachment,
+  fromSentError,
+  type GatewayCommand,
+  type GatewayReport,
+  type GatewayThreadData,
+  type HostCall,
+  toSentError,
+} from './gateway-messages.ts'
+
+/** Clients can cause errors, and each line of the log takes time of the host thread. */
+const LOG_LINES_PER_SECOND = 10
+
+const { options, archive, asksForCredentials, attachment } = workerData as GatewayThreadData
+const host = parentPort!
+const report = (message: GatewayReport): void => host.postMessage(message)
+const calls = new Map<number, PendingCall>()
+let nextId = 1
+let onNodeFailed: (cause: Error) => void = () => undefined
+const failed = new Promise<Error>((resolve) => (onNodeFailed = resolve))
+let node = attachment && toNode(attachment)
+let logged = { second: 0, lines: 0 }
+
+interface PendingCall {
+  resolve(value: unknown): void
+  reject(error: Error): void
+}
+
+function toNode({ info, connector }: Attachment): LocalNode {
+  return { info, failed, connect: (peerId) => connectThrough(connector, peerId, info.peerId) }
+}
+
+async function callHost<T>(call: HostCall, signal?: AbortSignal): Promise<T> {
+  const id = nextId++
+  const abort = (): void => report({ kind: 'abortCall', id })
+  report({ kind: 'call', id, call })
+  if (signal?.aborted) abort()
+  signal?.addEventListener('abort', abort)
+  try {
+    return (await new Promise((resolve, reject) => calls.set(id, { resolve, reject }))) as T
+  } finally {
+    calls.delete(id)
+    signal?.removeEventListener('abort', abort)
+  }
+}
+
+function openArchive(): GatewayArchive | undefined {
+  if (archive !== 'host') {
+    const ask = (): Promise<S3Credentials> => callHost({ kind: 'credentials' })
+    return archive && toGatewayArchive(asksForCredentials ? { ...archive, credentials: ask } : archive)
+  }
+  return {
+    list: ({ signal, ...rest }) => callHost({ kind: 'list', options: rest }, signal),
+    restoreInto: (client, name, { signal, ...rest }) =>
+      callHost({ kind: 'restoreInto', token: tokenOf(client), name, options: rest }, signal),
+  }
+}
+
+function logAt(level: 'info' | 'error') {
+  return (fields: object, message: string): void => {
+    const second = Math.floor(systemClock.nowMs() / 1000)
+    if (second !== logged.second) logged = { second, lines: 0 }
+    if (++logged.lines <= LOG_LINES_PER_SECOND) report({ kind: 'log', level, fields, message })
+  }
+}
+
+// The limit of the heap does not cover buffers. The budget bounds those in use, and this the rest.
+startBufferCollector(systemClock)
+try {
+  const server = await serveGateway({
+    ...options,
+    ...besideNode(() => node),
+    archive: openArchive(),
+    logger: toGatewayLogger({ info: logAt('info'), error: logAt('error') }),
+  })
+  host.on('message', (command: GatewayCommand) => {
+    if (command.kind === 'attach') {
+      node = toNode(command)
+      report({ kind: 'attached' })
+    } else if (command.kind === 'nodeFailed') onNodeFailed(new Error('the node has failed'))
+    // In a worker, `exit` ends only the thread.
+    else if (command.kind === 'close') void server.close(command).then(() => process.exit())
+    else if (command.error) calls.get(command.id)?.reject(fromSentError(command.error))
+    else calls.get(command.id)?.resolve(command.value)
+  })
+  report({ kind: 'listening', url: server.url })
+} catch (error) {
+  report({ kind: 'notListening', error: toSentError(error) })
+  process.exit()
+}

@@ -1,0 +1,223 @@
+// The host's side of the gateway's thread. Requests never pass through the host thread: the gateway
+// has its own sockets, and its own way to the replica worker. So no client can delay the
+// application, and a synchronous client in the application gets its answer.
+
+import { MessageChannel, Worker } from 'node:worker_threads'
+import { connect } from '@quorumlite/client'
+import type { GatewayArchive, GatewayLogger, GatewayServer } from '@quorumlite/http'
+import type { Node } from '@quorumlite/node'
+import { systemClock, type Timer, workerEntry } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ArchiveOptions } from '../archive/archive-options.ts'
+import { besideNode } from './beside-node.ts'
+import {
+  type Attachment,
+  fromSentError,
+  type GatewayCommand,
+  type GatewayReport,
+  type GatewayThreadData,
+  type HostCall,
+  type ThreadOptions,
+  toSentError,
+} from './gateway-messages.ts'
+
+const DRAIN_MS = 5000
+/** After the requests have drained, the clients of the tokens take up to this long to close. */
+const CLOSE_MS = 8000
+/** The pause before a new thread starts. It doubles while they fail to listen. */
+const RESTART_MS = { first: 100, max: 5000 } as const
+/** The code, and what the budget does not count: the clients of the tokens. */
+const HEAP_BASE_MIB = 128
+/** The budget counts estimates, so the heap has room for this multiple of it. */
+const HEAP_PER_BUDGET = 1.5
+const YOUNG_GENERATION_MIB = 24
+
+export interface GatewayThreadOptions {
+  readonly options: ThreadOptions
+  /** The limit `memoryBytesMax`. */
+  readonly budgetBytes: number
+  /** The option `archive` of the gateway, or else that of the node. */
+  readonly ownArchive: GatewayArchive | undefined
+  readonly nodeArchive: ArchiveOptions | undefined
+  readonly logger: GatewayLogger | undefined
+}
+
+/** A gateway in a thread of its own, which is started again on the same port whenever it ends. */
+export class GatewayThread implements GatewayServer {
+  url = ''
+  readonly #settings: GatewayThreadOptions
+  #listen: string
+  #node: Node | undefined
+  #hasNodeFailed = false
+  #worker: Worker | undefined
+  /** Resolves when `#worker` has ended. */
+  #exited: Promise<unknown> = Promise.resolve()
+  #onAttached: (() => void) | undefined
+  #restart: Timer | undefined
+  #closing: Promise<void> | undefined
+
+  /** @throws as `serveGateway` */
+  static async start(settings: GatewayThreadOptions): Promise<GatewayThread> {
+    const thread = new GatewayThread(settings)
+    await thread.#start()
+    return thread
+  }
+
+  private constructor(settings: GatewayThreadOptions) {
+    this.#settings = settings
+    this.#listen = settings.options.listen
+  }
+
+  /** Resolves when requests reach the node. */
+  async attach(node: Node): Promise<void> {
+    this.#node = node
+    void node.failed.then(() => {
+      this.#hasNodeFailed = true
+      this.#send({ kind: 'nodeFailed' })
+    })
+    const attachment = this.#toAttachment(node)
+    const attached = new Promise<void>((resolve) => (this.#onAttached = resolve))
+    const command: GatewayCommand = { kind: 'attach', ...attachment }
+    this.#worker?.postMessage(command, [attachment.connector])
+    await Promise.race([attached, this.#exited])
+  }
+
+  close({ drainMs = DRAIN_MS }: { readonly drainMs?: number } = {}): Promise<void> {
+    return (this.#closing ??= this.#close(drainMs))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(drainMs: number): Promise<void> {
+    this.#restart?.cancel()
+    this.#send({ kind: 'close', drainMs })
+    const timer = systemClock.setTimer(drainMs + CLOSE_MS, () => void this.#worker?.terminate())
+    await this.#exited
+    timer.cancel()
+  }
+
+  /** Resolves when the thread listens. If it does not, it has ended when this rejects. */
+  #start(): Promise<void> {
+    const worker = (this.#worker = this.#createWorker())
+    if (this.#hasNodeFailed) this.#send({ kind: 'nodeFailed' })
+    const calls = new Map<number, AbortController>()
+    let isListening = false
+    let failure: Error | undefined
+    return new Promise((resolve, reject) => {
+      worker.on('error', (error: Error) => (failure ??= error))
+      worker.on('message', (report: GatewayReport) => {
+        if (report.kind === 'listening') {
+          isListening = true
+          this.url = report.url
+          this.#listen = this.#listen.replace(/\d+$/, report.url.split(':').at(-1)!)
+          resolve()
+        } else if (report.kind === 'notListening') failure = fromSentError(report.error)
+        else if (report.kind === 'attached') this.#onAttached?.()
+        else if (report.kind === 'log')
+          this.#settings.logger?.[report.level](report.fields, report.message)
+        else if (report.kind === 'call') void this.#answer(worker, report.id, report.call, calls)
+        else calls.get(report.id)?.abort()
+      })
+      this.#exited = new Promise<number>((onExit) => worker.once('exit', onExit)).then((code) => {
+        this.#worker = undefined
+        for (const call of calls.values()) call.abort()
+        const cause = failure ?? new Error(`its exit code is ${code}`)
+        if (isListening) this.#restartAfter(cause, RESTART_MS.first)
+        else reject(cause instanceof QuorumliteError ? cause : notStarted(cause))
+      })
+    })
+  }
+
+  #restartAfter(err: Error, pauseMs: number): void {
+    if (this.#closing) return
+    this.#settings.logger?.error({ err }, 'the thread of the gateway has ended, and starts again')
+    this.#restart = systemClock.setTimer(pauseMs, () => {
+      const nextPauseMs = Math.min(2 * pauseMs, RESTART_MS.max)
+      // Also for an error that the creation of the thread throws.
+      void (async () => this.#start())().catch((cause: Error) =>
+        this.#restartAfter(cause, nextPauseMs),
+      )
+    })
+  }
+
+  #createWorker(): Worker {
+    const { options, budgetBytes, ownArchive, nodeArchive } = this.#settings
+    const asksForCredentials = typeof nodeArchive?.credentials === 'function'
+    const archive = asksForCredentials ? { ...nodeArchive, credentials: undefined } : nodeArchive
+    const attachment = this.#node && this.#toAttachment(this.#node)
+    const workerData: GatewayThreadData = {
+      options: { ...options, listen: this.#listen },
+      archive: ownArchive ? 'host' : archive,
+      asksForCredentials,
+      attachment,
+    }
+    // Workers run built files, also if a test runs this file from its source.
+    const entry = new URL('../../dist/gateway/gateway-thread-entry.js', import.meta.url)
+    // They must not inherit the condition by which such a test resolves packages to their sources.
+    const isSource = import.meta.url.endsWith('.ts')
+    return new Worker(workerEntry(entry), {
+      workerData,
+      transferList: attachment ? [attachment.connector] : [],
+      resourceLimits: {
+        maxOldGenerationSizeMb:
+          HEAP_BASE_MIB + Math.ceil((HEAP_PER_BUDGET * budgetBytes) / 2 ** 20),
+        maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB,
+      },
+      ...(isSource && { execArgv: [] }),
+    })
+  }
+
+  #toAttachment(node: Node): Attachment {
+    const { port1, port2: connector } = new MessageChannel()
+    node.acceptConnections!(port1)
+    return { info: node.info, connector }
+  }
+
+  #send(command: GatewayCommand): void {
+    this.#worker?.postMessage(command)
+  }
+
+  async #answer(worker: Worker, id: number, call: HostCall, calls: Map<number, AbortController>) {
+    const controller = new AbortController()
+    calls.set(id, controller)
+    try {
+      const value = await this.#run(call, controller.signal)
+      worker.postMessage({ kind: 'answer', id, value } satisfies GatewayCommand)
+    } catch (error) {
+      worker.postMessage({ kind: 'answer', id, error: toSentError(error) } satisfies GatewayCommand)
+    } finally {
+      calls.delete(id)
+    }
+  }
+
+  async #run(call: HostCall, signal: AbortSignal): Promise<unknown> {
+    const { ownArchive, nodeArchive } = this.#settings
+    if (call.kind === 'credentials') {
+      const provide = nodeArchive!.credentials as Extract<ArchiveOptions['credentials'], Function>
+      const { accessKeyId, secretAccessKey, sessionToken } = await provide()
+      return { accessKeyId, secretAccessKey, sessionToken }
+    }
+    if (call.kind === 'list') return ownArchive!.list({ ...call.options, signal })
+    // A client cannot leave its thread, so the restore gets another one with the same token.
+    const { addresses, createTransport } = besideNode(() => this.#node)
+    const transport = await createTransport()
+    try {
+      await using client = await connect({ addresses: addresses(), token: call.token, transport })
+      const { timeMs } = await ownArchive!.restoreInto(client, call.name, {
+        ...call.options,
+        signal,
+      })
+      return { timeMs }
+    } finally {
+      await transport.close()
+    }
+  }
+}
+
+function notStarted(cause: Error): QuorumliteError {
+  const message = `the thread of the gateway has not started: ${cause.message}`
+  const hint = 'If the service is bundled, keep the package quorumlite outside of the bundle.'
+  return new QuorumliteError('LISTEN_FAILED', message, { cause, hint })
+}

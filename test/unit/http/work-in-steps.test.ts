@@ -1,0 +1,131 @@
+// The gateway's parsers that can be interrupted have to agree with those that cannot.
+
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { PIPELINE_BODY } from '../../../packages/http/src/hrana/messages.ts'
+import { ROW_SYNTAX } from '../../../packages/http/src/hrana/encode.ts'
+import { encodeRows, PIECE_CHARS } from '../../../packages/http/src/json/encode-rows.ts'
+import { parseJson } from '../../../packages/http/src/json/parse-json.ts'
+import { validate, validateInSteps } from '../../../packages/http/src/json/validate.ts'
+import {
+  parseScriptInSteps,
+  parseSqlInSteps,
+} from '../../../packages/http/src/sql/parse-in-steps.ts'
+import { parseScript, parseSql } from '../../../packages/http/src/sql/parse-sql.ts'
+import { SEED } from '../../support/seed.ts'
+
+const FREE = { hold: () => undefined }
+
+function finish<T>(steps: Generator<void, T>): { value: T; count: number } {
+  for (let count = 1; ; count++) {
+    const next = steps.next()
+    if (next.done) return { value: next.value, count }
+  }
+}
+
+function outcomeOf(parse: () => unknown): unknown {
+  try {
+    return JSON.stringify([parse()])
+  } catch {
+    return 'refused'
+  }
+}
+
+test('JSON, also damaged, is read as JSON.parse reads it', () => {
+  const insertion = fc.constantFrom(
+    '',
+    ' ',
+    '\n',
+    '\0',
+    '"',
+    '\\',
+    ',',
+    ':',
+    '[',
+    ']',
+    '{',
+    '}',
+    '0',
+    '-',
+    '.',
+    'e',
+    '"__proto__":1,',
+    'a\\"'.repeat(2000),
+  )
+  const check = (json: string, place: number, inserted: string, cut: number): void => {
+    const at = place % (json.length + 1)
+    const text = json.slice(0, at) + inserted + json.slice(at + cut)
+    expect(outcomeOf(() => finish(parseJson(text, FREE)).value)).toBe(
+      outcomeOf(() => JSON.parse(text)),
+    )
+  }
+  const json = fc.json({ maxDepth: 5, stringUnit: 'binary' })
+  fc.assert(fc.property(json, fc.nat(), insertion, fc.nat(1), check), { seed: SEED, numRuns: 3000 })
+})
+
+test.each(['[]', '{}', '0', '{"1000":0}', '""'])(
+  'a list of %s is paid for, and read in many steps',
+  (item) => {
+    let heldBytes = 0
+    const text = `[${`${item},`.repeat(100_000)}0]`
+    const { count } = finish(parseJson(text, { hold: (bytes) => void (heldBytes += bytes) }))
+    expect(count).toBeGreaterThan(300)
+    expect(heldBytes).toBeGreaterThan(4 * text.length)
+  },
+)
+
+test('a body is validated in steps as it is at once', () => {
+  const args = [{ type: 'integer', value: '7' }, { type: 'blob', base64: 'AA' }, { type: 'null' }]
+  const condition = { type: 'and', conds: [{ type: 'or', conds: [{ type: 'ok', step: 0 }] }] }
+  const steps = Array.from({ length: 500 }, () => ({ stmt: { sql: 'select ?', args }, condition }))
+  const text = JSON.stringify({ requests: [{ type: 'batch', batch: { steps } }] })
+  const { value, count } = finish(validateInSteps(PIPELINE_BODY, JSON.parse(text)))
+  expect(value).toEqual(validate(PIPELINE_BODY, JSON.parse(text)))
+  expect(count).toBeGreaterThan(500)
+  const wrong: unknown = JSON.parse(text.replace('"AA"', '"A"'))
+  expect(() => finish(validateInSteps(PIPELINE_BODY, wrong))).toThrow('item 0.0.1, base64')
+})
+
+test('long SQL is split in steps as it is at once', () => {
+  const part = fc.constantFrom(
+    ';',
+    ' ',
+    '\n',
+    'select 1',
+    "'",
+    '"',
+    '--',
+    '/*',
+    '*/',
+    '(',
+    ')',
+    'begin',
+    'commit',
+    'create trigger t begin ',
+    ' end',
+    'with a as (select 1) delete ',
+    'pragma foreign_keys=off',
+    'x'.repeat(1500),
+    ' '.repeat(1500),
+  )
+  const check = (parts: string[]): void => {
+    const sql = parts.join('')
+    expect(finish(parseScriptInSteps(sql, () => undefined)).value).toEqual(parseScript(sql))
+    const [parsed, expected] = [finish(parseSqlInSteps(sql)).value, parseSql(sql)]
+    expect([parsed.kind, parsed.sql.trim()]).toEqual([expected.kind, expected.sql.trim()])
+  }
+  const parts = fc.array(part, { minLength: 20, maxLength: 120, size: 'max' })
+  fc.assert(fc.property(parts, check), { seed: SEED, numRuns: 500 })
+})
+
+test('long values are encoded in short pieces', () => {
+  const text = `a${'\0😀'.repeat(50_000)}`
+  const blob = Buffer.from(text)
+  const pieces = [...encodeRows([[text, 1n, blob]], ROW_SYNTAX)]
+  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(3 * PIECE_CHARS)
+  expect(JSON.parse(pieces.join(''))).toEqual([
+    { type: 'text', value: text },
+    { type: 'integer', value: '1' },
+    { type: 'blob', base64: blob.toString('base64').replaceAll('=', '') },
+  ])
+})
