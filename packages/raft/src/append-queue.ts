@@ -1,5 +1,6 @@
-// Writes of the log: the queue of Readys whose write is not acknowledged yet, and what follows from
-// an acknowledgement.
+// Collects what Raft has to write to the log into one write for each Ready, and tracks the writes
+// that the caller has not acknowledged yet. An acknowledgement tells Raft which entries and which
+// vote are durable.
 
 import { assert } from './assert.ts'
 import { ownVoteIsDurable } from './roles/candidate.ts'
@@ -53,13 +54,16 @@ export class AppendQueue {
   #hardState: HardState
   #sequence = 0
 
-  /** `hardState`: the one in storage. */
+  /** `hardState` is the hard state that the storage holds at the start. */
   constructor(raft: Raft, hardState: HardState) {
     this.#raft = raft
     this.#hardState = hardState
   }
 
-  /** Whether there is something to write, and fewer than `maxAppendsInFlight` writes are unacknowledged. */
+  /**
+   * Whether there is something to write, and fewer than `maxAppendsInFlight` writes are
+   * unacknowledged.
+   */
   hasNext(): boolean {
     const raft = this.#raft
     return (
@@ -81,12 +85,12 @@ export class AppendQueue {
     const entries = unstable.nextEntries()
     const snapshot = unstable.nextSnapshot()
     unstable.acceptInProgress()
-    // Covers the whole log, not only the entries of this write: earlier writes are durable before
-    // it.
+    // The last index is that of the whole log, not only of the entries in this write, because
+    // earlier writes become durable before this one.
     const lastIndex = unstable.entries.length > 0 ? raft.log.lastIndex() : 0
     const messages = raft.takeMessagesAfterAppend()
-    // A committed configuration change has to be durable too: the removed members that know of it
-    // may have left for good.
+    // A commit index that covers a configuration change has to be synced too. The removed members
+    // that know of the commit may have left for good, so this node could not learn of it again.
     const mustSync =
       this.#isVoteNew() ||
       entries.length > 0 ||
@@ -116,9 +120,9 @@ export class AppendQueue {
       raft.log.snapshotInstalled(append.snapshotIndex)
     }
     raft.log.durableCommit = Math.max(raft.log.durableCommit, append.commit)
-    // A write of an older term proves nothing. Its entries may have been replaced, and then
-    // replaced again by equal ones that are not durable yet. The write of the new term covers the
-    // whole log.
+    // An acknowledged write of an older term does not prove that the log is durable. Its entries
+    // may have been replaced since, and then replaced again by equal entries that are not durable
+    // yet. The write of the new term covers the whole log, and will mark it as durable.
     if (append.term !== raft.term) {
       return
     }

@@ -1,11 +1,14 @@
-// The options of a Raft node, with the cost of wrong values and a recommendation.
+// The options of a Raft node. Their comments say what a wrong value costs, and recommend one.
 
 import type { Index, NodeId } from './log/entry.ts'
 import { InvalidConfigError } from './errors.ts'
 import type { RaftStorage } from './log/storage.ts'
 
 export interface RaftConfig {
-  /** The id of this node. Reusing an id for a second node or after losing the disk loses acknowledged entries. */
+  /**
+   * The id of this node. Reusing an id for a second node or after losing the disk loses
+   * acknowledged entries.
+   */
   readonly id: NodeId
 
   readonly storage: RaftStorage
@@ -17,23 +20,25 @@ export interface RaftConfig {
   readonly random: () => number
 
   /**
-   * Index that the state machine has applied durably, from the last run; 0 if it starts from the
-   * snapshot in storage, or from nothing. Too low applies entries again, too high skips some.
+   * The last index that the state machine applied durably in its previous run. It is 0 if the state
+   * machine starts empty or from the snapshot in storage. A value that is too low applies entries
+   * again, and one that is too high skips entries.
    */
   readonly applied?: Index
 
   /**
-   * Ticks without a message of the leader before a follower campaigns; the actual timeout is drawn
-   * anew for each term from `[electionTicks, 2 * electionTicks)`, and is longer after many terms
-   * without a leader. Too small and a pause of the garbage collector costs a leader, too large and
-   * every crash costs that much time without one. Must be greater than `heartbeatTicks`;
-   * recommended and default: 10.
+   * The number of ticks without a message from the leader after which a follower campaigns. The
+   * actual timeout is drawn for each term from `[electionTicks, 2 * electionTicks)`, and grows
+   * after many terms without a leader. If the value is too small, a pause of the garbage collector
+   * causes an election. If it is too large, the cluster has no leader for a long time after a
+   * crash. Must be greater than `heartbeatTicks`. Recommended and default: 10.
    */
   readonly electionTicks?: number
 
   /**
-   * Ticks between heartbeats of a leader. Close to `electionTicks`, one lost heartbeat makes an
-   * election; small costs messages. Recommended and default: 1.
+   * The number of ticks between two heartbeats of a leader. If it is close to `electionTicks`, a
+   * single lost heartbeat causes an election. A small value costs more messages. Recommended and
+   * default: 1.
    */
   readonly heartbeatTicks?: number
 
@@ -53,58 +58,61 @@ export interface RaftConfig {
   readonly checkQuorum?: boolean
 
   /**
-   * Bytes of entry data in one append; a larger entry is sent alone. A small value costs messages
-   * and round trips. A large one delays heartbeats and makes retransmission expensive. Default: 1
-   * MiB.
+   * The maximum size of the entries in one append message, in bytes. A larger entry is sent alone.
+   * A small value costs messages and round trips. A large one delays heartbeats and makes
+   * retransmission expensive. Default: 1 MiB.
    */
   readonly maxBytesPerMessage?: number
 
   /**
-   * Unacknowledged appends to one peer. Below bandwidth times delay, throughput falls with
-   * distance; a large value fills the buffers of a slow peer. Default: 256.
+   * The maximum number of unacknowledged appends to one peer. If they hold less than the
+   * bandwidth-delay product of the link, throughput falls as latency grows. A large value fills the
+   * buffers of a slow peer. Default: 256.
    */
   readonly maxInflightMessages?: number
 
   /**
-   * Unacknowledged bytes of entry data to one peer; at least `maxBytesPerMessage`. Bounds memory
-   * when messages are large. Default: 16 MiB.
+   * The maximum size of the unacknowledged entries sent to one peer, in bytes. It bounds memory
+   * when messages are large, and must be at least `maxBytesPerMessage`. Default: 16 MiB.
    */
   readonly maxInflightBytes?: number
 
   /**
-   * Bytes of entry data that a leader accepts ahead of what it has committed and handed out to be
-   * applied; beyond, `propose` throws `ProposalDroppedError` (`uncommittedLimit`). A single larger
-   * proposal is accepted when no other is uncommitted. Without a limit, a leader without a quorum
-   * fills its memory and disk. Default: 64 MiB.
+   * The maximum bytes of entry data that a leader has accepted, but not yet committed and handed
+   * out to be applied. Above it, `propose` throws `ProposalDroppedError` (`uncommittedLimit`). A
+   * single larger proposal is accepted when no other is uncommitted. Without a limit, a leader
+   * without a quorum fills its memory and disk. Default: 64 MiB.
    */
   readonly maxUncommittedBytes?: number
 
   /**
-   * Bytes of committed entries returned and not yet acknowledged as applied; always at least one
-   * entry. A large value causes long pauses when a node catches up; a small one costs more Readys.
-   * Default: 4 MiB.
+   * The maximum bytes of committed entries that have been handed to the caller and are not yet
+   * acknowledged as applied. At least one entry is always handed out. A large value causes long
+   * pauses when a node catches up, and a small one costs more Readys. Default: 4 MiB.
    */
   readonly maxCommittedBytesPerReady?: number
 
   /**
-   * Unacknowledged writes. With 1, everything that arrives during a write forms the next one (group
-   * commit). More helps only storage that writes in parallel; `Number.MAX_SAFE_INTEGER` removes the
-   * limit. Recommended and default: 1.
+   * The maximum number of log writes that the caller has not acknowledged yet. With 1, everything
+   * that arrives during a write forms the next write (group commit). A higher value helps only if
+   * the storage writes in parallel. `Number.MAX_SAFE_INTEGER` removes the limit. Recommended and
+   * default: 1.
    */
   readonly maxAppendsInFlight?: number
 
   /**
-   * The leader sends the commit index with its next entries, with a heartbeat, or when
-   * `shareCommit()` is called, and not in a message of its own, unless a configuration change was
-   * committed. Sequential writes then need half the messages. Without the call, followers learn of
-   * the last commit with the next heartbeat. Recommended: true, with a timer that calls
-   * `shareCommit()`; default, which needs none: false.
+   * If true, the leader does not send a new commit index in a message of its own, unless a
+   * configuration change was committed. It sends the index with its next entries, with a heartbeat,
+   * or when `shareCommit()` is called. Sequential writes then need half the messages. Without that
+   * call, followers learn of the last commit only with the next heartbeat. Recommended: true, with
+   * a timer that calls `shareCommit()`. Default: false, which needs no timer.
    */
   readonly deferCommits?: boolean
 
   /**
-   * Whether a learner is a spare at the moment. The leader sends it heartbeats, which have `reject`
-   * set, but neither entries nor snapshots. Never called for voters. Default: there are no spares.
+   * Tells whether a learner is currently a spare, that is, a member that receives no data. The
+   * leader sends a spare heartbeats with `reject` set, but neither entries nor snapshots. The
+   * function is never called for voters. By default there are no spares.
    */
   readonly isSpare?: (id: NodeId) => boolean
 }

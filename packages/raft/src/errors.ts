@@ -68,7 +68,10 @@ const PROPOSAL_DROPPED_MESSAGES: Readonly<Record<ProposalDroppedReason, string>>
 }
 
 export type ConfChangeRefusedReason =
-  /** An earlier change is not applied yet, or this leader has not committed an entry of its term. Retry later. */
+  /**
+   * An earlier change is not applied yet, or this leader has not committed an entry of its term.
+   * Retry later.
+   */
   | 'pending'
   /** The configuration is joint: only leaving it (an empty automatic change) is possible. */
   | 'joint'
@@ -76,7 +79,10 @@ export type ConfChangeRefusedReason =
   | 'empty'
   /** No voter would be left. */
   | 'noVoters'
-  /** More than one voter would change in one step. Not possible with `auto`, which uses a joint configuration. */
+  /**
+   * More than one voter would change in one step. The transition `auto` never causes this, because
+   * it uses a joint configuration for such a change.
+   */
   | 'tooManyVoters'
   /** A node id or type in the change is not valid. */
   | 'malformed'

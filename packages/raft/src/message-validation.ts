@@ -4,13 +4,21 @@ import { type ConfState, type Entry, EntryType, type Term } from './log/entry.ts
 import { type Message, MessageType } from './message.ts'
 import type { Raft } from './raft.ts'
 
-/** No term, index or context reaches this. It leaves room to count on without leaving the safe integers. */
+/**
+ * The upper limit of terms, indexes and contexts in a message. No correct node reaches it, and
+ * counters that start from it still have room to grow within the safe integers.
+ */
 const COUNTER_MAX = 2 ** 52
 
-/** No correct node is this far ahead of another one. As terms, it is an election every second for 34 years. */
+/**
+ * The most by which a peer's term, index or heartbeat round may exceed that of this node. No
+ * correct peer is this far ahead: for terms, it would take an election every second for 34 years.
+ */
 const LEAD_MAX = 2 ** 30
 
-/** Whether a correct node could have sent this message. Does not depend on the state of this node. */
+/**
+ * Whether a correct node could have sent this message. Does not depend on the state of this node.
+ */
 export function isWellFormed(message: Message): boolean {
   if (typeof message !== 'object' || message === null) {
     return false
@@ -44,8 +52,8 @@ export function isWellFormed(message: Message): boolean {
 }
 
 /**
- * Whether the numbers of a well-formed message are within reach of the state of this node. Terms
- * and heartbeat rounds never decrease, so that a single wrong one would have a lasting effect.
+ * Whether the numbers in a well-formed message are plausible, given the state of this node. Terms
+ * and heartbeat rounds never decrease, so a single absurd value would have a lasting effect.
  */
 export function isInRange(raft: Raft, message: Message): boolean {
   if (!isTermInRange(raft, message.term)) {
@@ -62,24 +70,33 @@ export function isInRange(raft: Raft, message: Message): boolean {
   }
 }
 
-/** A node without a configuration is new, and has no term to compare with. */
+/**
+ * Whether a correct peer can be in `term`. A node without a configuration is new and has no term to
+ * compare with, so it accepts any term up to `COUNTER_MAX`.
+ */
 export function isTermInRange(raft: Raft, term: Term): boolean {
   return term <= (raft.tracker.conf.voters.length === 0 ? COUNTER_MAX : raft.term + LEAD_MAX)
 }
 
-/** Reads start rounds at a high rate. So any round is possible, unless this node has just received one of the same term. */
+/**
+ * Whether the round of a heartbeat is plausible. Reads can start rounds at a high rate, so any
+ * round is accepted unless this node has recently received one of the same term to compare with.
+ */
 function isRoundInRange(raft: Raft, { term, context }: Message): boolean {
   const isRecent = raft.ticks - raft.heartbeatTick < raft.config.electionTicks
   const isComparable = term === raft.term && raft.heartbeatRound > 0 && isRecent
   return !isComparable || context <= raft.heartbeatRound + LEAD_MAX
 }
 
-/** Requests to a leader have no term, so that they cannot depose it. */
+/**
+ * Whether the message is a request to the leader. Such requests carry no term, so that they cannot
+ * depose the leader.
+ */
 export function isRequestInNoTerm(message: Message): boolean {
   return message.type === MessageType.readIndex || message.type === MessageType.transferLeader
 }
 
-/** Messages that only the leader of their term sends. */
+/** Whether the message is of a type that only the leader of its term sends. */
 export function isFromLeader(message: Message): boolean {
   return (
     message.type === MessageType.append ||
@@ -88,7 +105,7 @@ export function isFromLeader(message: Message): boolean {
   )
 }
 
-/** Responses to requests of this node, which sends them only to members. */
+/** Whether the message responds to a request of this node. Requests are only sent to members. */
 export function isResponse(message: Message): boolean {
   return (
     message.type === MessageType.appendResponse ||

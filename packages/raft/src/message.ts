@@ -10,51 +10,69 @@ import {
   type Term,
 } from './log/entry.ts'
 
-/** Types of messages. The numbers are part of the wire format: never change or reuse one, nor 14, a former type. */
+/**
+ * The types of messages. The numbers are part of the wire format: never change or reuse one. Do not
+ * use 14 either, which belonged to a type that was removed.
+ */
 export const MessageType = {
   /**
-   * Pre-candidate to voters: asks for a vote in `term`, one above its own. Both kinds of votes and
-   * their responses have the sender's commit index in `commit`, and the term of that entry in
-   * `rejectHint`.
+   * A pre-candidate asks the voters whether they would vote for it in `term`, which is one above
+   * its own. Pre-votes, votes and their responses carry the sender's commit index in `commit`, and
+   * the term of that entry in `rejectHint`.
    */
   preVote: 1,
   preVoteResponse: 2,
-  /** Candidate to voters. `context` is `CAMPAIGN_TRANSFER` if the leader asked for this election. */
+  /**
+   * A candidate asks the voters for their vote. `context` is `CAMPAIGN_TRANSFER` if the leader
+   * asked for this election.
+   */
   vote: 3,
   voteResponse: 4,
-  /** Leader to peers: the entries after (`index`, `logTerm`). */
+  /** The leader sends a peer the entries that follow the entry (`index`, `logTerm`). */
   append: 5,
   /**
-   * `index`: the last matching entry. With `reject`, (`rejectHint`, `logTerm`) is the entry to
-   * probe next. `commit`: the commit index of the follower.
+   * A peer answers an append. `index` is its last matching entry, and `commit` its commit index.
+   * With `reject`, (`rejectHint`, `logTerm`) is the entry that the leader should probe next.
    */
   appendResponse: 6,
-  /** Leader to peers. `context`: the heartbeat round, which the response repeats. `reject`: the peer is a spare. */
+  /**
+   * The leader tells a peer that it is alive. `context` is the heartbeat round, which the response
+   * repeats. `reject` is set if the peer is a spare (see `RaftConfig.isSpare`).
+   */
   heartbeat: 7,
   heartbeatResponse: 8,
-  /** Leader to a peer whose next entry is compacted. */
+  /** The leader sends a snapshot to a peer whose next entry has been compacted. */
   snapshot: 9,
-  /** Leader to the target of a transfer: campaign at once. */
+  /** The leader tells the target of a leadership transfer to campaign at once. */
   timeoutNow: 10,
-  /** Node to leader, with `term` 0: asks for the index at which a read may run. */
+  /** A node asks the leader for the index at which a read may run. `term` is 0. */
   readIndex: 11,
   readIndexResponse: 12,
-  /** Node to leader, with `term` 0: transfer the leadership to node `context`. */
+  /** A node asks the leader to transfer the leadership to node `context`. `term` is 0. */
   transferLeader: 13,
 } as const
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 
-/** `context` of a vote request that overrides leader stickiness, because it belongs to a leadership transfer. */
+/**
+ * `context` of a vote request that overrides leader stickiness, because it belongs to a leadership
+ * transfer.
+ */
 export const CAMPAIGN_TRANSFER = 1
 
-/** `context` of a rejection: this node has no configuration yet and needs a snapshot. */
+/**
+ * The `context` of a rejected append whose receiver has no configuration yet, and therefore needs a
+ * snapshot.
+ */
 export const NEEDS_SNAPSHOT = 1
 
 export interface Message {
   type: MessageType
   from: NodeId
   to: NodeId
-  /** The sender's term; for a pre-vote and its grant the requested term; 0 in requests without a term. */
+  /**
+   * The sender's term. A pre-vote and its grant carry the requested term instead, and `readIndex`
+   * and `transferLeader` carry 0.
+   */
   term: Term
   /** Term of the entry at `index` (or at `rejectHint` in a rejection). */
   logTerm: Term

@@ -1,20 +1,20 @@
-// Results of calls that may be refused in normal operation. They are constants, so that a refusal
-// costs nothing.
+// The results of calls that may be refused in normal operation. They are string constants instead
+// of errors, so that a refusal costs nothing.
 
 /** Result of `step()`. */
 export type StepOutcome =
   | 'accepted'
-  /** Of an older term, repeated, or without effect in this role. */
+  /** The message is from an older term, is a repetition, or has no effect in this role. */
   | 'ignored'
   /** A vote request that was ignored because a leader is alive (leader stickiness). */
   | 'leaderAlive'
-  /** From a node that is not a member, and of a type that only members may send. */
+  /** The sender is not a member, and only members may send this type of message. */
   | 'unknownPeer'
-  /** Addressed to another node, or from this one. */
+  /** The message is addressed to another node, or claims to come from this node. */
   | 'misrouted'
-  /** Of no known type, or with fields that no correct node sends. */
+  /** The message has an unknown type, or fields that no correct node sends. */
   | 'malformed'
-  /** A read, proposal or transfer that only a leader can serve. */
+  /** The message is a request that only a leader can serve. */
   | 'notLeader'
   /**
    * The leader expects entries that this node does not have, or conflicts with committed entries:
@@ -26,14 +26,17 @@ export type StepOutcome =
 export type CampaignOutcome =
   | 'started'
   | 'alreadyLeader'
-  /** A learner, a removed node, or one that is installing a snapshot. */
+  /** This node is a learner, has been removed, or is installing a snapshot. */
   | 'notPromotable'
   /** A committed configuration change has to be applied first. */
   | 'unappliedConfChange'
 
 /** Result of `readIndex(context)`. */
 export type ReadIndexOutcome =
-  /** A later Ready has a ReadState or a dropped read with this context, if the caller keeps calling `tick()`. */
+  /**
+   * A later Ready has a ReadState or a dropped read with this context, if the caller keeps calling
+   * `tick()`.
+   */
   | 'accepted'
   /** No leader is known. Retry after an election. */
   | 'noLeader'

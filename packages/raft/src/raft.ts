@@ -23,9 +23,12 @@ import { Tracker } from './membership/tracker.ts'
 /** A shared empty list. */
 export const NONE: readonly never[] = Object.freeze([])
 
-/** Election timeouts grow after this many consecutive terms without a leader; fewer occur by chance. */
+/**
+ * Election timeouts grow after this many consecutive terms without a leader. Fewer such terms can
+ * happen by chance.
+ */
 const LEADERLESS_TERMS = 6
-/** How often the election timeout is doubled at most. */
+/** The maximum number of times that the election timeout is doubled. */
 const TIMEOUT_DOUBLINGS_MAX = 2
 
 export class Raft {
@@ -41,35 +44,49 @@ export class Raft {
   role: Role = 'follower'
   leader: NodeId = NO_NODE
 
-  /** Ticks since the start. There is no other clock. */
+  /** The number of ticks since the node started. Raft has no other clock. */
   ticks = 0
-  /** Ticks since the last new message of a leader, the last vote, or the last campaign of this node. */
+  /**
+   * Ticks since the last new message of a leader, the last vote, or the last campaign of this node.
+   */
   electionElapsed = 0
   heartbeatElapsed = 0
   randomizedElectionTimeout = 0
   /** The last term with a known leader, or the term at the start. */
   ledTerm: Term
-  /** Number of terms since then that ended without a leader. */
+  /** The number of terms after `ledTerm` that ended without a leader. */
   leaderlessTerms = 0
 
   /** The target of the current leadership transfer, and the ticks since its start. */
   transferTarget: NodeId = NO_NODE
   transferElapsed = 0
-  /** The term of a `timeoutNow` that waits until a configuration change is applied; 0 if there is none. */
+  /**
+   * The term of a `timeoutNow` that waits until a configuration change is applied; 0 if there is
+   * none.
+   */
   deferredCampaignTerm: Term = 0
 
-  /** While a snapshot is being written: the configuration of the state machine that it replaces. */
+  /**
+   * While a received snapshot is being written, this is the configuration of the old state machine,
+   * which the snapshot will replace.
+   */
   replacedConf: ConfState = EMPTY_CONF_STATE
   /** The leader proposes no configuration change until it has applied this index. */
   pendingConfIndex: Index = 0
-  /** A leader that is no longer a voter steps down when a quorum knows this commit index; otherwise 0. */
+  /**
+   * A leader that is no longer a voter steps down when a quorum knows this commit index. It is 0 on
+   * any other node.
+   */
   stepDownCommit: Index = 0
   /** Bytes of data in uncommitted entries of this leader's term. */
   uncommittedBytes = 0
-  /** The leader has entries or a commit index to send with the next Ready. */
+  /** Whether the leader has entries or a commit index to send with the next Ready. */
   appendsDue = false
 
-  /** The last heartbeat round that this follower received in this term, and the tick at which it did. */
+  /**
+   * The last heartbeat round that this follower received in this term, and the tick at which it
+   * did.
+   */
   heartbeatRound = 0
   heartbeatTick = 0
 
@@ -110,7 +127,8 @@ export class Raft {
     return message
   }
 
-  // Most of these lists are empty in most Readys. An empty list is not replaced.
+  // The following methods return a list of pending output and start a new one. Most lists are empty
+  // in most Readys, so an empty list is kept instead of allocating another.
 
   takeMessages(): readonly Message[] {
     const { messages } = this
@@ -148,7 +166,7 @@ export class Raft {
     return droppedReads
   }
 
-  /** Whether this node is a voter and installs no snapshot. */
+  /** Whether this node may become leader: it is a voter, and is not installing a snapshot. */
   isPromotable(): boolean {
     const progress = this.tracker.get(this.id)
     return progress !== undefined && !progress.isLearner && this.log.unstable.snapshot === undefined
@@ -168,14 +186,18 @@ export class Raft {
     return this.leader !== NO_NODE && this.electionElapsed < this.config.electionTicks
   }
 
-  /** An entry of this term is committed. Before that, a new leader does not know the commit index (Raft, 8). */
+  /**
+   * Whether an entry of the current term is committed. Until then, a new leader does not know the
+   * true commit index (Raft, 8).
+   */
   hasCommittedInTerm(): boolean {
     return this.log.matchTerm(this.log.committed, this.term)
   }
 
   /**
-   * Votes and their responses have the commit index of the sender. Otherwise the only electable
-   * nodes might never learn that the configuration change is committed that allows their election.
+   * Adds this node's commit index, and the term of that entry, to a vote request or response.
+   * Without it, the only electable nodes might never learn that the configuration change that
+   * allows their election is committed.
    */
   attachCommit(message: Message): void {
     message.commit = this.log.committed
@@ -183,9 +205,9 @@ export class Raft {
   }
 
   /**
-   * Advances the commit index to that of another node, if the log has the entry. A candidate that
-   * learns of a configuration change in this way has asked the wrong quorum: it becomes a follower
-   * until the change is applied. Then returns true.
+   * Advances the commit index to the one in a vote request or response, if the log has that entry.
+   * A candidate that learns of a committed configuration change in this way has asked the wrong
+   * quorum, so it becomes a follower until the change is applied. Returns true only in that case.
    */
   learnCommit(message: Message): boolean {
     const isNews = message.commit > this.log.committed
@@ -252,8 +274,9 @@ export class Raft {
   }
 
   /**
-   * Doubles the timeout with each further term without a leader. Otherwise, if votes take longer to
-   * become durable than the timeout, every election would be interrupted by the next.
+   * Draws a new random election timeout. After `LEADERLESS_TERMS` terms without a leader, each
+   * further one doubles the timeout, up to a limit. Without this, every election would be
+   * interrupted by the next if votes take longer than the timeout to become durable.
    */
   drawElectionTimeout(): void {
     const { electionTicks, random } = this.config
@@ -274,7 +297,10 @@ export class Raft {
   }
 }
 
-/** Refuses a log that ends in a later term than the hard state: a write was torn, or hard state was lost. */
+/**
+ * Refuses a log that ends in a later term than the hard state has. That means that a write was
+ * torn, or that the hard state was lost.
+ */
 function checkHardState(hardState: HardState, storage: RaftStorage): void {
   const last = storage.lastIndex()
   if (last >= storage.firstIndex() && storage.term(last) > hardState.term) {

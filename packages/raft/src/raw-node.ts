@@ -103,8 +103,8 @@ export class RawNode {
   }
 
   /**
-   * Appends one or several entries. Do not change the bytes afterwards. Returns the index of the
-   * first, in the current `term`.
+   * Appends one or several entries in the current term, and returns the index of the first. The
+   * bytes are not copied, so the caller must not change them afterwards.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    */
@@ -117,7 +117,7 @@ export class RawNode {
 
   /**
    * Appends a configuration change, which takes effect when it is applied. An empty `auto` change
-   * leaves a joint configuration. Returns the same as `propose`.
+   * leaves a joint configuration. Returns the index of the entry.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    * @throws ConfChangeRefusedError
@@ -196,7 +196,10 @@ export class RawNode {
     leaveJointIfDue(raft)
   }
 
-  /** Reports that the last Ready is written and applied: both acknowledgements in one, for synchronous callers. */
+  /**
+   * Reports that the last Ready is written and applied: both acknowledgements in one, for
+   * synchronous callers.
+   */
   advance(): void {
     const { applying } = this.#raft.log
     this.#appends.acknowledgeAll()
@@ -223,9 +226,9 @@ export class RawNode {
   }
 
   /**
-   * With `deferCommits`: sends the commit index to all followers that do not know it. Call it some
-   * milliseconds after a commit, when no further entries have carried it. Does nothing on
-   * followers.
+   * Sends the commit index to all followers that do not know it. With `deferCommits`, call this a
+   * few milliseconds after a commit, in case no further entries have carried the index. Does
+   * nothing unless this node is the leader.
    */
   shareCommit(): void {
     if (this.#raft.role === 'leader') {
@@ -233,7 +236,10 @@ export class RawNode {
     }
   }
 
-  /** Transfers the leadership. Proposals are refused meanwhile. Aborted after `electionTicks`. */
+  /**
+   * Transfers the leadership to `target`. The leader refuses proposals during the transfer, and
+   * aborts it after `electionTicks`.
+   */
   transferLeader(target: NodeId): TransferOutcome {
     const raft = this.#raft
     if (raft.role === 'leader') {
@@ -263,12 +269,18 @@ export class RawNode {
     return true
   }
 
-  /** Whether a correct peer can be in this term. `step` refuses messages of other terms as malformed. */
+  /**
+   * Whether a correct peer can be in this term. `step` refuses messages of other terms as
+   * malformed.
+   */
   isTermInRange(term: Term): boolean {
     return isTermInRange(this.#raft, term)
   }
 
-  /** Reports that a message to this peer was or may have been lost. Stops pipelining until the peer responds. */
+  /**
+   * Reports that a message to this peer was or may have been lost. Stops pipelining until the peer
+   * responds.
+   */
   reportUnreachable(peer: NodeId): void {
     const progress = this.#raft.tracker.get(peer)
     if (this.#raft.role === 'leader' && progress?.state === 'replicate') {
@@ -276,7 +288,9 @@ export class RawNode {
     }
   }
 
-  /** Reports the result of sending a snapshot to this peer. Until then nothing else is sent to it. */
+  /**
+   * Reports the result of sending a snapshot to this peer. Until then nothing else is sent to it.
+   */
   reportSnapshot(peer: NodeId, outcome: 'finished' | 'failed'): void {
     const progress = this.#raft.tracker.get(peer)
     if (this.#raft.role !== 'leader' || progress?.state !== 'snapshot') {
@@ -286,7 +300,7 @@ export class RawNode {
       progress.pendingSnapshot = 0
     }
     progress.becomeProbe()
-    // Its acknowledgement, or the next heartbeat response, ends the pause.
+    // The peer's acknowledgement of the snapshot, or its next heartbeat response, ends the pause.
     progress.paused = true
   }
 

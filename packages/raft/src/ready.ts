@@ -21,26 +21,38 @@ export interface ReadState {
 export interface Ready {
   /** The leader and the role of this node, if either changed since the last Ready. */
   readonly softState: SoftState | undefined
-  /** Write it. Undefined if it did not change. */
+  /** The hard state to write. Undefined if it did not change. */
   readonly hardState: HardState | undefined
-  /** Write them. They replace the log from the index of the first one on. */
+  /** The entries to write. They replace the log from the index of the first one on. */
   readonly entries: readonly Entry[]
-  /** Install it durably, before the entries. It replaces the state machine and the whole log. */
+  /**
+   * A snapshot to install durably, before the entries are written. It replaces the state machine
+   * and the whole log.
+   */
   readonly snapshot: Snapshot | undefined
-  /** Sync the write before acknowledging it. False if it only advances the commit index, or is empty. */
+  /**
+   * Whether the write has to be synced before it is acknowledged. False if it only advances the
+   * commit index, or is empty.
+   */
   readonly mustSync: boolean
   /**
    * The number of this write, for `acknowledgeAppend()`; 0 if there is none. A write may consist
    * only of `messagesAfterAppend`: then it is acknowledged when they are sent.
    */
   readonly appendSequence: number
-  /** Send them immediately, in parallel to the write. */
+  /** The messages to send immediately, in parallel to the write. */
   readonly messages: readonly Message[]
-  /** Send them when this write and all earlier ones are durable: votes, and acknowledgements of appends. */
+  /**
+   * The messages to send when this write and all earlier ones are durable: votes, and
+   * acknowledgements of appends.
+   */
   readonly messagesAfterAppend: readonly Message[]
-  /** Apply them in order, then call `acknowledgeApply()`. */
+  /** The entries to apply, in order. Call `acknowledgeApply()` afterwards. */
   readonly committedEntries: readonly Entry[]
   readonly readStates: readonly ReadState[]
-  /** Contexts of reads that are not answered, because the leader changed. Request them again. */
+  /**
+   * The contexts of reads that will not be answered, because the leader changed. The caller has to
+   * request them again.
+   */
   readonly droppedReads: readonly number[]
 }

@@ -36,13 +36,16 @@ export interface RaftStatus {
   readonly lastIndex: Index
   /** The last index that is durable on this node. */
   readonly stableIndex: Index
-  /** The last index that may be applied. Committed entries above it are not durable on this node yet. */
+  /**
+   * The last index that may be applied. Committed entries above it are not durable on this node
+   * yet.
+   */
   readonly appliableIndex: Index
   readonly confState: ConfState
   /** The target of the current leadership transfer, or 0. */
   readonly transferTarget: NodeId
   readonly uncommittedBytes: number
-  /** Sorted by id; empty unless this node leads. */
+  /** The progress of all members, sorted by id. Empty unless this node is the leader. */
   readonly peers: readonly PeerStatus[]
 }
 

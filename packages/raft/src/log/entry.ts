@@ -1,7 +1,10 @@
 // Types of the values that are stored and sent: identifiers, log entries, hard state, configuration
 // and snapshot. Indexes, terms and ids are safe integers; zero means "none".
 
-/** Id of a member: a safe integer from 1. Never reused, not even by the same machine after it lost its disk. */
+/**
+ * Id of a member: a safe integer from 1. Never reused, not even by the same machine after it lost
+ * its disk.
+ */
 export type NodeId = number
 
 /** The absence of a node: no leader, no vote, no transfer target. */
@@ -30,7 +33,10 @@ export interface Entry {
   readonly data: Uint8Array
 }
 
-/** Durable state besides the entries. Losing only `commit` is harmless: the node learns it again from the leader. */
+/**
+ * The state that a node stores durably besides its entries. Losing only `commit` is harmless,
+ * because the node learns it again from the leader.
+ */
 export interface HardState {
   readonly term: Term
   readonly vote: NodeId
@@ -45,11 +51,14 @@ export interface ConfState {
   readonly votersOutgoing: readonly NodeId[]
   /** Outgoing voters that become learners when the joint configuration is left. */
   readonly learnersNext: readonly NodeId[]
-  /** The leader leaves the joint configuration when it has applied it. */
+  /** Whether the leader leaves the joint configuration by itself once it has applied it. */
   readonly autoLeave: boolean
 }
 
-/** The log up to and including `index` is replaced by a snapshot; `confState` is the configuration at that index. */
+/**
+ * The log up to and including `index` is replaced by a snapshot; `confState` is the configuration
+ * at that index.
+ */
 export interface SnapshotMetadata {
   readonly index: Index
   readonly term: Term
@@ -85,7 +94,10 @@ export function totalEntryBytes(entries: readonly Entry[]): number {
   return bytes
 }
 
-/** The first entries that fit into `maxBytes`, but at least one. Returns the same array if all of them fit. */
+/**
+ * The first entries that fit into `maxBytes`, but at least one. Returns the same array if all of
+ * them fit.
+ */
 export function limitEntries(entries: readonly Entry[], maxBytes: number): readonly Entry[] {
   let bytes = 0
   for (let i = 0; i < entries.length; i++) {

@@ -1,5 +1,5 @@
-// The log: durable entries in storage, the others in `Unstable`. Always applied <= applying <=
-// committed <= last index.
+// The Raft log of one node. Durable entries are read from the storage, and the newer ones from
+// `Unstable`. The invariant is: applied <= applying <= committed <= last index.
 
 import { assert } from '../assert.ts'
 import {
@@ -23,7 +23,12 @@ export interface LogOptions {
   readonly maxApplyingBytes: number
 }
 
-/** `mismatch`: the previous entry differs. `known`: nothing changed. `news`: new entries or a higher commit index. */
+/**
+ * The result of a follower's append:
+ * - `mismatch`: the log does not have the entry that precedes the new ones.
+ * - `known`: the append changed nothing.
+ * - `news`: the append added entries or raised the commit index.
+ */
 export type AppendResult = 'mismatch' | 'known' | 'news'
 
 export class RaftLog {
@@ -31,12 +36,15 @@ export class RaftLog {
   readonly #maxApplyingBytes: number
   readonly unstable: Unstable
   committed: Index
-  /** Entries up to here were returned by `takeCommitted()`. */
+  /** The last index that `takeCommitted()` has returned. */
   applying: Index
   applied: Index
   #applyingBytes = 0
   #applyingPaused = false
-  /** Unacknowledged results of `takeCommitted()`: last index and bytes of each. */
+  /**
+   * The last index and the size of each batch that `takeCommitted()` has returned, and that the
+   * caller has not applied completely yet.
+   */
   readonly #batches: { readonly last: Index; readonly bytes: number }[] = []
   /** Indexes of the configuration changes that are not applied, ascending. */
   #confChanges: Index[] = []
@@ -44,7 +52,10 @@ export class RaftLog {
   committedConfChange: Index = 0
   /** The highest commit index that is durable on this node. */
   durableCommit: Index
-  /** The last result of `entriesFrom`: all peers that are up to date receive the same entries. */
+  /**
+   * `#recent` caches the last result of `entriesFrom`, and `#recentFrom` is its first index. The
+   * cache pays off because all peers that are up to date receive the same entries.
+   */
   #recentFrom: Index = 0
   #recent: readonly Entry[] = NO_ENTRIES
 
@@ -115,7 +126,7 @@ export class RaftLog {
     return lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex())
   }
 
-  /** The leader's append. */
+  /** Appends entries, and replaces any uncommitted entries from the first of their indexes on. */
   append(entries: readonly Entry[]): void {
     const from = entries[0]!.index
     assert(from > this.committed, 'an append would replace a committed entry')
@@ -127,7 +138,10 @@ export class RaftLog {
     this.#noteConfChanges(entries)
   }
 
-  /** Whether `entries` after (`index`, `term`) conflict with committed entries. Those of a correct leader never do. */
+  /**
+   * Whether an append of `entries` after the entry (`index`, `term`) conflicts with committed
+   * entries. The appends of a correct leader never do.
+   */
   contradicts(index: Index, term: Term, entries: readonly Entry[]): boolean {
     if (index > this.committed) {
       return false
@@ -143,8 +157,9 @@ export class RaftLog {
   }
 
   /**
-   * The follower's append of `entries` after (`index`, `term`). Truncates the log only at a
-   * conflict: a delayed or repeated append must not remove later entries.
+   * Appends a leader's `entries` on a follower, if the log has the preceding entry (`index`,
+   * `term`). The log is truncated only at a conflict, because a delayed or repeated append must not
+   * remove later entries.
    */
   maybeAppend(index: Index, term: Term, entries: readonly Entry[], commit: Index): AppendResult {
     if (!this.matchTerm(index, term)) {
@@ -155,8 +170,8 @@ export class RaftLog {
     if (conflict !== 0) {
       this.append(conflict === index + 1 ? entries : entries.slice(conflict - index - 1))
     }
-    // Not min(commit, lastIndex()): entries after the new ones may be of an earlier leader (Raft,
-    // figure 2).
+    // The commit index is limited to the last entry of this append, not to the end of the log: the
+    // entries after it may be from an earlier leader (Raft, figure 2).
     this.commitTo(Math.min(commit, index + entries.length))
     return conflict !== 0 || this.committed > committed ? 'news' : 'known'
   }
@@ -190,12 +205,15 @@ export class RaftLog {
     }
   }
 
-  /** A configuration change is committed and not applied. */
+  /** Whether a configuration change is committed but not applied yet. */
   hasUnappliedConfChange(): boolean {
     return this.#confChanges.length > 0 && this.#confChanges[0]! <= this.committed
   }
 
-  /** Advances the commit index to `index` if the entry there is of `term` (Raft, 5.4.2 and figure 8). */
+  /**
+   * Advances the commit index to `index` if the entry there is of `term` (Raft, 5.4.2 and figure
+   * 8).
+   */
   maybeCommit(index: Index, term: Term): boolean {
     if (index > this.committed && this.matchTerm(index, term)) {
       this.commitTo(index)
@@ -204,7 +222,7 @@ export class RaftLog {
     return false
   }
 
-  /** Entries from `lo` to the end, within `maxBytes` but at least one. */
+  /** Returns the entries from `lo` on that fit into `maxBytes`, but at least one if any exists. */
   entriesFrom(lo: Index, maxBytes: number): readonly Entry[] {
     const last = this.lastIndex()
     if (lo > last) {
@@ -217,7 +235,7 @@ export class RaftLog {
     return this.#recent
   }
 
-  /** Entries `lo <= index < hi`, within `maxBytes` but at least one. */
+  /** Returns the entries with `lo <= index < hi` that fit into `maxBytes`, but at least one. */
   slice(lo: Index, hi: Index, maxBytes: number): readonly Entry[] {
     assert(lo <= hi && lo >= this.firstIndex(), 'a slice begins before the log')
     assert(hi <= this.lastIndex() + 1, 'a slice ends after the log')
@@ -273,7 +291,10 @@ export class RaftLog {
     return entries
   }
 
-  /** Entries up to `index` are applied. Has no effect on the applied index if a snapshot has passed it. */
+  /**
+   * Records that the entries up to `index` are applied. The applied index does not change if a
+   * snapshot has already moved it further.
+   */
   appliedTo(index: Index): void {
     assert(index <= this.applying, 'an entry was applied that was not handed out')
     this.applied = Math.max(this.applied, index)
@@ -294,7 +315,7 @@ export class RaftLog {
     this.unstable.restore(snapshot)
   }
 
-  /** The snapshot is durable and installed in the state machine. */
+  /** Records that the snapshot at `index` is durable and installed in the state machine. */
   snapshotInstalled(index: Index): void {
     this.unstable.stableSnapshotTo(index)
     this.applying = Math.max(this.applying, index)

@@ -29,12 +29,15 @@ export class MemoryStorage implements RaftStorage {
   #confState: ConfState
   #snapshot: Snapshot = NO_SNAPSHOT
   #snapshotUnavailable = false
-  /** The entry before the first one is compacted; its term is kept. */
+  /** The index and term of the last compacted entry, which precedes the first of `#entries`. */
   #compactedIndex: Index = 0
   #compactedTerm: Term = 0
   #entries: Entry[] = []
 
-  /** `confState` is the configuration that a new cluster begins with; empty for a node that joins one. */
+  /**
+   * `confState` is the configuration that a new cluster begins with; empty for a node that joins
+   * one.
+   */
   constructor(confState: ConfState = EMPTY_CONF_STATE) {
     this.#confState = confState
   }
@@ -76,7 +79,7 @@ export class MemoryStorage implements RaftStorage {
     this.#hardState = hardState
   }
 
-  /** The configuration after the last change that was applied; belongs to the applied index. */
+  /** Stores the configuration as of the applied index, that is, after the last applied change. */
   setConfState(confState: ConfState): void {
     this.#confState = confState
   }

@@ -24,10 +24,16 @@ export interface RaftStorage {
    */
   term(index: Index): Term
 
-  /** Index of the last entry, or of the snapshot if there is no entry after it; 0 if there is neither. */
+  /**
+   * Index of the last entry, or of the snapshot if there is no entry after it; 0 if there is
+   * neither.
+   */
   lastIndex(): Index
 
-  /** Index of the first entry that is still there, one after the snapshot if there is none; 1 in an empty log. */
+  /**
+   * Index of the first entry that is still there, one after the snapshot if there is none; 1 in an
+   * empty log.
+   */
   firstIndex(): Index
 
   /**

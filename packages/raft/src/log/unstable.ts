@@ -9,9 +9,9 @@ export class Unstable {
   #snapshotInProgress = false
   /** `entries[i]` has the index `offset + i`. */
   readonly entries: Entry[] = []
-  /** Everything below is in storage. */
+  /** The index of the first unstable entry. All entries below it are in storage. */
   offset: Index
-  /** Everything below is in storage or being written. */
+  /** All entries below this index are in storage or are being written. */
   #offsetInProgress: Index
 
   constructor(offset: Index) {
@@ -19,7 +19,7 @@ export class Unstable {
     this.#offsetInProgress = offset
   }
 
-  /** The last index here, or 0 if this part of the log is empty. */
+  /** The last index of the unstable entries or snapshot, or 0 if there are neither. */
   lastIndex(): Index {
     if (this.entries.length > 0) {
       return this.offset + this.entries.length - 1
@@ -27,7 +27,7 @@ export class Unstable {
     return this.snapshot === undefined ? 0 : this.snapshot.metadata.index
   }
 
-  /** The term at `index`, or -1 if that is not here. */
+  /** The term at `index`, or -1 if that index is not in the unstable part of the log. */
   term(index: Index): Term {
     if (index < this.offset) {
       const metadata = this.snapshot?.metadata
@@ -37,7 +37,7 @@ export class Unstable {
     return entry === undefined ? -1 : entry.term
   }
 
-  /** Entries `lo <= index < hi`, all of which must be here. */
+  /** The entries with `lo <= index < hi`. All of them must be in the unstable part of the log. */
   slice(lo: Index, hi: Index): readonly Entry[] {
     assert(lo >= this.offset && lo <= hi, 'a slice of the unstable log begins before it')
     assert(hi <= this.offset + this.entries.length, 'a slice of the unstable log ends after it')
@@ -61,13 +61,16 @@ export class Unstable {
     return this.#snapshotInProgress ? undefined : this.snapshot
   }
 
-  /** Marks everything here as being written. */
+  /** Marks all unstable entries and the snapshot as being written. */
   acceptInProgress(): void {
     this.#offsetInProgress = this.offset + this.entries.length
     this.#snapshotInProgress = this.snapshot !== undefined
   }
 
-  /** The log is durable up to the entry (`index`, `term`). No effect if that entry was replaced. */
+  /**
+   * Drops the entries up to (`index`, `term`), which are now durable. Does nothing if that entry
+   * has been replaced in the meantime.
+   */
   stableTo(index: Index, term: Term): void {
     if (index < this.offset || this.term(index) !== term) {
       return

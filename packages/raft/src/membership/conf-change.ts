@@ -2,25 +2,34 @@
 
 import type { NodeId } from '../log/entry.ts'
 
-/** The numbers are part of the log format: never change or reuse one. */
+/**
+ * What a change does to one node. The numbers are part of the log format: never change or reuse
+ * one.
+ */
 export const ConfChangeType = {
-  /** Becomes a voter; a learner is promoted. */
+  /** The node becomes a voter. If it is a learner, it is promoted. */
   addVoter: 1,
-  /** Becomes a learner; a voter is demoted. */
+  /** The node becomes a learner. If it is a voter, it is demoted. */
   addLearner: 2,
   remove: 3,
-  /** Changes nothing for Raft: carries the caller's `context` (a new address, say) through the log. */
+  /**
+   * Changes nothing for Raft: carries the caller's `context` (a new address, say) through the log.
+   */
   update: 4,
 } as const
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType]
 
 /** How a change takes effect. The numbers are part of the log format: never change or reuse one. */
 export const ConfChangeTransition = {
-  /** One step if at most one node changes, otherwise joint and left by the leader. Without changes: leave now. */
+  /**
+   * A change of one node takes effect in a single step. A change of several nodes enters a joint
+   * configuration, which the leader leaves by itself. An empty change leaves the current joint
+   * configuration.
+   */
   auto: 0,
-  /** Joint, and left by the leader as soon as it has applied it. */
+  /** Enters a joint configuration, which the leader leaves as soon as it has applied it. */
   jointImplicit: 1,
-  /** Joint until the caller proposes an empty `auto` change. */
+  /** Enters a joint configuration, which lasts until the caller proposes an empty `auto` change. */
   jointExplicit: 2,
 } as const
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition]
@@ -37,7 +46,7 @@ export interface ConfChange {
   readonly context: Uint8Array
 }
 
-/** One change that needs no joint configuration. */
+/** Creates a change of a single node, which needs no joint configuration. */
 export function singleConfChange(
   type: ConfChangeType,
   nodeId: NodeId,
@@ -47,10 +56,10 @@ export function singleConfChange(
 }
 
 /**
- * Encodes a change for the data of an entry. Leaving a joint configuration is encoded as no bytes,
- * so that no size limit can prevent it. Otherwise: a byte of format (1), a byte of transition, the
- * number of changes, per change a byte of type and the node id, then the context to the end.
- * Numbers are LEB128.
+ * Encodes a change as the data of a log entry. The change that leaves a joint configuration is
+ * encoded as zero bytes, so that no size limit can prevent it. Any other change consists of a
+ * format byte (1), a transition byte, the number of changes, a type byte and the node id for each
+ * change, and then the context up to the end. Numbers are encoded as LEB128.
  */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   const { transition, changes, context } = change
@@ -69,7 +78,10 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return bytes
 }
 
-/** The reverse; undefined for bytes that `encodeConfChange` did not make. The context is a view of `bytes`. */
+/**
+ * Decodes the result of `encodeConfChange`. Returns undefined if the bytes are not a valid change.
+ * The returned context is a view of `bytes`, not a copy.
+ */
 export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   if (bytes.length === 0) {
     return { transition: ConfChangeTransition.auto, changes: [], context: NO_BYTES }
@@ -77,7 +89,7 @@ export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   const cursor = { bytes, at: 2 }
   const transition = bytes[1] as ConfChangeTransition
   const count = readNumber(cursor)
-  // Every change takes at least two bytes. Limits the loop by the length of the input.
+  // Every change takes at least two bytes, so the length of the input limits the loop below.
   if (bytes[0] !== FORMAT || count === undefined || count > bytes.length / 2) {
     return undefined
   }

@@ -7,7 +7,10 @@ import type { Index } from '../log/entry.ts'
 export class Inflights {
   readonly #maxMessages: number
   readonly #maxBytes: number
-  /** Ring buffers that grow by doubling up to `maxMessages`: most peers have few unacknowledged appends. */
+  /**
+   * `#indexes` and `#sizes` are ring buffers. They start small and double up to `maxMessages`,
+   * because most peers have few unacknowledged appends.
+   */
   #indexes: Index[] = []
   #sizes: number[] = []
   #start = 0
@@ -27,12 +30,15 @@ export class Inflights {
     return this.#bytes
   }
 
-  /** No more appends may be sent. The last one may exceed `maxBytes`. */
+  /**
+   * Whether the limit is reached, so that no more appends may be sent. The append that reaches the
+   * limit may exceed `maxBytes`.
+   */
   isFull(): boolean {
     return this.#count === this.#maxMessages || this.#bytes >= this.#maxBytes
   }
 
-  /** A message whose last entry is at `index` was sent. Indexes never decrease. */
+  /** Records a sent append whose last entry is at `index`. Indexes never decrease. */
   add(index: Index, bytes: number): void {
     assert(!this.isFull(), 'an append exceeds the limit of appends in flight')
     if (this.#count === this.#indexes.length) {
@@ -45,7 +51,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** The peer has everything up to `index`. */
+  /** Forgets the appends that end at or before `index`, which the peer has acknowledged. */
   freeThrough(index: Index): void {
     const capacity = this.#indexes.length
     while (this.#count > 0 && this.#indexes[this.#start]! <= index) {

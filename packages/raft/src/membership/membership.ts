@@ -22,7 +22,10 @@ export const EMPTY_CONF_STATE: ConfState = Object.freeze({
 
 export type ConfChangeResult = ConfState | ConfChangeRefusedReason
 
-/** The automatic change without changes: leave the joint configuration. Its encoding is no bytes at all. */
+/**
+ * The change that leaves a joint configuration: transition `auto` and no changes. It is encoded as
+ * zero bytes.
+ */
 export const LEAVE_JOINT: ConfChange = Object.freeze({
   transition: ConfChangeTransition.auto,
   changes: [],
@@ -58,7 +61,10 @@ export function changeConfiguration(conf: ConfState, change: ConfChange): ConfCh
   return enterJoint(conf, change.changes, autoLeave)
 }
 
-/** Changes at most one voter: then old and new majorities overlap without a joint configuration. */
+/**
+ * Applies changes without a joint configuration. They may affect at most one voter, because only
+ * then do the old and the new majorities overlap.
+ */
 export function changeSimply(
   conf: ConfState,
   changes: readonly ConfChangeSingle[],
@@ -73,7 +79,9 @@ export function changeSimply(
   return differences(conf.voters, next.voters) > 1 ? 'tooManyVoters' : next
 }
 
-/** Enters a joint configuration: decisions need the current majority and the one after `changes`. */
+/**
+ * Enters a joint configuration: decisions need the current majority and the one after `changes`.
+ */
 export function enterJoint(
   conf: ConfState,
   changes: readonly ConfChangeSingle[],
@@ -102,7 +110,10 @@ export function leaveJoint(conf: ConfState): ConfChangeResult {
   })
 }
 
-/** The configuration with sorted ids; undefined if it is inconsistent. It may come from a peer. */
+/**
+ * Returns the configuration with sorted ids, or undefined if it is inconsistent. The input is not
+ * trusted, because it may come from a peer.
+ */
 export function normalizeConfState(conf: ConfState): ConfState | undefined {
   const normal: ConfState = {
     voters: union(conf.voters, []),
@@ -134,7 +145,10 @@ function applyChanges(conf: ConfState, changes: readonly ConfChangeSingle[]): Co
   return next.voters.length === 0 ? 'noVoters' : checked(next)
 }
 
-/** An outgoing voter cannot be a learner yet: it still votes in its majority until that is left. */
+/**
+ * Makes the node a learner. An outgoing voter goes to `learnersNext` instead, because it still
+ * votes in the outgoing majority until the joint configuration is left.
+ */
 function withLearner(conf: ConfState, id: NodeId): ConfState {
   const rest = without(conf, id)
   return conf.votersOutgoing.includes(id)
@@ -142,7 +156,7 @@ function withLearner(conf: ConfState, id: NodeId): ConfState {
     : { ...rest, learners: union(rest.learners, [id]) }
 }
 
-/** Without the node in the incoming configuration; the outgoing one does not change. */
+/** Removes the node from the incoming configuration. The outgoing voters do not change. */
 function without(conf: ConfState, id: NodeId): ConfState {
   const isOther = (other: NodeId): boolean => other !== id
   return {

@@ -15,21 +15,24 @@ export class Progress {
   readonly inflights: Inflights
   state: ProgressState = 'probe'
   isLearner: boolean
-  /** The member has stored the leader's log up to here. */
+  /** The highest index up to which the member is known to have stored the leader's log. */
   match: Index = 0
   /** The next entry to send. Always above `match`. */
   next: Index
-  /** The commit index that the member has reported; durable if it covers a configuration change. */
+  /**
+   * The commit index that the member has reported. If it covers a configuration change, the member
+   * has stored it durably.
+   */
   commit: Index = 0
   /** The highest commit index that was sent to the member. */
   sentCommit: Index = 0
   /** While `state` is `snapshot`: the index of the snapshot that was sent. */
   pendingSnapshot: Index = 0
-  /** Nothing is sent until the member responds to an append or a heartbeat. */
+  /** If true, no append is sent until the member responds to an append or a heartbeat. */
   paused = false
   /** The tick at which the last new response of the member arrived. */
   lastActiveTick: number
-  /** The member has responded in this term. */
+  /** Whether the member has responded in this term. */
   hasResponded = false
   /** The tick at which a heartbeat response last ended a pause. */
   lastProbeTick: number = Number.NEGATIVE_INFINITY
@@ -51,7 +54,7 @@ export class Progress {
     this.inflights = new Inflights(maxInflightMessages, maxInflightBytes)
   }
 
-  /** The initial state at a new leader, whose log ends before `next`. */
+  /** Resets the progress for a new leader, whose log ends just before `next`. */
   reset(next: Index, tick: number): void {
     this.#enter('probe')
     this.match = 0
@@ -64,7 +67,10 @@ export class Progress {
     this.acknowledgedRound = 0
   }
 
-  /** The member sent something new. Repeated messages do not prove that it is alive. */
+  /**
+   * Records that the member sent new information. It is not called for repeated messages, which do
+   * not prove that the member is alive.
+   */
   markActive(tick: number): void {
     this.hasResponded = true
     this.lastActiveTick = tick
@@ -95,7 +101,7 @@ export class Progress {
     this.sentCommit = index
   }
 
-  /** An append with this many entries was sent. */
+  /** Records that an append with `count` entries was sent. */
   sentEntries(count: number, bytes: number): void {
     assert(this.state !== 'snapshot', 'an append was sent while a snapshot is on its way')
     if (this.state === 'replicate') {
@@ -116,7 +122,10 @@ export class Progress {
     return commit > this.sentCommit && this.sentCommit < this.next - 1
   }
 
-  /** The member acknowledged everything up to `index`. Returns false if that was known. */
+  /**
+   * Records that the member has acknowledged all entries up to `index`. Returns false if that was
+   * already known.
+   */
   maybeUpdate(index: Index): boolean {
     if (index <= this.match) {
       return false
@@ -128,8 +137,8 @@ export class Progress {
   }
 
   /**
-   * The member rejected the append after `rejected`; `hint` is the last index that may match.
-   * Returns false for an outdated rejection.
+   * Lowers `next` after the member rejected the append that followed index `rejected`. `hint` is
+   * the last index at which the logs may match. Returns false for an outdated rejection.
    */
   maybeDecrease(rejected: Index, hint: Index): boolean {
     if (this.state === 'replicate') {

@@ -8,10 +8,16 @@ export const NO_LIMIT: Index = Number.MAX_SAFE_INTEGER
 
 export type VoteResult = 'pending' | 'won' | 'lost'
 
-/** Reused between calls, because the leader computes the index for every acknowledgement. */
+/**
+ * A scratch array for `majorityIndex`. It is reused between calls, because the leader calls that
+ * function for every acknowledgement.
+ */
 const sorted: Index[] = []
 
-/** The highest index that a majority of `voters` has reached; `acknowledged` returns 0 for voters without one. */
+/**
+ * The highest index that a majority of `voters` has reached; `acknowledged` returns 0 for voters
+ * without one.
+ */
 export function majorityIndex(
   voters: readonly NodeId[],
   acknowledged: (voter: NodeId) => Index,
@@ -64,7 +70,10 @@ export function majorityVote(
   return granted + missing >= needed ? 'pending' : 'lost'
 }
 
-/** Lost if either majority is lost, won if both are won. */
+/**
+ * The result of an election in a possibly joint configuration. It is lost if either majority is
+ * lost, and won if both are won.
+ */
 export function jointVote(
   conf: ConfState,
   voted: (voter: NodeId) => boolean | undefined,

@@ -18,7 +18,8 @@ export class Tracker {
   /** All members, sorted by id. */
   #peers: readonly Progress[] = []
 
-  // Created once, because they are called for every acknowledgement.
+  // These four lookup functions are created only once, because most of them are needed for every
+  // acknowledgement.
   readonly #matchOf = (id: NodeId): Index => this.#progress.get(id)?.match ?? 0
   readonly #roundOf = (id: NodeId): number => this.#progress.get(id)?.acknowledgedRound ?? 0
   readonly #commitOf = (id: NodeId): Index => this.#progress.get(id)?.commit ?? 0
@@ -94,7 +95,7 @@ export class Tracker {
     this.#votes.clear()
   }
 
-  /** Only the first vote of a node counts. */
+  /** Records a vote. Only the first vote of each node counts. */
   recordVote(id: NodeId, granted: boolean): void {
     if (!this.#votes.has(id)) {
       this.#votes.set(id, granted)

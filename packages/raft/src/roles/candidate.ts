@@ -1,4 +1,5 @@
-// Candidates, with and without pre-vote (Ongaro's dissertation, 9.6).
+// The candidate role: starts elections and counts the votes, with and without pre-vote (Ongaro's
+// dissertation, 9.6).
 
 import { assert } from '../assert.ts'
 import type { Raft } from '../raft.ts'
@@ -7,7 +8,10 @@ import { becomeLeader } from './leader.ts'
 import { CAMPAIGN_TRANSFER, type Message, MessageType } from '../message.ts'
 import type { CampaignOutcome, StepOutcome } from '../outcomes.ts'
 
-/** `transfer`: the leader requested the election, so there are no pre-votes and no leader stickiness. */
+/**
+ * Why a node campaigns. With `transfer`, the leader requested the election, so pre-votes are
+ * skipped and leader stickiness does not apply.
+ */
 export type CampaignReason = 'timeout' | 'transfer'
 
 export function campaign(raft: Raft, reason: CampaignReason): CampaignOutcome {
@@ -45,8 +49,8 @@ export function resumeDeferredCampaign(raft: Raft): void {
 function becomePreCandidate(raft: Raft): void {
   raft.dropReads()
   raft.role = 'preCandidate'
-  // Otherwise two nodes without contact to the leader would reject each other because of leader
-  // stickiness.
+  // A pre-candidate forgets its leader. If it did not, two nodes without contact to the leader
+  // would ignore each other's requests because of leader stickiness.
   raft.leader = NO_NODE
   raft.electionElapsed = 0
   raft.tracker.resetVotes()
@@ -94,7 +98,8 @@ export function stepCandidate(raft: Raft, message: Message): StepOutcome {
   if (!raft.tracker.isVoter(message.from)) {
     return 'unknownPeer'
   }
-  // A granted pre-vote has the requested term. Others answer an older request.
+  // A granted pre-vote carries the requested term. A grant with any other term answers an older
+  // request.
   if (isPreVote && !message.reject && message.term !== raft.term + 1) {
     return 'ignored'
   }
@@ -113,8 +118,9 @@ function countVote(raft: Raft, from: number, granted: boolean): void {
   } else if (result === 'won' && raft.role === 'preCandidate') {
     becomeCandidate(raft, 'timeout')
   } else if (result === 'won' && raft.tracker.hasVoted(raft.id)) {
-    // Waits until its own vote is durable. A leader without a durable term could crash, be elected
-    // again in the same term, and assign the same index and term to another entry.
+    // A candidate becomes leader only when its own vote is durable. A leader without a durable term
+    // could crash, be elected again in the same term, and assign the same index and term to another
+    // entry.
     becomeLeader(raft)
   }
 }

@@ -25,7 +25,10 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
   }
 }
 
-/** The leader transfers the leadership to this node, which may be a pre-candidate. */
+/**
+ * Handles the leader's request to campaign at once, which completes a leadership transfer. This
+ * node may be a follower or a pre-candidate.
+ */
 export function stepTimeoutNow(raft: Raft, message: Message): StepOutcome {
   const isFromLeader = raft.leader === message.from || raft.leader === NO_NODE
   return isFromLeader && campaign(raft, 'transfer') === 'started' ? 'accepted' : 'ignored'
@@ -67,7 +70,8 @@ function handleAppend(raft: Raft, message: Message): StepOutcome {
     return 'diverged'
   }
   if (message.index < log.committed) {
-    // A delayed or repeated message. The committed entries match, and the leader may not know that.
+    // This append is delayed or repeated. The committed entries are known to match, so they are
+    // acknowledged in case the leader does not know that yet.
     acknowledge(raft, message, log.committed)
     return 'ignored'
   }
@@ -95,7 +99,10 @@ function reject(raft: Raft, message: Message, index: Index): Message {
   return response
 }
 
-/** Joins acknowledgements that wait for the same write: a higher index covers the lower ones. */
+/**
+ * Acknowledges the entries up to `index`. Acknowledgements that wait for the same write are merged
+ * into one, because a higher index covers the lower ones.
+ */
 function acknowledge(raft: Raft, message: Message, index: number): void {
   const last = raft.messagesAfterAppend.at(-1)
   if (
@@ -117,8 +124,8 @@ function acknowledge(raft: Raft, message: Message, index: number): void {
 function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   const { log } = raft
   if (message.commit > log.lastIndex()) {
-    // The leader sends at most the index that this node has acknowledged: those entries were lost
-    // (etcd #10166).
+    // The commit index in a heartbeat is at most the index that this node has acknowledged. If the
+    // log is shorter, acknowledged entries were lost (etcd #10166).
     return 'diverged'
   }
   log.commitTo(message.commit)

@@ -97,7 +97,10 @@ export function tickLeader(raft: Raft): void {
   leaveJointIfDue(raft)
 }
 
-/** Called for every Ready: sends appends, and answers or forwards reads since the last one. */
+/**
+ * Called for every Ready. Sends the due appends, and starts one heartbeat round to confirm all
+ * reads that arrived since the last Ready.
+ */
 export function flushLeader(raft: Raft): void {
   if (raft.appendsDue) {
     sendDueAppends(raft)
@@ -120,7 +123,8 @@ function startHeartbeatRound(raft: Raft): void {
       continue
     }
     const message = raft.send(MessageType.heartbeat, progress.id)
-    // At most the last index that is known to match: later entries may be of an earlier leader.
+    // The commit index is limited to the last index that is known to match, because the peer's
+    // later entries may be from an earlier leader.
     message.commit = Math.min(progress.match, raft.log.committed)
     message.context = round
     message.reject = isSpare(raft, progress)
@@ -138,7 +142,9 @@ function confirmReads(raft: Raft): void {
   }
 }
 
-/** Appends proposals. Returns the index of the first entry, or the reason why nothing was appended. */
+/**
+ * Appends proposals. Returns the index of the first entry, or the reason why nothing was appended.
+ */
 export function proposeEntries(
   raft: Raft,
   type: EntryType,
@@ -176,9 +182,13 @@ export function proposeChange(raft: Raft, change: ConfChange): Index | RaftError
   return index
 }
 
-/** Only a change that is valid for the current configuration is proposed, so that it is valid when it is committed. */
+/**
+ * Returns the reason why a change cannot be proposed now, if any. A change is only proposed if it
+ * is valid for the current configuration, so that it is still valid when it is committed.
+ */
 function whyRefused(raft: Raft, change: ConfChange): ConfChangeRefusedReason | undefined {
-  // The second condition is Ongaro's correction of single-server changes (raft-dev, July 2015).
+  // A leader has to commit an entry of its term before it changes the configuration. This is
+  // Ongaro's correction of single-server changes (raft-dev, July 2015).
   if (raft.pendingConfIndex > raft.log.applied || !raft.hasCommittedInTerm()) {
     return 'pending'
   }
@@ -197,7 +207,10 @@ function append(raft: Raft, type: EntryType, list: readonly Uint8Array[]): Index
   return first
 }
 
-/** Leaves a joint configuration with `autoLeave` when it is applied, also one that an earlier leader entered. */
+/**
+ * Proposes to leave a joint configuration with `autoLeave` once it is applied, even if an earlier
+ * leader entered it.
+ */
 export function leaveJointIfDue(raft: Raft): void {
   const { conf } = raft.tracker
   if (
@@ -206,7 +219,7 @@ export function leaveJointIfDue(raft: Raft): void {
     isJoint(conf) &&
     raft.log.applied >= raft.pendingConfIndex
   ) {
-    // Only refused during a leadership transfer. The next tick tries again.
+    // This proposal is refused only during a leadership transfer. The next tick then tries again.
     proposeChange(raft, LEAVE_JOINT)
   }
 }

@@ -69,7 +69,10 @@ export class LeaderReads {
     return this.#batches.splice(0, confirmed)
   }
 
-  /** Removes all reads at the end of the leadership. Returns the contexts of this node's own; other nodes repeat theirs. */
+  /**
+   * Removes all reads when the leadership ends. Returns the contexts of the reads that this node
+   * requested itself. Other nodes repeat their requests on their own.
+   */
   clear(self: NodeId): readonly number[] {
     const requests = [...this.#batches.flatMap((batch) => batch.requests), ...this.#waiting]
     this.#waiting = []
@@ -105,7 +108,10 @@ export class ForwardedReads {
     return batch.at(-1)!
   }
 
-  /** Called for each tick. Returns the context to send again after `ticks` without a response, otherwise undefined. */
+  /**
+   * Called for each tick. Returns the context to send again after `ticks` without a response,
+   * otherwise undefined.
+   */
   retryAfter(ticks: number): number | undefined {
     if (this.#sent.length === 0 || ++this.#ticksSinceSent < ticks) {
       return undefined

@@ -8,12 +8,13 @@ import { changeConfiguration } from '../membership/membership.ts'
 import { catchUp, maybeCommit, stepDownIfKnown } from './replication.ts'
 
 /**
- * An invalid change, or one that could not be decoded, has no effect on any node.
+ * Applies a change and returns the resulting configuration. An invalid change, or one that could
+ * not be decoded, has no effect on any node.
  */
 export function applyConfChange(raft: Raft, change: ConfChange | undefined): ConfState {
   if (raft.log.unstable.snapshot !== undefined) {
-    // A snapshot is being written. This change was returned before it and belongs to the state
-    // machine that the snapshot replaces, while the tracker has the configuration of the snapshot.
+    // A snapshot is being written, and the tracker already has its configuration. This change was
+    // handed out before the snapshot arrived, so it belongs to the old state machine.
     raft.replacedConf = changed(raft.replacedConf, change)
     return raft.replacedConf
   }
@@ -25,7 +26,7 @@ export function applyConfChange(raft: Raft, change: ConfChange | undefined): Con
   return next
 }
 
-/** Returns the same object if the change has no effect. */
+/** Returns the configuration after `change`, or `conf` itself if the change is invalid. */
 function changed(conf: ConfState, change: ConfChange | undefined): ConfState {
   const next = change === undefined ? conf : changeConfiguration(conf, change)
   return typeof next === 'string' ? conf : next

@@ -21,7 +21,10 @@ export function sendDueAppends(raft: Raft): void {
   }
 }
 
-/** Sends missing entries to one peer, as far as flow control permits, and the commit index unless it is deferred. */
+/**
+ * Sends missing entries to one peer, as far as flow control permits, and the commit index unless it
+ * is deferred.
+ */
 export function catchUp(raft: Raft, progress: Progress): void {
   while (sendAppend(raft, progress, false)) {
     // Continues until the window is full or the peer has all entries.
@@ -31,7 +34,10 @@ export function catchUp(raft: Raft, progress: Progress): void {
   }
 }
 
-/** A configuration change is committed and not applied. A removed member has to learn it before it is no longer a peer. */
+/**
+ * Whether a configuration change is committed but not applied yet. Its commit index must not be
+ * deferred, because a removed member has to learn of it while it is still a peer.
+ */
 function isConfCommitted(raft: Raft): boolean {
   const { log, pendingConfIndex } = raft
   return pendingConfIndex > log.applied && pendingConfIndex <= log.committed
@@ -84,7 +90,8 @@ function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boole
 }
 
 function sendSnapshot(raft: Raft, progress: Progress): boolean {
-  // If there is no snapshot yet, the next heartbeat response tries again.
+  // The peer is paused first. If no snapshot can be sent now, its next heartbeat response ends the
+  // pause and causes another attempt.
   progress.paused = true
   if (!isRecentlyActive(raft, progress)) {
     return false
@@ -128,7 +135,8 @@ export function handleAppendResponse(
   }
   progress.commit = Math.max(progress.commit, message.commit)
   const isNews = progress.maybeUpdate(message.index)
-  // A match at 0 proves nothing: responses to delayed messages of an older term have it too.
+  // A response that repeats the known match ends probing, unless the match is 0. Responses to
+  // delayed messages of an older term also have index 0, so that value proves nothing.
   const provesProbe =
     message.index > 0 && progress.match === message.index && progress.state === 'probe'
   if (!isNews && !provesProbe) {
@@ -158,8 +166,8 @@ function handleRejection(raft: Raft, progress: Progress, message: Message): Step
     sendSnapshot(raft, progress)
     return 'accepted'
   }
-  // Below the hint the peer's log may agree, but only where our term is not above its: skip whole
-  // terms.
+  // The two logs can only match at or below the hint, at an entry whose term is not above the
+  // peer's term there. Searching for that entry skips whole terms instead of single entries.
   const hint =
     message.logTerm > 0
       ? raft.log.findConflictByTerm(message.rejectHint, message.logTerm)
@@ -176,14 +184,15 @@ function handleRejection(raft: Raft, progress: Progress, message: Message): Step
 }
 
 export function handleHeartbeatResponse(raft: Raft, progress: Progress): void {
-  // Reads cause additional rounds. Only one response in each heartbeat interval causes a probe.
+  // Reads cause additional heartbeat rounds. To limit the traffic, only one response in each
+  // heartbeat interval causes a probe.
   if (raft.ticks - progress.lastProbeTick < raft.config.heartbeatTicks) {
     return
   }
   progress.lastProbeTick = raft.ticks
   progress.paused = false
-  // Messages may have been lost, or the peer is probed after reportUnreachable(). The response to
-  // an append tells, and has the commit index of the peer.
+  // Appends may have been lost, or the peer is being probed after reportUnreachable(). The response
+  // to another append shows what the peer has, and includes its commit index.
   if (
     progress.match < raft.log.lastIndex() ||
     progress.state === 'probe' ||
@@ -193,7 +202,7 @@ export function handleHeartbeatResponse(raft: Raft, progress: Progress): void {
   }
 }
 
-/** The leader's own log is durable up to `stable`. Only then does the leader count for the quorum. */
+/** The leader counts towards a quorum only up to `stable`, the durable end of its own log. */
 export function handleOwnAppend(raft: Raft, stable: Index): void {
   const own = raft.tracker.get(raft.id)
   if (own !== undefined && own.maybeUpdate(stable)) {
@@ -201,7 +210,10 @@ export function handleOwnAppend(raft: Raft, stable: Index): void {
   }
 }
 
-/** Advances the commit index if a quorum has an entry of this term. The next Ready sends it to the peers. */
+/**
+ * Advances the commit index if a quorum has an entry of this term. The next Ready sends it to the
+ * peers.
+ */
 export function maybeCommit(raft: Raft): boolean {
   if (!raft.log.maybeCommit(raft.tracker.committedIndex(), raft.term)) {
     return false
@@ -218,9 +230,9 @@ export function maybeFinishTransfer(raft: Raft, progress: Progress): void {
 }
 
 /**
- * A leader that is no longer a voter steps down when a quorum of the voters knows the commit index
- * of the change. Before that, there might be no electable voter. The informed voter with the most
- * complete log campaigns.
+ * A leader that is no longer a voter steps down when a quorum of the voters knows that its removal
+ * or demotion is committed. Before that, there might be no electable voter. Among the voters that
+ * know, the one with the most complete log is told to campaign.
  */
 export function stepDownIfKnown(raft: Raft): void {
   if (raft.stepDownCommit === 0 || raft.tracker.knownCommit() < raft.stepDownCommit) {

@@ -70,7 +70,10 @@ function stepRole(raft: Raft, message: Message): StepOutcome {
   }
 }
 
-/** Pre-votes and their grants have a term that has not begun. */
+/**
+ * Whether a higher term in this message makes the receiver adopt that term. Pre-votes and their
+ * grants do not, because they carry a term that has not begun.
+ */
 function bindsToTerm(message: Message): boolean {
   return (
     message.type !== MessageType.preVote &&
@@ -79,17 +82,17 @@ function bindsToTerm(message: Message): boolean {
 }
 
 /**
- * Responds to messages of an older term, so that the sender learns the current one (Ongaro's
- * dissertation, 9.6). Campaigns may be ignored because of leader stickiness, so a node may
- * otherwise stay in a term above the leader's. Does not depend on the options of this node, because
- * the other nodes may have different ones.
+ * Responds to a message of an older term, so that the sender learns the current term (Ongaro's
+ * dissertation, 9.6). Without the response, a node whose campaigns are ignored because of leader
+ * stickiness could stay in a term above the leader's. This is done whatever the options of this
+ * node are, because the other nodes may have different ones.
  */
 function stepOlderTerm(raft: Raft, message: Message): StepOutcome {
   if (isFromLeader(message)) {
     raft.sendAfterAppend(MessageType.appendResponse, message.from)
   } else if (message.type === MessageType.vote) {
-    // Without pre-vote, the only electable node might otherwise never reach the term of an
-    // unelectable candidate.
+    // Without pre-vote, the only electable node needs this rejection to catch up with the term of
+    // an unelectable candidate.
     const response = raft.sendAfterAppend(MessageType.voteResponse, message.from)
     response.reject = true
     raft.attachCommit(response)

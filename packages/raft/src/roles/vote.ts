@@ -19,8 +19,8 @@ export function handleVoteRequest(raft: Raft, message: Message): StepOutcome {
     (isPreVote && message.term > raft.term)
   const isGranted = mayVote && raft.log.isUpToDate(message.index, message.logTerm)
   if (isPreVote) {
-    // A grant has the requested term, a rejection the term of the voter: the candidate may be in an
-    // older one.
+    // A grant carries the requested term. A rejection carries the term of this voter, because the
+    // candidate may be in an older term.
     const term = isGranted ? message.term : raft.term
     const response = raft.send(MessageType.preVoteResponse, message.from, term)
     response.reject = !isGranted
