@@ -1,15 +1,22 @@
-// Limits the memory of unreferenced buffers in a worker to some MiB. V8 only counts its own heap,
-// where a buffer of 1 MiB takes a hundred bytes, so 32 MiB or more may accumulate in each thread,
-// and malloc rarely returns it. A collection of the young generation takes some tenths of a
+// Keeps the memory of unreferenced buffers in a worker thread down to a few MiB, by triggering the
+// garbage collector. V8 counts only its own heap, where a buffer of 1 MiB takes about a hundred
+// bytes. So 32 MiB or more of dead buffers could accumulate in each thread, and malloc rarely
+// returns that memory to the system. Collecting the young generation takes a few tenths of a
 // millisecond.
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Clock } from './clock.ts'
 
-/** The least time between two checks. Reading the heap statistics is too slow for each message. */
+/**
+ * The minimum time between two checks. Reading the heap statistics is too slow to do for every
+ * message.
+ */
 const CHECK_MS = 25
-/** Below the 8 MiB of new buffers after which V8 marks the whole heap, on all its threads. */
+/**
+ * A collection is triggered when the buffers have grown by this much. The value is below the 8 MiB
+ * of new buffers after which V8 marks the whole heap, using all its threads.
+ */
 const GARBAGE_BYTES_MAX = 3 << 20
 const EXPOSE_ATTEMPTS = 5
 
@@ -17,7 +24,10 @@ type Collect = (options: { readonly type: 'minor' }) => void
 
 let check: (() => void) | undefined
 
-/** Enables `collectBuffers` in this thread. Only for our own workers. */
+/**
+ * Enables `collectBuffers` in this thread. Call it only in quorumlite's own workers, never in the
+ * application's thread.
+ */
 export function startBufferCollector(clock: Clock): void {
   const collect = findCollector()
   if (!collect) return
@@ -34,7 +44,10 @@ export function startBufferCollector(clock: Clock): void {
   }
 }
 
-/** Called wherever messages enter or leave a thread, so that an idle thread needs no timer. */
+/**
+ * Collects dead buffers if too many have accumulated. It is called wherever messages enter or leave
+ * a thread, so that an idle thread needs no timer.
+ */
 export function collectBuffers(): void {
   check?.()
 }
@@ -44,9 +57,10 @@ function bufferBytes(): number {
 }
 
 /**
- * Only contexts that are created under `--expose-gc` have the function `gc`. The flag belongs to
- * the whole process: if it is off, it is set for the creation of one context. Another worker that
- * does the same may clear it too early, which takes another attempt.
+ * Returns V8's function `gc`, which exists only in contexts created under `--expose-gc`. That flag
+ * applies to the whole process, so if it is off, it is set just long enough to create one context.
+ * Another worker that does the same may clear the flag too early, which is why there are several
+ * attempts.
  */
 function findCollector(): Collect | undefined {
   const ofNewContext = (): Collect | undefined =>

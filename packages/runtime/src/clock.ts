@@ -4,29 +4,38 @@
 import { performance } from 'node:perf_hooks'
 import * as timers from 'node:timers'
 
-// Fake timers in the tests of a service replace the global functions, and would stop every request.
-// These remain the real ones.
+// Fake timers in an application's tests replace the global timer functions, which would stall every
+// request. The functions captured here remain the real ones.
 const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
 
-/** As the global function, which the fake timers of Jest replace. */
+/** Works like the global `queueMicrotask`, but is not affected by the fake timers of Jest. */
 export function queueMicrotask(callback: () => void): void {
   void Promise.resolve().then(callback)
 }
 
 /** A scheduled callback. */
 export interface Timer {
-  /** Idempotent; does nothing once the timer has fired. */
+  /** Cancels the callback. Does nothing if the timer has already fired or been cancelled. */
   cancel(): void
 }
 
 export interface Clock {
-  /** Monotonic milliseconds, with fractions. Only differences are meaningful. */
+  /** Monotonic time in milliseconds, with fractions. Only differences are meaningful. */
   nowMs(): number
-  /** Milliseconds since the Unix epoch. It may jump in either direction: never measure a duration with it. */
+  /**
+   * Milliseconds since the Unix epoch. It may jump in either direction: never measure a duration
+   * with it.
+   */
   wallMs(): number
-  /** Runs `callback` once, at least `delayMs` from now. Timers of the same time fire in the order in which they were set. */
+  /**
+   * Runs `callback` once, at least `delayMs` from now. Timers of the same time fire in the order in
+   * which they were set.
+   */
   setTimer(delayMs: number, callback: () => void): Timer
-  /** Runs `callback` at the end of this turn of the event loop, a "tick". Work is batched until then. */
+  /**
+   * Runs `callback` at the end of the current turn of the event loop. Such a turn is called a
+   * "tick", and work is batched until its end.
+   */
   setImmediate(callback: () => void): Timer
 }
 

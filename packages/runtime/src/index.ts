@@ -1,5 +1,5 @@
-// @quorumlite/runtime: clock, randomness and message ports. Product code gets time and chance
-// through these interfaces only.
+// @quorumlite/runtime: clock, randomness and message ports. Product code gets the time and random
+//   numbers only through these interfaces, so that the simulator can replace them.
 
 import './dispose-symbols.ts'
 

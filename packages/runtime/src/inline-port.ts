@@ -1,7 +1,10 @@
 import type { Clock } from './clock.ts'
 import type { Port } from './port.ts'
 
-/** Returns the delay of a batch in milliseconds; 0 for the end of the tick. The simulator draws random delays. */
+/**
+ * Returns the delay of a batch in milliseconds; 0 for the end of the tick. The simulator draws
+ * random delays.
+ */
 export type PortDelay = () => number
 
 /**
@@ -32,7 +35,7 @@ class InlinePort<Out, In> implements Port<Out, In> {
   #listener: ((batch: readonly In[]) => void) | undefined
   #onClosed: ((cause: Error) => void) | undefined
   #closed = false
-  /** This end was closed. The other end is informed after the last batch. */
+  /** Whether this end was closed locally. The other end is informed after the last batch. */
   #closing = false
 
   constructor(clock: Clock, delayMs: PortDelay) {
@@ -89,7 +92,7 @@ class InlinePort<Out, In> implements Port<Out, In> {
 
   deliver(batch: readonly In[]): void {
     if (this.#closed) return
-    // Keeps the order if earlier batches still wait.
+    // A batch is queued if earlier batches still wait, which keeps them in order.
     if (this.#listener && this.#undelivered.length === 0) this.#listener(batch)
     else this.#undelivered.push(batch)
   }

@@ -1,12 +1,15 @@
-// Binary encoding of small, frequent messages between threads: all messages of a tick share one
-// buffer. For a one-row insert, the structured clone of its message costs ten times as much, on
-// both ends together.
+// Binary encoding of small, frequent messages between threads. All messages of a tick share one
+// buffer. For the message of a one-row insert, a structured clone costs ten times as much as this
+// encoding, counting both ends.
 
 import assert from 'node:assert'
 
 /** Encodes the messages of one port. Both ends need the same codec. */
 export interface MessageCodec<Message> {
-  /** Returns false, and writes nothing, for rare or large messages. They are cloned instead. */
+  /**
+   * Writes a message and returns true. For rare or large messages it writes nothing and returns
+   * false, and the port clones them instead.
+   */
   encode(message: Message, writer: MessageWriter): boolean
   /** Reads what `encode` wrote. */
   decode(reader: MessageReader): Message
@@ -15,7 +18,7 @@ export interface MessageCodec<Message> {
 const INITIAL_BYTES = 4096
 const F64_BYTES = 8
 const U32_BYTES = 4
-/** UTF-8 takes at most this for each UTF-16 unit. */
+/** UTF-8 needs at most this many bytes for one UTF-16 code unit. */
 const UTF8_BYTES_PER_UNIT = 3
 
 export class MessageWriter {
@@ -32,7 +35,7 @@ export class MessageWriter {
     this.u8(value ? 1 : 0)
   }
 
-  /** Any number. */
+  /** Writes a number as a 64-bit float, which represents every JavaScript number exactly. */
   number(value: number): void {
     this.#reserve(F64_BYTES)
     this.#view.setFloat64(this.#length, value, true)
@@ -65,7 +68,10 @@ export class MessageWriter {
     this.#u32(value)
   }
 
-  /** Returns the bytes in a buffer that can be transferred to another thread. Do not use the writer afterwards. */
+  /**
+   * Returns the bytes in a buffer that can be transferred to another thread. Do not use the writer
+   * afterwards.
+   */
   finish(): Uint8Array<ArrayBuffer> {
     return new Uint8Array(this.#buffer.buffer, 0, this.#length)
   }
@@ -115,7 +121,7 @@ export class MessageReader {
     return value
   }
 
-  /** Returns a view of the shared buffer. */
+  /** Returns a view of the buffer that all messages of the batch share, not a copy. */
   bytes(): Uint8Array {
     const length = this.count()
     const start = this.#buffer.byteOffset + this.#at

@@ -3,7 +3,10 @@
  * one. Messages of one tick arrive as one batch, in order and asynchronously.
  */
 export interface Port<Out, In> {
-  /** Sends a message at the end of the tick. `transfer`: buffers that are moved instead of cloned. */
+  /**
+   * Sends a message at the end of the tick. The buffers in `transfer` are moved to the other thread
+   * instead of cloned.
+   */
   post(message: Out, transfer?: readonly ArrayBuffer[]): void
   /** Sets the listener for batches of messages. Call it once, before messages can arrive. */
   onBatch(listener: (batch: readonly In[]) => void): void

@@ -11,7 +11,10 @@ export interface Random {
   bytes(length: number): Uint8Array
 }
 
-/** Cryptographically secure: suitable for keys and nonces too. */
+/**
+ * Random numbers from the operating system. They are cryptographically secure, so they are also
+ * suitable for keys and nonces.
+ */
 export const systemRandom: Random = {
   next: () => randomBytes(4).readUInt32LE(0) / 2 ** 32,
   bytes: (length) => new Uint8Array(randomBytes(length)),
@@ -19,9 +22,9 @@ export const systemRandom: Random = {
 
 export interface SeededRandom extends Random {
   /**
-   * Creates an independent generator that depends only on this one's seed and `label`, not on the
-   * numbers drawn so far. With one for each component, an additional draw in one does not affect
-   * the others.
+   * Creates an independent generator that depends only on this generator's seed and `label`, not on
+   * the numbers drawn so far. If each component has its own fork, an additional draw in one
+   * component does not affect the others.
    */
   fork(label: string): SeededRandom
 }
@@ -76,12 +79,15 @@ function createSfc32(seed: string): () => number {
     c |= 0
     return sum >>> 0
   }
-  // The first outputs are correlated with the seed.
+  // The first outputs are discarded, because they are correlated with the seed.
   for (let i = 0; i < 15; i++) next()
   return next
 }
 
-/** FNV-1a of the seed, then the finalizer of murmur3, so that similar seeds give different states. */
+/**
+ * Hashes the seed with FNV-1a and then the finalizer of murmur3, so that similar seeds give
+ * different states.
+ */
 function createStringHash(text: string): () => number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) {

@@ -5,7 +5,10 @@ export interface ScopedClock extends Clock {
   close(): void
 }
 
-/** Creates a clock whose timers can be cancelled together, when a node stops and its process continues. */
+/**
+ * Creates a clock whose timers can all be cancelled at once. That is needed when a node stops while
+ * its process continues.
+ */
 export function createScopedClock(clock: Clock): ScopedClock {
   return new NodeClock(clock)
 }

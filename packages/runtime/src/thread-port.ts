@@ -6,13 +6,19 @@ import { collectBuffers } from './buffer-collector.ts'
 import { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
 import type { Port } from './port.ts'
 
-/** Codecs for the messages of both directions. The other end has the same two, exchanged. */
+/**
+ * The codecs for both directions of a port. The other end has the same two codecs, with `in` and
+ * `out` swapped.
+ */
 export interface PortCodecs<Out, In> {
   readonly out: MessageCodec<Out>
   readonly in: MessageCodec<In>
 }
 
-/** Creates a port over a `MessagePort` or to a `Worker`. Messages of one tick are sent as one. */
+/**
+ * Creates a port over a `MessagePort` or to a `Worker`. All messages of one tick are sent with a
+ * single `postMessage`.
+ */
 export function createThreadPort<Out, In>(
   end: MessagePort | Worker,
   clock: Clock,
@@ -37,7 +43,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
   readonly #end: MessagePort | Worker
   readonly #clock: Clock
   #outgoing: Out[] = []
-  /** The buffers that each message transfers if it is cloned. */
+  /** For each message in `#outgoing`, the buffers to transfer if that message is cloned. */
   #transfers: (readonly ArrayBuffer[])[] = []
   #closed = false
   readonly #codecs: PortCodecs<Out, In> | undefined
