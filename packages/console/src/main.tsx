@@ -12,11 +12,18 @@ import { Overlays, showDialog } from './ui/dialogs.tsx'
 import { ErrorNotice, Loading } from './ui/states.tsx'
 import { useResource } from './ui/use-resource.ts'
 
-/** In the storage of the tab: it outlasts a reload, and no other tab can read it. */
+/**
+ * The key of the token in `sessionStorage`, where it outlasts a reload but no other tab can read
+ * it.
+ */
 const TOKEN_KEY = 'quorumlite.token'
 const GRANTS_EVERY_MS = 10_000
 
-/** A browser does not send a fragment. It is removed, so that a copied address has no token. */
+/**
+ * Returns the token of this tab, taking it from a link with `#token=` if there is one. A browser
+ * does not send the fragment to the server. It is removed from the address, so that a copied
+ * address contains no token.
+ */
 function takeTokenOfLink(): string | null {
   const token = /^#token=([\w-]+)$/.exec(location.hash)?.[1]
   if (token) {

@@ -1,4 +1,5 @@
-// The address of a page is in the fragment, so that the gateway serves one document.
+// Routing between the pages of the console. The route is in the fragment of the URL, so that the
+// gateway has to serve only one document.
 
 import { useEffect } from 'preact/hooks'
 import { useCounter } from './ui/use-resource.ts'

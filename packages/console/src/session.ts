@@ -4,11 +4,14 @@ import type { Gateway } from './api/gateway.ts'
 import type { AccessRole, Me } from './api/types.ts'
 import type { StagedEdits } from './sql/staged-edits.ts'
 
-/** What lasts from signing in to signing out. */
+/** The state that lasts from signing in to signing out. */
 export interface Session {
   readonly gateway: Gateway
   readonly me: Me
-  /** By database and table, so that a visit to another page loses no edit. */
+  /**
+   * The unsaved edits by database and table. They are kept here so that a visit to another page
+   * does not lose them.
+   */
   readonly edits: Map<string, StagedEdits>
 }
 
@@ -21,7 +24,10 @@ export function useSession(): Session {
 export const ALL_DATABASES = '*'
 export const ROLES: readonly AccessRole[] = ['read', 'write', 'admin']
 
-/** Only decides what is offered: the nodes check every request. */
+/**
+ * Whether the user has at least `role` for a database. This only decides which controls are
+ * offered, because the nodes check every request.
+ */
 export function hasRole({ grants }: Me, role: AccessRole, database = ALL_DATABASES): boolean {
   return grants.some(
     (grant) =>

@@ -11,7 +11,7 @@ export function applyTheme(theme: Theme): void {
   document.documentElement.dataset['theme'] = theme
 }
 
-/** The present value of a colour of the style sheet, for a canvas. */
+/** Returns the current value of a CSS colour variable, because a canvas cannot use variables. */
 export function resolveColor(variable: string): string {
   const probe = document.body.appendChild(document.createElement('span'))
   probe.style.color = `var(${variable})`
@@ -20,7 +20,10 @@ export function resolveColor(variable: string): string {
   return color
 }
 
-/** Each member has one colour in the picture, the list and the charts. */
+/**
+ * Returns the CSS variable with a member's colour, which is the same in the topology, the list of
+ * members and the charts.
+ */
 export function colorOfNode(id: number): string {
   return `--series-${(id - 1) % 6}`
 }

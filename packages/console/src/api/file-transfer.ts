@@ -1,6 +1,6 @@
 import { type Gateway, noResponse } from './gateway.ts'
 
-/** From 0 to 1. */
+/** Receives the share of a transfer that is done, from 0 to 1. */
 type OnProgress = (share: number) => void
 
 export async function exportDatabase(
@@ -17,13 +17,16 @@ export async function exportDatabase(
       controller.enqueue(chunk)
     },
   })
-  // A browser keeps a large blob on disk.
+  // The file is collected in a blob, because a browser keeps a large blob on disk.
   return new Response(response.body!.pipeThrough(counter)).blob().catch(() => {
     throw noResponse('GET')
   })
 }
 
-/** Uses XMLHttpRequest, because `fetch` does not report the progress of an upload. */
+/**
+ * Uploads an SQLite file as a database. It uses XMLHttpRequest, because `fetch` does not report the
+ * progress of an upload.
+ */
 export async function importDatabase(
   gateway: Gateway,
   { name, file, replace }: { name: string; file: Blob; replace: boolean },
@@ -42,7 +45,10 @@ export async function importDatabase(
   if (request.status !== 200) throw gateway.toError(request.status, request.responseText)
 }
 
-/** The two bytes at this offset are 1 for a rollback journal, 2 for WAL. https://sqlite.org/fileformat.html */
+/**
+ * The two bytes at this offset of an SQLite file are both 1 in rollback journal mode, and both 2 in
+ * WAL mode. https://sqlite.org/fileformat.html
+ */
 const VERSIONS_OFFSET = 18
 
 export async function isInWalMode(file: Blob): Promise<boolean> {
@@ -60,6 +66,6 @@ export function saveFile(name: string, content: Blob): void {
   link.href = URL.createObjectURL(content)
   link.download = name
   link.click()
-  // The download starts after this task.
+  // The URL is revoked later, because the download starts only after the current task.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
 }

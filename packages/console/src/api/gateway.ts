@@ -20,7 +20,7 @@ export interface ErrorBody {
 
 type Signal = AbortSignal | undefined
 
-/** The HTTP API, with the token of the user. */
+/** A client of the gateway's HTTP API, which sends the user's token with every request. */
 export class Gateway {
   readonly #root: URL
   readonly #token: string
@@ -38,13 +38,17 @@ export class Gateway {
     return (await response.json()) as Resources[Path]
   }
 
-  /** @param path the segments below `api/` */
+  /** Sends a request and parses its JSON response. `path` has the segments below `api/`. */
   async send<T>(method: string, path: string[], body?: object): Promise<T> {
     const response = await this.fetch(method, ['api', ...path], body)
     return (await response.json()) as T
   }
 
-  /** Resolves only with a successful response. @throws GatewayError */
+  /**
+   * Sends a request, and resolves only with a successful response.
+   *
+   * @throws GatewayError
+   */
   async fetch(method: string, path: string[], body?: object, signal?: Signal): Promise<Response> {
     const response = await fetch(this.urlOf(path), {
       method,
@@ -69,12 +73,12 @@ export class Gateway {
   toError(status: number, text: string): GatewayError {
     if (status === 401) this.#onRefused()
     try {
-      // The endpoints of libSQL have no envelope.
+      // The gateway's own API wraps an error in `{ error }`, but the libSQL endpoints do not.
       const body = JSON.parse(text) as ErrorBody & { error?: ErrorBody }
       const error = body.error?.message ? body.error : body
       if (error.message) return new GatewayError(error)
     } catch {
-      // A proxy answers in HTML.
+      // The body is not JSON, for example because a proxy has answered in HTML.
     }
     return new GatewayError({ message: `The gateway has answered with status ${status}.` })
   }

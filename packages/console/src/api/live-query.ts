@@ -9,7 +9,11 @@ export interface LiveRows {
 
 type WireValue = Value | { $integer: string } | { $real: string } | { $blob: string }
 
-/** Yields the rows of a query whenever they change. @throws GatewayError, also when the stream ends */
+/**
+ * Yields the rows of a live query whenever they change, from a stream of server-sent events.
+ *
+ * @throws GatewayError for an error of the query, and also when the stream ends
+ */
 export async function* followQuery(
   gateway: Gateway,
   database: string,
@@ -30,7 +34,10 @@ export async function* followQuery(
   throw noResponse('GET')
 }
 
-/** Only its text tells the real 2.0 from an integer. Older browsers do not pass that. */
+/**
+ * A JSON reviver that turns integers into bigints. Only the source text distinguishes the REAL 2.0
+ * from an integer. Older browsers do not pass that text, so they show such a value as an integer.
+ */
 function revive(_key: string, value: unknown, context?: { source?: string }): unknown {
   const isInteger = Number.isSafeInteger(value) && !/[.e]/.test(context?.source ?? '')
   return isInteger ? BigInt(value as number) : value

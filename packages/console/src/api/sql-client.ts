@@ -9,7 +9,7 @@ export interface Statement {
   readonly args?: readonly Value[]
 }
 
-/** A statement has failed. `index` is its place in the script or transaction. */
+/** The error of a failed statement. `index` is its position in the script or transaction. */
 export class StatementError extends GatewayError {
   readonly index: number
 
@@ -23,7 +23,7 @@ export type ScriptEvent =
   | { readonly kind: 'begin'; readonly index: number; readonly columns: readonly string[] }
   | { readonly kind: 'row'; readonly values: Value[] }
   | { readonly kind: 'end'; readonly changes: number }
-  /** The script has left a transaction open. */
+  /** The script ended with an open transaction, which was therefore rolled back. */
   | { readonly kind: 'rolled back' }
 
 type WireValue =
@@ -42,7 +42,7 @@ type CursorEntry =
   | { type: 'replication_index' }
   | { type: 'step_error' | 'error'; step?: number; error: ErrorBody }
 
-/** One database. No call leaves a stream open on the gateway. */
+/** Runs SQL on one database through the gateway. No call leaves a Hrana stream open there. */
 export class SqlClient {
   readonly #gateway: Gateway
   readonly #database: string
@@ -58,7 +58,11 @@ export class SqlClient {
     return result.rows.map((row) => row.map(decode))
   }
 
-  /** Runs all statements or none, in one request. @throws StatementError */
+  /**
+   * Runs all statements or none, in one request.
+   *
+   * @throws StatementError
+   */
   async transaction(statements: readonly Statement[]): Promise<void> {
     const steps = inSequence([{ sql: 'BEGIN' }, ...statements, { sql: 'COMMIT' }])
     const failed = { type: 'not', cond: { type: 'ok', step: steps.length - 1 } }
@@ -99,7 +103,8 @@ export class SqlClient {
     if (baton !== null) {
       const request = { type: 'get_autocommit' }
       const closing = this.#request<{ is_autocommit: boolean }>(request, undefined, baton)
-      // Another gateway behind the same address does not know the stream, which then times out.
+      // This request fails if it reaches another gateway behind the same address, which does not
+      // know the stream. The stream then times out by itself.
       const state = await closing.catch(() => undefined)
       if (state?.is_autocommit === false) yield { kind: 'rolled back' }
     }
@@ -127,7 +132,7 @@ function inSequence(statements: readonly Statement[]): object[] {
   }))
 }
 
-/** Those that are not empty. */
+/** Yields the non-empty lines of a response while they arrive. */
 export async function* readLines(response: Response, signal: AbortSignal): AsyncIterable<string> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''

@@ -1,5 +1,5 @@
-// What the console reads of the gateway's responses. test/unit/console/types.test.ts compares it
-// with the schemas of the gateway. Times are in ISO 8601.
+// The parts of the gateway's responses that the console reads. test/unit/console/types.test.ts
+// compares these types with the schemas of the gateway. Times are ISO 8601 strings.
 
 export type AccessRole = 'read' | 'write' | 'admin'
 

@@ -3,7 +3,7 @@ import { formatBytes } from '../ui/format.ts'
 
 const CHARS_MAX = 200
 
-/** One line that stands for a value. */
+/** Returns a short text of one line that represents a value. */
 export function summarize(cell: Cell): string {
   if (cell === null) return 'NULL'
   const value = cell instanceof Excerpt ? cell.start : cell
@@ -16,7 +16,10 @@ export function summarize(cell: Cell): string {
   return text.slice(0, CHARS_MAX).replace(/\r?\n/g, '↵') + (isCut ? '…' : '')
 }
 
-/** The type decides the style, so that NULL and 1 differ from the texts 'NULL' and '1'. */
+/**
+ * Shows a value in a style that depends on its type, so that NULL and 1 look different from the
+ * texts 'NULL' and '1'.
+ */
 export function CellView({ cell }: { cell: Cell }) {
   return <span class={`value ${typeOf(cell)}`}>{summarize(cell)}</span>
 }

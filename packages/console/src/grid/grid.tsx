@@ -15,15 +15,15 @@ export interface GridColumn {
 }
 
 export interface GridRow {
-  /** Its number, or a word. */
+  /** The text in front of the row: its number, or a word such as "new". */
   readonly label: string
-  /** Undefined: a new row has no value for this column. */
+  /** The values by column. A value is undefined if a new row has none for that column yet. */
   readonly cells: readonly (Cell | undefined)[]
   readonly state?: 'new' | 'deleted' | undefined
   readonly isEdited?: (column: number) => boolean
 }
 
-/** Row -1 is the header. */
+/** The position of a cell. Row -1 is the header. */
 export interface Position {
   readonly row: number
   readonly column: number
@@ -33,21 +33,27 @@ interface GridProps {
   readonly label: string
   readonly columns: readonly GridColumn[]
   readonly rowCount: number
-  /** Undefined while the row is loaded. */
+  /** Returns a row, or undefined while that row is still being loaded. */
   readonly rowAt: (index: number) => GridRow | undefined
   readonly active: Position
   readonly onMove: (to: Position) => void
-  /** Enter, or a double click. `whole` with Shift: in a dialog. */
+  /**
+   * Opens the active cell, after Enter or a double click. `whole` is true with Shift, which asks
+   * for the whole value in a dialog.
+   */
   readonly onOpen: (whole: boolean) => void
   readonly onDelete?: (() => void) | undefined
-  /** Replaces the active cell. */
+  /** An editor to show in place of the active cell. */
   readonly editor?: ComponentChildren
   readonly order?: Order | undefined
   readonly onSort?: (column: number) => void
   readonly onVisible?: (first: number, last: number) => void
 }
 
-/** Renders only the visible cells. It is one tab stop: https://www.w3.org/WAI/ARIA/apg/patterns/grid/ */
+/**
+ * A scrolling table of values that renders only the visible cells. It is a single tab stop, as in
+ * https://www.w3.org/WAI/ARIA/apg/patterns/grid/
+ */
 export function Grid(props: GridProps) {
   const { columns, rowCount, rowAt, active, onMove, onOpen, order, onSort } = props
   const scroller = useRef<HTMLDivElement>(null)
@@ -82,7 +88,7 @@ export function Grid(props: GridProps) {
     const cell = rowAt(active.row)?.cells[active.column]
     if (document.activeElement !== scroller.current || cell === undefined) return
     event.preventDefault()
-    // An excerpt is not the value.
+    // An excerpt is only the start of the value, so the dialog is opened instead of copying it.
     if (cell instanceof Excerpt) onOpen(true)
     else event.clipboardData?.setData('text/plain', toText(cell))
   }
@@ -94,7 +100,8 @@ export function Grid(props: GridProps) {
   const shownColumns = [...columns.keys()].filter(
     (i) => i === active.column || (edges[i + 1]! > view.left && edges[i]! < view.left + view.width),
   )
-  // The active row stays, because it has the focus, and perhaps an open editor.
+  // The active row is rendered even when it is out of view, because it has the focus and may have
+  // an open editor.
   const shownRows = new Set(Array.from({ length: last - first + 1 }, (_, i) => first + i))
   if (active.row >= 0 && active.row < rowCount) shownRows.add(active.row)
   const cellProps = (row: number, column: number) => ({
@@ -188,7 +195,7 @@ export function Grid(props: GridProps) {
   )
 }
 
-/** If the limits contradict each other, `most` holds. */
+/** Clamps a value to a range. If the limits contradict each other, `most` wins. */
 function within(value: number, least: number, most: number): number {
   return Math.min(most, Math.max(least, value))
 }
@@ -215,7 +222,10 @@ function moveBy(
   return target && { row: within(target[0], -1, lastRow), column: within(target[1], 0, lastColumn) }
 }
 
-/** The left edge of each column, and the right one of the last. Widths fit the first rows, until the user changes them. */
+/**
+ * Computes the left edge of each column and the right edge of the last, in pixels. Each column is
+ * sized to fit the first rows, until the user resizes it.
+ */
 function useColumnEdges({ columns, rowAt, rowCount }: GridProps, gutter: number) {
   const [changes, setChanges] = useState<Record<number, number>>({})
   const hasSeenRows = useRef(false)

@@ -1,6 +1,7 @@
-// Rows have one height, so the visible ones follow from the offset alone. Libraries for this keep a
-// record of each row, and need an element as high as all rows; a browser limits that height to
-// half a million or a million of ours.
+// Virtual scrolling for the grid. All rows have the same height, so the visible ones follow from
+// the scroll offset alone. The existing libraries keep a record for each row and need an element as
+// high as all rows together, but browsers limit that height to between half a million and a million
+// of our rows.
 
 import type { RefObject } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
@@ -9,7 +10,10 @@ import { useCounter } from '../ui/use-resource.ts'
 export const ROW_HEIGHT = 32
 export const HEADER_HEIGHT = 36
 
-/** Firefox allows 17.9 million. Above this, a pixel of the scroll bar stands for several of the rows. */
+/**
+ * The maximum height of the scrolled element, in pixels. Firefox allows 17.9 million. If the rows
+ * are higher than this, one pixel of scrolling stands for several pixels of rows.
+ */
 const SCROLL_HEIGHT_MAX = 8_000_000
 
 export interface Viewport {
@@ -17,9 +21,9 @@ export interface Viewport {
   readonly top: number
   readonly left: number
   readonly width: number
-  /** Without the header. */
+  /** The visible height in pixels, without the header. */
   readonly height: number
-  /** For the element that gives the scroll bar its length. */
+  /** The height for the element that gives the scroll bar its length. */
   readonly scrollHeight: number
   readonly scrollTo: (top: number, left: number) => void
 }
@@ -67,7 +71,7 @@ export function useViewport(scroller: RefObject<HTMLElement | null>, rowCount: n
     return () => sizes.disconnect()
   }, [])
 
-  // The same offset has another place on the bar when the number of rows changes.
+  // When the number of rows changes, the same offset maps to another position of the scroll bar.
   useLayoutEffect(() => scrollTo(state.top, state.left), [rowCount])
 
   const scrollHeight = Math.min(state.rowsHeight, SCROLL_HEIGHT_MAX) + HEADER_HEIGHT

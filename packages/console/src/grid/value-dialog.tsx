@@ -16,20 +16,20 @@ const FORMS: Record<ValueType, string> = {
   blob: 'Two hex digits for each byte.',
 }
 
-/** More hex digits make a text area slow. */
+/** A larger blob is shown only in part, because more hex digits make a text area slow. */
 const SHOWN_BLOB_BYTES_MAX = 64 * 1024
 
 interface ValueDialogProps {
   readonly column: string
   readonly value: Value
-  /** Without it, the value can only be read. */
+  /** Receives the edited value. Without this callback, the dialog is read-only. */
   readonly onChange?: ((value: Value) => void) | undefined
 }
 
-/** A whole value, with its type. */
+/** A dialog that shows a whole value with its type, and optionally lets the user edit both. */
 export function ValueDialog({ column, value: initial, onChange }: ValueDialogProps) {
   const [type, setType] = useState(typeOf(initial))
-  // It is kept until the user types: a text area changes line ends.
+  // The original value is kept until the user types, because a text area changes line endings.
   const [loaded, setLoaded] = useState(initial)
   const [typed, setTyped] = useState<string>()
   const isUntouched = typed === undefined && type === typeOf(loaded)

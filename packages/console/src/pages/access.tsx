@@ -22,7 +22,7 @@ import { useResource } from '../ui/use-resource.ts'
 interface Change {
   readonly gateway: Gateway
   readonly reload: () => void
-  /** The principal of the user. */
+  /** The principal that the user is signed in as. */
   readonly self: string
 }
 

@@ -9,7 +9,10 @@ import { SqlText } from '../ui/sql-text.tsx'
 import { Empty, Loaded, Notice } from '../ui/states.tsx'
 import { useResource } from '../ui/use-resource.ts'
 
-/** The oldest are listed first, and they are the ones that matter. */
+/**
+ * The maximum number of rows in each list. The oldest activities come first, and they are the ones
+ * that matter.
+ */
 const ROWS_MAX = 200
 
 const WITHOUT_SQL: Record<string, string> = {
@@ -156,7 +159,7 @@ function Lists(props: { list: ActivityList; cancelButton: (of: Activity) => prea
 }
 
 function State({ of: { kind, state, waitsFor, blockedBy, progress } }: { of: Activity }) {
-  // Such a stream is up to date, and waits for the next commit.
+  // A stream of commits in this state is up to date, and only waits for the next commit.
   if (kind === 'commits' && waitsFor === 'leader') return <Badge dot>idle</Badge>
   const tone = state === 'running' ? 'good' : state === 'waiting' ? 'warning' : 'neutral'
   return (

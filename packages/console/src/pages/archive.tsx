@@ -15,7 +15,7 @@ const ABOUT = 'Any database as of any second. A restore makes a new database, an
 
 const CURRENT_LAG_MS = 3_000
 
-/** In milliseconds since 1970. */
+/** A range of time, in milliseconds since the Unix epoch. */
 interface Span {
   readonly from: number
   readonly to: number
@@ -49,7 +49,8 @@ function ArchiveList({ archiver }: { archiver: Archiver }) {
       from: Infinity,
       to: 0,
     })
-  // The list may be ten seconds old, and the mistake more recent.
+  // The ranges are fetched again, because the list may be ten seconds old, and the mistake that the
+  // user wants to undo may be more recent.
   const askToRestore = async (listed: ArchivedDatabase): Promise<void> => {
     const fresh = await gateway.get('archive').catch(() => undefined)
     const database = fresh?.databases.find(({ id, ranges }) => id === listed.id && ranges[0])
@@ -159,7 +160,8 @@ function RestoreDialog({ gateway, database }: { gateway: Gateway; database: Arch
   const [first, last] = [Math.floor(span.from / 1000), Math.ceil(span.to / 1000)]
   const [second, setSecond] = useState(last)
   const [name, setName] = useState<string>()
-  // The ends of a range are within a second, and stand for that second.
+  // The user picks whole seconds, while ranges begin and end at fractions of a second. So each
+  // range is rounded outwards here, and the chosen time is then clamped to the exact range.
   const range = spansOf(database).find(
     ({ from, to }) => Math.floor(from / 1000) <= second && second <= Math.ceil(to / 1000),
   )

@@ -26,7 +26,7 @@ export function SignIn(props: { wasRefused: boolean; onToken: (token: string) =>
             autofocus
             autocomplete="off"
             placeholder="qlt_…"
-            // Keeps a cluster secret that was pasted by mistake from being sent.
+            // The pattern keeps a cluster secret that was pasted by mistake from being sent.
             pattern="\s*qlt_[\w\-]+\s*"
             title="A token begins with qlt_. The cluster secret is not accepted here."
           />

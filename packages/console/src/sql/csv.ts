@@ -1,6 +1,9 @@
 import { toText, type Value } from './values.ts'
 
-/** Whether a spreadsheet would run it: https://owasp.org/www-community/attacks/CSV_Injection */
+/**
+ * Whether a spreadsheet would run this value as a formula:
+ * https://owasp.org/www-community/attacks/CSV_Injection
+ */
 export function isFormula(value: Value): value is string {
   return typeof value === 'string' && /^\s*[=+@-]/.test(value) && !/^[+-]\d+(\.\d+)?$/.test(value)
 }

@@ -8,11 +8,13 @@ export interface TableEntry {
 
 export interface Column {
   readonly name: string
-  /** As declared; may be empty. */
+  /** The declared type, which may be empty. */
   readonly type: string
   readonly notNull: boolean
   readonly defaultSql: string | null
-  /** Its place in the primary key, from 1; otherwise 0. */
+  /**
+   * The position of the column in the primary key, from 1. It is 0 if the column is not in the key.
+   */
   readonly keyPosition: number
   readonly isGenerated: boolean
 }
@@ -60,7 +62,10 @@ export async function describeTable(
   return { ...entry, columns, key: keyOf(entry, columns) }
 }
 
-/** The primary key of a table with a rowid may contain NULL, and then identifies no row. */
+/**
+ * Returns the columns that identify a row. If the table has a rowid, that is used instead of the
+ * primary key, which may contain NULL in such a table.
+ */
 function keyOf({ hasRowid }: TableEntry, columns: readonly Column[]): string[] {
   if (hasRowid) {
     const names = columns.map(({ name }) => name.toLowerCase())
@@ -105,7 +110,7 @@ export async function listColumns(
     const sql = `select t.name, c.name from (${USER_TABLES} ${condition}) t, temp.pragma_table_xinfo(t.name) c`
     return client.query({ sql }, signal) as Promise<[string, string][]>
   }
-  // A view of a dropped table fails the whole query.
+  // A view on a dropped table makes the whole query fail, so the second attempt leaves views out.
   const rows = await read('').catch(() => read(`and type = 'table'`))
   const tables = new Map<string, string[]>()
   for (const [table, column] of rows) tables.set(table, [...(tables.get(table) ?? []), column])

@@ -1,6 +1,11 @@
+// Splits the text of the query editor into statements and classifies them, with a simple tokenizer.
+
 export interface ScriptStatement {
   readonly sql: string
-  /** Its tokens outside of parentheses: words in lower case, and an empty text for each other. */
+  /**
+   * The tokens of the statement outside of parentheses. Words are in lower case, and any other
+   * token is an empty string.
+   */
   readonly words: readonly string[]
 }
 
@@ -10,7 +15,10 @@ const TOKEN =
 
 const CREATE_TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger( |$)/
 
-/** Splits as sqlite3_complete() does: the body of a trigger ends with `; END ;`. */
+/**
+ * Splits a script into statements as sqlite3_complete() does: the body of a trigger ends only with
+ * `; END ;`.
+ */
 export function splitScript(text: string): ScriptStatement[] {
   const statements: ScriptStatement[] = []
   let [start, depth] = [0, 0]
@@ -40,7 +48,10 @@ export function splitScript(text: string): ScriptStatement[] {
 
 const MAIN_VERBS = new Set(['select', 'values', 'insert', 'replace', 'update', 'delete'])
 
-/** The first word; after common table expressions, the one that follows them. */
+/**
+ * Returns the first word of a statement. For a WITH statement it is the verb that follows the
+ * common table expressions.
+ */
 export function verbOf({ words }: ScriptStatement): string {
   return (words[0] === 'with' ? words.find((word) => MAIN_VERBS.has(word)) : words[0]) ?? ''
 }
@@ -51,7 +62,10 @@ export function isRead(statement: ScriptStatement): boolean {
 
 const FOREIGN_KEYS = /\bforeign_keys["'`\]]?\s*[=(]\s*["'`[]?(\w+)/i
 
-/** Whether the script turns foreign keys off for no write. The next run would have them on again. */
+/**
+ * Whether the script turns foreign keys off without a write after that. The pragma then has no
+ * effect, because the next run starts with foreign keys on again.
+ */
 export function hasUnusedOff(statements: readonly ScriptStatement[]): boolean {
   for (const statement of statements.toReversed()) {
     if (isRead(statement)) continue
@@ -62,7 +76,7 @@ export function hasUnusedOff(statements: readonly ScriptStatement[]): boolean {
   return false
 }
 
-/** It drops something, or changes all rows of a table. */
+/** Whether the statement drops something, or changes all rows of a table. */
 export function isDestructive(statement: ScriptStatement): boolean {
   const verb = verbOf(statement)
   if (verb === 'delete' || verb === 'update') return !statement.words.includes('where')

@@ -5,14 +5,17 @@ import type { TableRow } from './table-query.ts'
 import { Excerpt, isSame, quoteName, toLiteral, type Value } from './values.ts'
 
 export interface RowEdit {
-  /** As the user has seen it. Undefined for a new row. */
+  /** The row as the user saw it before the edit. Undefined for a new row. */
   readonly row: TableRow | undefined
   /** New values, by the index of their column. */
   readonly values: Map<number, Value>
   isDeleted: boolean
 }
 
-/** Changes of one table that are not saved yet. Rows are known by their keys, so edits outlast sorting and filtering. */
+/**
+ * The changes to one table that are not saved yet. Rows are identified by their keys, so edits
+ * outlast sorting and filtering.
+ */
 export class StagedEdits {
   readonly table: Table
   readonly inserts: RowEdit[] = []
@@ -51,7 +54,10 @@ export class StagedEdits {
     this.#byKey.clear()
   }
 
-  /** For the user to read: with literals, of which long ones are shortened. */
+  /**
+   * Returns the statements for the user to review. Values appear as literals, and long ones are
+   * shortened.
+   */
   preview(): string[] {
     const shortened = (value: Value): string => toLiteral(value).replace(/^([^]{200})[^]+/, '$1…')
     return this.#inOrder().map((edit) => this.#toSql(edit, shortened))
@@ -88,7 +94,10 @@ export class StagedEdits {
     else this.#byKey.delete(idOf(row))
   }
 
-  /** Deletions come first: they free unique values. */
+  /**
+   * Returns the edits in the order of execution. Deletions come first, because they free unique
+   * values that other edits may need.
+   */
   #inOrder(): RowEdit[] {
     const old = [...this.#byKey.values()].sort((a, b) => Number(b.isDeleted) - Number(a.isDeleted))
     return [...old, ...this.inserts.toReversed()]
@@ -108,8 +117,9 @@ export class StagedEdits {
   }
 
   /**
-   * A statement that fails, by an integer overflow, unless the row still has what the edit
-   * replaces. Without a primary key all columns count, because VACUUM renumbers such rows.
+   * Returns a statement that fails with an integer overflow unless the row still has the values
+   * that the edit replaces. In a table without a primary key all columns are compared, because
+   * VACUUM can change the rowids of such a table.
    */
   #toCheck({ row, values, isDeleted }: RowEdit, bind: Bind): string {
     const { name: table, columns } = this.table
@@ -140,7 +150,10 @@ function withArgs(build: (bind: Bind) => string): Statement {
   return { sql: build((value) => `?${args.push(value)}`), args }
 }
 
-/** JSON has no infinity, and text that was not valid UTF-8 has arrived with replacement characters. */
+/**
+ * Whether a loaded value can be sent back unchanged for a comparison. JSON has no infinity, and
+ * text that was not valid UTF-8 has arrived with replacement characters.
+ */
 function canBeSent(value: Value): boolean {
   if (typeof value === 'number') return Number.isFinite(value)
   return typeof value !== 'string' || !value.includes('\ufffd')

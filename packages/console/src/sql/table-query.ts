@@ -35,7 +35,10 @@ export interface TableRow {
 /** Larger values are loaded as excerpts, so that a block of rows has a bounded size. */
 const CELL_BYTES_MAX = 1024
 
-/** Begins an excerpt. It is random, so that no stored text has it. */
+/**
+ * The prefix that marks a result value as an excerpt. It is random, so that no stored text begins
+ * with it.
+ */
 const MARK = crypto.getRandomValues(new Uint32Array(4)).join('-')
 
 /** Reads the rows of a table or view that pass some filters, at any offset. */
@@ -52,7 +55,7 @@ export class TableQuery {
     const where = conditions.map(({ sql }, i) => ` ${i === 0 ? 'where' : 'and'} ${sql}`).join('')
     const args = conditions.flatMap((condition) => condition.args ?? [])
     this.#from = { sql: `from ${quoteName(table.name)} as t${where}`, args }
-    // The key makes the order total: blocks then neither overlap nor miss a row.
+    // The key makes the order total, so that blocks of rows neither overlap nor miss a row.
     const names = order ? [table.columns[order.column]!.name, ...table.key] : table.key
     const terms = names.map((name) => `${columnOf(name)}${order?.descending ? ' desc' : ''}`)
     this.#orderBy = terms.length > 0 ? ` order by ${terms.join(', ')}` : ''
@@ -74,7 +77,10 @@ export class TableQuery {
     }))
   }
 
-  /** The whole value of an excerpt. Undefined if the row no longer exists. */
+  /**
+   * Loads the whole value of a cell that was loaded as an excerpt. Returns undefined if the row no
+   * longer exists.
+   */
   async value(row: TableRow, offset: number, column: number): Promise<Value | undefined> {
     const { name, key, columns } = this.#table
     const term = columnOf(columns[column]!.name)
@@ -93,7 +99,10 @@ export class TableQuery {
   }
 }
 
-/** Qualified, because SQLite reads an unknown name in double quotes as a string. */
+/**
+ * Returns the column name qualified with the table's alias, because SQLite would read an unknown
+ * unqualified name in double quotes as a string.
+ */
 function columnOf(name: string): string {
   return `t.${quoteName(name)}`
 }
@@ -108,7 +117,7 @@ function toCondition({ columns }: Table, { column, operator, text }: Filter): St
   }
   const digits = /^x'((?:[\da-f]{2})*)'$/i.exec(text)?.[1]
   const value = digits === undefined ? parseFor(type, text) : fromHex(digits)
-  // A column without affinity may have the number, or its text.
+  // Both forms are compared, because a column without affinity may hold the number or its text.
   if (operator === '=') return { sql: `${term} in (?, ?)`, args: [value, text] }
   if (operator === '≠') return { sql: `coalesce(${term} not in (?, ?), 1)`, args: [value, text] }
   const symbol = { '<': '<', '≤': '<=', '>': '>', '≥': '>=' }[operator]

@@ -24,7 +24,10 @@ export function typeOf(cell: Cell): ValueType {
   return typeof cell === 'string' ? 'text' : 'blob'
 }
 
-/** What `parseAs` reads back: empty for NULL, hex digits for a blob. */
+/**
+ * Returns the text form of a value, which `parseAs` reads back. It is empty for NULL, and hex
+ * digits for a blob.
+ */
 export function toText(value: Value): string {
   if (value === null) return ''
   if (typeof value === 'number') return String(value).replace(/^-?\d+$/, '$&.0')
@@ -46,7 +49,7 @@ export function isSame(a: Cell, b: Cell): boolean {
   return typeOf(a) === typeOf(b) && toText(a) === toText(b)
 }
 
-/** Undefined if the text is no value of this type. */
+/** Parses text as a value of the given type. Returns undefined if it is not one. */
 export function parseAs(type: ValueType, text: string): Value | undefined {
   const trimmed = text.trim()
   switch (type) {
@@ -70,8 +73,9 @@ export function parseAs(type: ValueType, text: string): Value | undefined {
 const DECIMAL = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i
 
 /**
- * The value that a user means by what was typed for a column: a number if it looks like one, but
- * text in a text column, and where a column without affinity had text or would lose leading zeros.
+ * Guesses the value that a user means by the text typed for a column. It is a number if it looks
+ * like one. It stays text in a text column, and in a column without affinity if the previous value
+ * was text or a leading zero or plus sign would be lost.
  * https://sqlite.org/datatype3.html#determination_of_column_affinity
  */
 export function parseFor(declaredType: string, text: string, before: Cell = null): Value {
@@ -81,7 +85,9 @@ export function parseFor(declaredType: string, text: string, before: Cell = null
   return parseAs('integer', text) ?? parseAs('real', text) ?? text
 }
 
-/** As `parseFor`, for a cell. A number that was cleared is NULL, and not an empty text. */
+/**
+ * Like `parseFor`, but for an edited cell: clearing a numeric cell gives NULL, not an empty text.
+ */
 export function parseEdit(declaredType: string, text: string, before: Cell = null): Value {
   const isNumeric = typeof parseFor(declaredType, '0', before) !== 'string'
   return text === '' && isNumeric && typeOf(before) !== 'text'

@@ -18,7 +18,10 @@ export function Icon({ of, size = 16 }: { of: IconNode; size?: number }) {
 
 interface ButtonProps extends Children {
   readonly icon?: IconNode
-  /** The name of a button that has only an icon, or more than its text says. */
+  /**
+   * The accessible name and tooltip, for a button that has only an icon or whose text does not say
+   * enough.
+   */
   readonly label?: string
   readonly look?: 'primary' | 'danger' | 'quiet'
   readonly type?: 'submit'
@@ -58,7 +61,7 @@ export function Field({ label, help, children }: Children & { label: string; hel
   )
 }
 
-/** The name of a database or principal. */
+/** An input for the name of a database or principal. */
 export function NameInput({ name, value = '' }: { name: string; value?: string }) {
   return (
     <input
@@ -81,7 +84,10 @@ interface ChoiceProps<T> {
   readonly onChange: (value: T) => void
 }
 
-/** One of a few options, side by side. They are radio buttons, so arrow keys move between them. */
+/**
+ * Lets the user choose one of a few options, shown side by side. They are radio buttons, so the
+ * arrow keys move between them.
+ */
 export function Choice<T>({ label, value, options, onChange }: ChoiceProps<T>) {
   const name = useId()
   return (
@@ -155,7 +161,10 @@ export function Card({ title, aside, children }: CardProps) {
   )
 }
 
-/** A heading that begins with `#` belongs to numbers; an empty one to the buttons of a row. */
+/**
+ * A table with headings. A heading that begins with `#` marks a column of numbers, and an empty
+ * heading marks the column with the buttons of each row.
+ */
 export function ListTable(props: Children & { label: string; headings: readonly string[] }) {
   return (
     <div class="list" tabIndex={0} role="group" aria-label={props.label}>

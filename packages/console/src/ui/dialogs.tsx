@@ -54,7 +54,7 @@ interface DialogProps extends Children {
   readonly action?: string | undefined
   readonly danger?: boolean
   readonly wide?: boolean
-  /** The user has to type this name first. */
+  /** A name that the user has to type before the dialog can be submitted. */
   readonly confirmation?: string | undefined
   /** The dialog closes when this resolves, and shows the error if it rejects. */
   readonly onSubmit?: (field: Fields, onProgress: (share: number) => void) => unknown
@@ -80,7 +80,8 @@ export function Dialog(props: DialogProps) {
       await onSubmit?.(field, (progress) => setWork({ progress }))
       element.current?.close()
     } catch (cause) {
-      // A browser lets the user close a dialog that is busy, and the error must not be lost.
+      // A browser lets the user close a dialog even while it is busy. The error is then shown in a
+      // new dialog, so that it is not lost.
       if (element.current?.open) setError(cause as Error)
       else showDialog(<Dialog title={title} children={<ErrorNotice error={cause as Error} />} />)
     }

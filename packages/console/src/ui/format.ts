@@ -5,7 +5,7 @@ export function formatCount(count: number): string {
   return WHOLE.format(count)
 }
 
-/** Three digits: 0.5, 123, 1.23K. */
+/** Formats a number with at most three significant digits: 0.5, 123, 1.23K. */
 export function formatShort(value: number): string {
   return SHORT.format(value)
 }
@@ -32,7 +32,7 @@ export function formatAgo(time: string | number): string {
   return ms < 60_000 ? 'just now' : `${formatDuration(ms)} ago`
 }
 
-/** In the time zone of the browser, as `2026-12-26 14:05:09`. */
+/** Formats a time in the time zone of the browser, as `2026-12-26 14:05:09`. */
 export function formatTime(time: string | number): string {
   const date = new Date(time)
   const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000)

@@ -3,10 +3,13 @@ import { useState } from 'preact/hooks'
 import { Icon } from './controls.tsx'
 import { formatCount } from './format.ts'
 
-/** A cluster may have 10,000 databases. */
+/** The maximum number of items to show, because a cluster may have 10,000 databases. */
 const MATCHES_MAX = 200
 
-/** A search field for a list, the items to show, and a note if these are not all. */
+/**
+ * Filters a list by a search field. Returns the field, the items to show, and a note if some
+ * matches are left out or there are none.
+ */
 export function useSearch<T>(label: string, items: readonly T[], textOf: (item: T) => string) {
   const [text, setText] = useState('')
   const all = items.filter((item) => textOf(item).toLowerCase().includes(text.toLowerCase()))

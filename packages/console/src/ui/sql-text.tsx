@@ -3,7 +3,7 @@ import { highlightCode, tagHighlighter, tags } from '@lezer/highlight'
 import type { ComponentChild } from 'preact'
 import { useMemo } from 'preact/hooks'
 
-/** The classes are also those of the editor. */
+/** Maps SQL tokens to CSS classes, both for `SqlText` and for the editor. */
 export const SQL_HIGHLIGHTER = tagHighlighter([
   { tag: [tags.keyword, tags.null, tags.bool], class: 'sql-keyword' },
   { tag: tags.typeName, class: 'sql-type' },

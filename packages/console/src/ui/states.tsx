@@ -1,4 +1,5 @@
-// What a part of a page shows instead of its content, or above it.
+// Notices, errors, and the empty and loading states, which a page shows instead of its content or
+// above it.
 
 import { CircleAlert, type IconNode, Info, TriangleAlert } from 'lucide'
 import type { ComponentChildren } from 'preact'
@@ -54,7 +55,10 @@ export function Loading() {
   )
 }
 
-/** Old content stays below the error of a later attempt. */
+/**
+ * Renders a resource once it is loaded. If a later reload fails, the old content stays visible
+ * below the error.
+ */
 export function Loaded<T>(props: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, reload } = props.from
   return (

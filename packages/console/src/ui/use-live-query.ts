@@ -5,20 +5,25 @@ import { useSession } from '../session.ts'
 import { useCounter } from './use-resource.ts'
 
 export interface LiveState {
-  /** The last one. It stays after an error, and when the query is switched off. */
+  /** The latest result. It stays after an error, and when the query is switched off. */
   result?: LiveRows & { readonly timeMs: number }
-  /** It has ended the query. */
+  /** The error that has ended the query for good. */
   error?: Error | undefined
-  /** The result is current. */
+  /** Whether the stream is connected, so that the result is current. */
   isConnected?: boolean
 }
 
 const RETRY_MS = 1_000
-/** A later request may succeed, or shows the sign-in. */
+/**
+ * The error codes after which the query is started again. A later request may succeed, or, after
+ * AUTHENTICATION_FAILED, leads to the sign-in page.
+ */
 const PASSING =
   /^(NO_RESPONSE|ERROR|CLOSED|STALE|UNAVAILABLE|NO_LEADER|NODE_STALLED|TIMEOUT|AUTHENTICATION_FAILED)$/
 
-/** Follows a query while `isOn`. Starts anew when `query` is another object. */
+/**
+ * Runs a live query while `isOn` is true. It starts again whenever `query` is a different object.
+ */
 export function useLiveQuery(
   database: string,
   query: { readonly sql: string } | undefined,
@@ -27,7 +32,8 @@ export function useLiveQuery(
   const { gateway } = useSession()
   const state = useMemo<LiveState>(() => ({}), [database, query])
   const [, render] = useCounter()
-  // A browser has six connections to a host, for all of its tabs.
+  // A hidden tab gives up its stream, because a browser allows only six connections to a host for
+  // all of its tabs together.
   const isActive = useIsVisible() && isOn
   useEffect(() => {
     if (!query || !isActive) return undefined

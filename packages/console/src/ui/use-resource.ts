@@ -1,16 +1,16 @@
 import { useEffect, useMemo, useReducer } from 'preact/hooks'
 
 export interface Resource<T> {
-  /** The last result. It stays while it is loaded again, also if that fails. */
+  /** The last result. It stays during a reload, and also if the reload fails. */
   readonly data: T | undefined
   readonly error: Error | undefined
   readonly reload: () => void
 }
 
 /**
- * Loads something, and again when `inputs` change.
+ * Calls `load` and returns its result as a resource. It is loaded again whenever `inputs` change.
  *
- * @param everyMs the pause after which it is loaded again, while the page is visible
+ * @param everyMs the pause between automatic reloads, which happen only while the page is visible
  */
 export function useResource<T>(
   load: (signal: AbortSignal) => Promise<T>,
@@ -46,7 +46,7 @@ export function useResource<T>(
   return { data: state.data, error: state.error, reload }
 }
 
-/** A number, and a function that raises it and so renders the component again. */
+/** Returns a counter, and a function that increments it and thereby renders the component again. */
 export function useCounter(): [number, () => void] {
   return useReducer<number, void>((count) => count + 1, 0)
 }

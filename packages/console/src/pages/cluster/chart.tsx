@@ -9,9 +9,9 @@ export interface ChartKind {
   readonly figure: Figure
   readonly title: string
   readonly format: (value: number) => string
-  /** How the values of the members make one. */
+  /** How the values of all members are combined into the one number in the header. */
   readonly total: 'sum' | 'max'
-  /** The axis reaches at least so far, so that noise does not look like an event. */
+  /** The y axis reaches at least this value, so that noise does not look like an event. */
   readonly axisMin: number
 }
 
@@ -26,7 +26,10 @@ const LABEL_HALF_WIDTH = 22
 const SPAN_MIN_SECONDS = 30
 const BINARY_STEPS = Array.from({ length: 44 }, (_, power) => 2 ** power)
 
-/** One line for each member. The header has the latest value, or that at the pointer. */
+/**
+ * A chart of one figure, with one line for each member. The header shows the latest value, or the
+ * value at the pointer.
+ */
 export function Chart({ kind, members, samples }: ChartProps) {
   const host = useRef<HTMLDivElement>(null)
   const plot = useRef<UPlot>(null)
@@ -103,7 +106,7 @@ function toOptions(
         gap: 4,
         space: 80,
         grid: { show: false },
-        // A label near the right edge would be cut off.
+        // Labels near the right edge are left out, because they would be cut off.
         values: (chart, times, _axis, space, step) =>
           times.map((time) =>
             ((chart.scales['x']!.max! - time) / step) * space < LABEL_HALF_WIDTH

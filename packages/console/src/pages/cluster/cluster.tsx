@@ -39,7 +39,10 @@ export function describeHealth(
     : { tone: 'good', text: 'Healthy' }
 }
 
-/** A single node never has redundancy. The page says so among the facts. */
+/**
+ * The problems to display. The lack of redundancy is left out for a single node, which never has
+ * any. The page already shows that under "Can lose".
+ */
 function problemsOf({ problems, members }: Cluster): readonly string[] {
   return problems.filter((problem) => members.length > 1 || !problem.startsWith('1 of 1 voters'))
 }

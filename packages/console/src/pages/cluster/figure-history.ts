@@ -12,8 +12,9 @@ const RETRY_MS = 2_000
 const KEY = 'quorumlite.figures'
 
 /**
- * The figures of the last 15 minutes, as far as this tab has seen them. The gateway cannot collect
- * them: it has no rights of its own. Each request measures for a second.
+ * Returns the figures of the last 15 minutes, as far as this tab has collected them. The gateway
+ * cannot keep such a history, because it has no access rights of its own. Each request measures for
+ * one second, which sets the pace of the loop.
  */
 export function useFigureHistory(): readonly Sample[] {
   const { gateway, me } = useSession()

@@ -19,7 +19,10 @@ export function describeRole(member: Member): string {
   return member.state === 'follower' && member.role !== 'voter' ? member.role : member.state
 }
 
-/** The members keep their places on a ring, so that a failover shows as a move of the leadership. */
+/**
+ * Draws the members on a ring. Each keeps its place, so that a failover appears as a move of the
+ * leadership.
+ */
 export function Topology({ members }: { members: readonly Member[] }) {
   const places = members.map((_, i) => placeOf(i, members.length))
   const leader = places[members.findIndex(({ state }) => state === 'leader')]
@@ -96,7 +99,8 @@ function Link({
 
 function placeOf(i: number, count: number): Point {
   if (count === 1) return { x: WIDTH / 2, y: HEIGHT / 2 }
-  // A ring with an odd number of members has its lowest ones above its bottom.
+  // With an odd number of members, none is at the very bottom of the ring. `bottom` is how far down
+  // the lowest ones are, so that the ring can be stretched to fill the height.
   const bottom = count % 2 === 0 ? 1 : Math.cos(Math.PI / count)
   const angle = (2 * Math.PI * i) / count
   const margin = count > 3 ? 32 : 52

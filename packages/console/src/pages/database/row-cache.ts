@@ -4,19 +4,23 @@ const BLOCK_ROWS = 100
 const BLOCKS_MAX = 50
 
 /**
- * The rows of a query near those that are visible. It has one request for rows at a time, so that
- * dragging the scroll bar over a large table does not queue scans on the node.
+ * Caches the rows of a query around those that are visible, in blocks. It sends only one request
+ * for rows at a time, so that dragging the scroll bar over a large table does not queue up scans on
+ * the node.
  */
 export class RowCache {
   error: Error | undefined
-  /** Undefined until the rows are counted. */
+  /** The number of rows of the query. Undefined until they are counted. */
   total: number | undefined
   readonly #query: TableQuery
   readonly #onChange: () => void
   readonly #abort = new AbortController()
-  /** The most recently loaded last. */
+  /** The loaded rows by block number, in the order in which the blocks were loaded. */
   readonly #blocks = new Map<number, readonly TableRow[]>()
-  /** Those of the cache before this one, which are shown until their rows are loaded again. */
+  /**
+   * The blocks of the previous cache for the same query. They are shown until this cache has loaded
+   * those rows again.
+   */
   readonly #earlier: ReadonlyMap<number, readonly TableRow[]> | undefined
   #wanted = [0]
   #isLoading = false
@@ -29,12 +33,12 @@ export class RowCache {
     this.#onChange = onChange
   }
 
-  /** As far as it is known. */
+  /** The number of rows, as far as it is known so far. */
   get length(): number {
     return this.total ?? this.#rowsSeen
   }
 
-  /** All requests have ended. */
+  /** Whether the rows are counted and no request for rows is running. */
   get isLoaded(): boolean {
     return this.#isCounted && !this.#isLoading
   }
@@ -44,7 +48,7 @@ export class RowCache {
     return (this.#blocks.get(block) ?? this.#earlier?.get(block))?.[index % BLOCK_ROWS]
   }
 
-  /** Returns the function that stops it. */
+  /** Starts to load and count the rows. Returns a function that stops both. */
   start(): () => void {
     void this.#load()
     void this.#attempt(async (signal) => {
@@ -55,7 +59,7 @@ export class RowCache {
     return () => this.#abort.abort()
   }
 
-  /** Loads these rows, and then half a block on each side. */
+  /** Loads the rows from `first` to `last`, and then half a block on each side of them. */
   want(first: number, last: number): void {
     const near = [first, (first + last) / 2, last, last + BLOCK_ROWS / 2, first - BLOCK_ROWS / 2]
     this.#wanted = near.map((row) => Math.max(0, Math.floor(row / BLOCK_ROWS)))

@@ -20,10 +20,16 @@ import { FilterChips, FilterForm } from './filter-bar.tsx'
 import { RowCache } from './row-cache.ts'
 
 const START: Position = { row: 0, column: 0 }
-/** Each refresh counts the rows. */
+/**
+ * The delay between a write and the refresh in live mode. It limits the load, because each refresh
+ * counts all rows.
+ */
 const LIVE_PAUSE_MS = 300
 
-/** The grid has the new rows first, then those of the query. */
+/**
+ * The editable rows of a table. The grid shows the unsaved new rows first, and then the rows of the
+ * query.
+ */
 export function TableData(props: { client: SqlClient; database: string; table: Table }) {
   const { client, database } = props
   const { me } = useSession()
@@ -48,11 +54,12 @@ export function TableData(props: { client: SqlClient; database: string; table: T
     [query, round],
   )
   earlier.current = rows
-  // Rows must not move under an edit.
+  // Live updates are paused while the user edits, because the rows must not move.
   const isHeld = isEditing || edits.size > 0
   const live = useWrites(database, table, isLive, rows.isLoaded && !isHeld, refresh)
   useEffect(() => rows.start(), [rows])
-  // A refresh keeps the place in the table until the rows are counted again.
+  // The previous row count is kept during a refresh until the rows are counted again, so that the
+  // user keeps their place in the table.
   const kept = useMemo<{ length: number; total?: number | undefined }>(
     () => ({ length: 0 }),
     [filters],
@@ -217,7 +224,7 @@ export function TableData(props: { client: SqlClient; database: string; table: T
   )
 }
 
-/** Calls `refresh` after a write to the table, as soon as it `mayRefresh`. */
+/** Calls `refresh` after each write to the table, as soon as `mayRefresh` is true. */
 function useWrites(
   database: string,
   { name }: Table,
@@ -225,7 +232,8 @@ function useWrites(
   mayRefresh: boolean,
   refresh: () => void,
 ): LiveState {
-  // It costs little, and has a new result at each run.
+  // This live query only signals writes. It reads the table cheaply, and `random()` gives it a new
+  // result at each run.
   const sql = `select random(), exists (select 1 from ${quoteName(name)})`
   const live = useLiveQuery(
     database,
@@ -245,7 +253,10 @@ function useWrites(
   return live
 }
 
-/** Edits that wait keep the columns that they were made for, also if the table was altered since. */
+/**
+ * Returns the unsaved edits of a table. Existing edits keep the columns that they were made for,
+ * even if the table has been altered since.
+ */
 function useStagedEdits(database: string, table: Table): StagedEdits {
   const { edits } = useSession()
   return useMemo(() => {
@@ -296,7 +307,10 @@ function EditActions(props: { client: SqlClient; edits: StagedEdits; onDone: () 
   )
 }
 
-/** Calls `onDone` when it loses the focus: without a text after Escape, or if nothing was typed. */
+/**
+ * The input for editing a cell in place. It calls `onDone` when it loses the focus. The text is
+ * undefined after Escape, or if nothing was typed.
+ */
 function CellEditor(props: { label: string; text: string; onDone: (text?: string) => void }) {
   const input = useRef<HTMLInputElement>(null)
   const typed = useRef<string | undefined>(undefined)

@@ -1,4 +1,5 @@
-// Queries stay in this browser, for each principal, until it signs out.
+// The history of queries. It is stored in this browser, separately for each principal, until the
+// user signs out.
 
 export interface PastQuery {
   readonly sql: string

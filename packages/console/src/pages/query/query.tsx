@@ -31,7 +31,8 @@ export function QueryPage({ database }: { database: string | undefined }) {
         {({ databases }) => {
           const names = databases.map(({ name }) => name)
           const usual = [sessionStorage.getItem(DATABASE_KEY), 'main', names[0]]
-          // A database that the address names is never replaced by another.
+          // A database named in the address is used even if it is not in the list, so that a query
+          // never runs on another database than the user asked for.
           const chosen = database || usual.find((name) => name && names.includes(name))
           return chosen ? (
             <QueryEditor key={chosen} database={chosen} names={[...new Set([...names, chosen])]} />
@@ -96,7 +97,8 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
     )
   }
   const explain = (): void => {
-    // SQLite applies some pragmas while it compiles them, and a pragma has no plan.
+    // Pragmas are skipped: they have no plan, and SQLite applies some of them while it compiles
+    // them, even under EXPLAIN.
     const plans = splitScript(editor.current!.script)
       .filter(({ words }) => words[0] !== 'pragma')
       .flatMap(({ sql, words }) =>
@@ -106,7 +108,8 @@ function QueryEditor({ database, names }: { database: string; names: readonly st
   }
   const switchLive = (isOn: boolean): void => {
     setLive(isOn)
-    // The switch must not run a write.
+    // Turning the switch on runs the script only if it is a single query. It must never run a
+    // write.
     if (isOn && !followed && liveStatementOf(splitScript(editor.current!.script))) run()
   }
 

@@ -99,7 +99,8 @@ function saveCsv(run: ScriptRun, result: Result): void {
 
 function CsvDialog({ run: { client, statements }, result }: { run: ScriptRun; result: Result }) {
   const [isForSpreadsheet, setForSpreadsheet] = useState(true)
-  // A write must not run twice, and a query of a script may depend on its transaction.
+  // The query is run again for all rows only if the script just reads. A write must not run twice,
+  // and a query in a script with writes may depend on its transaction.
   const repeats = result.isCut && statements.every(isRead)
   const save = async (): Promise<void> =>
     saveFile(
@@ -165,7 +166,10 @@ function ResultView({ result }: { result: Result }) {
   )
 }
 
-/** The rows are id, parent, unused, detail: https://sqlite.org/eqp.html */
+/**
+ * Shows the result of EXPLAIN QUERY PLAN as a tree. Its columns are id, parent, unused and detail:
+ * https://sqlite.org/eqp.html
+ */
 function Plan({ rows }: { rows: Result['rows'] }) {
   if (rows.length === 0) return <Empty icon={CircleCheck} title="This statement reads no table" />
   const stepsOf = (parent: unknown): preact.VNode | false => {

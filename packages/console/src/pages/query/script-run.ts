@@ -6,7 +6,7 @@ import { hasUnusedOff, isRead, type ScriptStatement, verbOf } from '../../sql/sc
 import type { Value } from '../../sql/values.ts'
 
 const ROWS_MAX = 10_000
-/** Of the texts and blobs of one result. */
+/** No more rows of a result are kept once its texts and blobs have this size. */
 const BYTES_MAX = 64 << 20
 
 const UNUSED_OFF = {
@@ -20,7 +20,7 @@ export interface Result {
   readonly statement: ScriptStatement
   readonly columns: readonly { readonly name: string }[]
   readonly rows: Value[][]
-  /** There are more rows than these. */
+  /** Whether the statement returned more rows than `rows` holds. */
   isCut: boolean
   changes: number
 }
@@ -28,7 +28,7 @@ export interface Result {
 export interface ScriptRun {
   readonly client: SqlClient
   readonly statements: readonly ScriptStatement[]
-  /** Of the statements that have succeeded. */
+  /** The results of the statements that have succeeded. */
   readonly results: readonly Result[]
   readonly error: Error | undefined
   /** The statement that has failed. */
@@ -38,7 +38,10 @@ export interface ScriptRun {
   readonly durationMs: number
 }
 
-/** Runs statements until one fails, and keeps the first rows of each. Does not reject. */
+/**
+ * Runs statements until one fails, and keeps the first rows of each. It never rejects: an error is
+ * part of the result.
+ */
 export async function runScript(
   client: SqlClient,
   statements: readonly ScriptStatement[],
@@ -50,10 +53,12 @@ export async function runScript(
   let bytes = 0
   let error: Error | undefined
   let isRolledBack = false
-  // A write must run to its end, and so must a script that may have opened a transaction.
+  // The request may be ended at the row limit only if all statements are reads. A write must run to
+  // its end, and so must a script that may have opened a transaction.
   const mayStopEarly = statements.every(isRead)
   try {
-    // The gateway cannot refuse it: a cursor does not say that its stream ends.
+    // The console has to refuse this pragma itself. The gateway cannot, because a cursor request
+    // does not say that its stream ends with it.
     if (hasUnusedOff(statements)) throw new GatewayError(UNUSED_OFF)
     for await (const event of client.script(statements, signal)) {
       if (event.kind === 'rolled back') isRolledBack = true
@@ -88,7 +93,7 @@ export async function runScript(
   return { client, statements, results, error, failed, isRolledBack, isStopped, durationMs }
 }
 
-/** The statement of a script that can be followed: a single query. */
+/** Returns the statement that can run as a live query, if the script is a single query. */
 export function liveStatementOf(
   statements: readonly ScriptStatement[],
 ): ScriptStatement | undefined {
@@ -96,7 +101,7 @@ export function liveStatementOf(
   return only && !other && isRead(only) && verbOf(only) !== 'explain' ? only : undefined
 }
 
-/** A run of a single query, with its later rows. */
+/** Returns the run of a single query, with its rows replaced by newer ones from the live query. */
 export function withLiveRows(run: ScriptRun, { columns, rows }: LiveRows): ScriptRun {
   const result = {
     ...run.results[0]!,
@@ -126,7 +131,7 @@ export async function queryAsCsv(
   for await (const event of client.script([statement], new AbortController().signal)) {
     if (event.kind === 'begin') lines.push(toCsvLine(event.columns, isForSpreadsheet))
     if (event.kind === 'row') lines.push(toCsvLine(event.values, isForSpreadsheet))
-    // A browser moves blobs to disk, and strings not.
+    // The lines are moved into blobs, because a browser can keep blobs on disk, but not strings.
     if (lines.length === ROWS_MAX) parts.push(new Blob([lines.splice(0).join('')]))
   }
   return new Blob([...parts, lines.join('')], { type: 'text/csv' })

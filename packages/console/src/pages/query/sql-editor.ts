@@ -45,7 +45,10 @@ const THEME = EditorView.theme({
   ),
 })
 
-/** Chromium would replace the selection itself, with inline styles, which the content security policy reports. */
+/**
+ * Handles typing over a selection. Chromium would replace the selection itself and add inline
+ * styles, which violates the content security policy.
+ */
 const TYPING_OVER_SELECTION = EditorView.domEventHandlers({
   beforeinput({ inputType, data }, view) {
     const { state } = view
@@ -70,8 +73,9 @@ export class SqlEditor {
     const run = (): boolean => (onRun(), true)
     this.#view = new EditorView({
       doc: text,
-      // In a document, CodeMirror adds a style element, which the content security policy forbids.
-      // In a shadow root it uses a constructed style sheet.
+      // The editor lives in a shadow root. In a document, CodeMirror would add a style element,
+      // which the content security policy forbids. In a shadow root it uses a constructed style
+      // sheet.
       parent: host.attachShadow({ mode: 'open' }),
       extensions: [
         THEME,
@@ -99,21 +103,21 @@ export class SqlEditor {
     this.#view.focus()
   }
 
-  /** The selection, or without one all text. */
+  /** The selected text, or the whole text if nothing is selected. */
   get script(): string {
     const { state } = this.#view
     const { from, to, empty } = state.selection.main
     return empty ? state.doc.toString() : state.sliceDoc(from, to)
   }
 
-  /** The user can undo it. */
+  /** Replaces the whole text, in a way that the user can undo. */
   replaceText(insert: string): void {
     const changes = { from: 0, to: this.#view.state.doc.length, insert }
     this.#view.dispatch({ changes, selection: { anchor: 0 } })
     this.#view.focus()
   }
 
-  /** @param tables the names of the columns of each table */
+  /** Sets the names to complete. `tables` has the column names of each table. */
   setSchema(tables: ReadonlyMap<string, string[]>): void {
     this.#view.dispatch({ effects: this.#language.reconfigure(toLanguage(tables)) })
   }
@@ -130,7 +134,8 @@ function toLanguage(tables: ReadonlyMap<string, string[]>): Extension {
     boost: 1,
     apply: /^[a-z_]\w*$/i.test(label) ? label : quoteName(label),
   })
-  // The library completes columns only after the name of their table and a dot.
+  // CodeMirror completes columns only after a table name and a dot. This source also offers the
+  // columns of every table that the text mentions.
   const columnsOfNamedTables: CompletionSource = (context) => {
     const word = context.matchBefore(/[\w.]+/)
     if (/^\d|\./.test(word?.text ?? '') || !(word || context.explicit)) return null
