@@ -14,8 +14,9 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
 import { MigratorRun } from './migrator-run.ts'
 
-// These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by
-// identity.
+// These queries mark the start and end of transactions and of migrations. They are passed through
+// `executeQuery`, because Kysely's query log wraps that method. They are recognized by object
+// identity, and their text is never sent.
 const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
 const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
 export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
@@ -23,7 +24,7 @@ export const ROLLBACK: CompiledQuery = CompiledQuery.raw('rollback')
 export const BEGIN_MIGRATIONS: CompiledQuery = CompiledQuery.raw('-- begin migrations')
 export const END_MIGRATIONS: CompiledQuery = CompiledQuery.raw('-- end migrations')
 
-/** Kysely passes it since 0.29. */
+/** The second argument that Kysely passes with each query, since version 0.29. */
 interface Abortable {
   readonly signal?: AbortSignal | undefined
 }
@@ -56,7 +57,10 @@ export class QuorumliteConnection implements DatabaseConnection {
     return { rows: [] }
   }
 
-  /** Within a transaction, and for RETURNING, the node sends all rows at once. */
+  /**
+   * Streams the rows of a query. Within a transaction, and for a write with RETURNING, the node
+   * sends all rows at once instead.
+   */
   async *streamQuery<R>(
     query: CompiledQuery,
     _chunkSize?: number,
@@ -74,8 +78,9 @@ export class QuorumliteConnection implements DatabaseConnection {
   }
 
   /**
-   * Kysely calls this and the function of the transaction from the same async function, so both
-   * have one context. That holds only until the first `await` here.
+   * Begins a transaction, and guards it against writes that its callback makes outside of it.
+   * Kysely calls this method and the callback from the same async function, so they share an async
+   * context. `guard.enter()` can mark that context only before the first `await` here.
    */
   async begin(readOnly: boolean): Promise<void> {
     if (readOnly || this.#transaction) {
@@ -94,12 +99,18 @@ export class QuorumliteConnection implements DatabaseConnection {
     this.#guard = guard
   }
 
-  /** For the abort strategy `cancel query`. A statement of a transaction runs to its end. */
+  /**
+   * Cancels the running query, for Kysely's abort strategy `cancel query`. A statement within a
+   * transaction is not cancelled, and runs to its end.
+   */
   async cancelQuery(): Promise<void> {
     this.#cancellation?.abort()
   }
 
-  /** A transaction that was left open would block all writers until its timeout. */
+  /**
+   * Ends the use of this connection. A transaction that was left open is rolled back, because it
+   * would block all writers until its timeout.
+   */
   async release(): Promise<void> {
     this.#isReleased = true
     this.#guard?.release()
@@ -115,8 +126,8 @@ export class QuorumliteConnection implements DatabaseConnection {
         hint: 'Await all of its queries within its function.',
       })
     }
-    // The signal only ends Kysely's wait. Its abort strategy decides whether the query is
-    // cancelled.
+    // Kysely's signal only ends its wait for the result, so it is not passed on. Kysely's abort
+    // strategy decides whether the query is cancelled too, by calling `cancelQuery`.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
     const target = this.#migrator?.on(this.#transaction) ?? this.#transaction ?? this.#database
@@ -140,7 +151,10 @@ export class QuorumliteConnection implements DatabaseConnection {
     this.#transaction = await this.#database.begin({ ...options, readOnly })
   }
 
-  /** After a failure the ended transaction stays until the rollback, and rejects all queries. */
+  /**
+   * If the commit fails, the ended transaction stays in place until Kysely rolls it back, and
+   * rejects all queries in the meantime.
+   */
   async #commit(): Promise<void> {
     this.#guard?.release()
     if (this.#migrator) await this.#migrator.beforeCommit(this.#transaction!)
@@ -152,12 +166,14 @@ export class QuorumliteConnection implements DatabaseConnection {
   async #rollback(): Promise<void> {
     this.#guard?.release()
     const error: unknown = await this.#transaction?.rollback().catch((cause: unknown) => cause)
-    // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to
-    // fail on the ended transaction first. Older versions of Kysely would still run them
-    // afterwards, and each would be committed by itself.
+    // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. This wait lets
+    // them fail on the ended transaction first. Older versions of Kysely would otherwise run them
+    // after the rollback, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
-    // An error here replaces the cause of the rollback. That is right only if the cause may be rows that were outdated or never committed.
+    // An error thrown here replaces the error that caused the rollback. That is right only for a
+    // lost transaction, where the original error may stem from rows that were outdated or never
+    // committed.
     if (error instanceof QuorumliteError && error.code === 'TRANSACTION_LOST') throw error
   }
 

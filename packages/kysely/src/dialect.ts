@@ -20,22 +20,27 @@ import { BEGIN_MIGRATIONS, END_MIGRATIONS } from './connection.ts'
 import { QuorumliteDriver } from './driver.ts'
 import { allowNestedTransactions } from './nested-transactions.ts'
 
+/** The options of `QuorumliteDialect`. They apply to every query of the Kysely instance. */
 export interface QuorumliteDialectConfig extends AdapterOptions {
-  /** `db` of `open()`, the client of `connect()`, or one of their databases. Kysely's `destroy()` does not close it. */
+  /**
+   * The database to use: `db` of `open()`, the client of `connect()`, or one of their databases.
+   * Kysely's `destroy()` does not close it.
+   */
   readonly database: Database
 }
 
 /**
- * Runs Kysely's queries on a cluster. Errors are those of the driver: instances of QuorumliteError.
+ * The Kysely dialect for quorumlite. A failed query throws the driver's QuorumliteError.
  *
  * @example
  * const db = new Kysely<Tables>({ dialect: new QuorumliteDialect({ database: node.db }) })
+ * const users = await db.selectFrom('users').selectAll().execute()
  */
 export class QuorumliteDialect implements Dialect {
   readonly #database: Database
   readonly #settings: AdapterSettings
 
-  /** @throws QuorumliteError INVALID_ARGUMENT */
+  /** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
   constructor({ database, ...options }: QuorumliteDialectConfig) {
     checkDatabase(database)
     this.#database = database
@@ -60,17 +65,20 @@ export class QuorumliteDialect implements Dialect {
 }
 
 class QuorumliteAdapter extends SqliteAdapter {
-  /** Kysely 0.29 would otherwise run one query at a time. */
+  /** If this were false, as it is for SQLite, Kysely 0.29 would run only one query at a time. */
   get supportsMultipleConnections(): boolean {
     return true
   }
 
-  /** Kysely's Migrator then uses a transaction, which also excludes the migrators of other processes. */
+  /**
+   * This makes Kysely's Migrator use a transaction, which also locks out the migrators of other
+   * processes.
+   */
   override get supportsTransactionalDdl(): boolean {
     return true
   }
 
-  /** Takes no lock. It tells the connection that Kysely's Migrator uses it. */
+  /** Takes no lock. It only tells the connection that Kysely's Migrator is now using it. */
   override async acquireMigrationLock(db: Kysely<unknown>): Promise<void> {
     allowNestedTransactions(db)
     await db.executeQuery(BEGIN_MIGRATIONS)

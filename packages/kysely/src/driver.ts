@@ -2,7 +2,10 @@ import { type AdapterSettings, type Database, trackAsyncContext } from '@quoruml
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 
-/** There is no pool: a connection is only the state of a transaction, and all share the sockets of the client. */
+/**
+ * Kysely's driver for quorumlite. It needs no pool: a connection only holds the state of a
+ * transaction, and all connections share the sockets of the client.
+ */
 export class QuorumliteDriver implements Driver {
   readonly #database: Database
   readonly #settings: AdapterSettings

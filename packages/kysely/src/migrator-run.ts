@@ -22,7 +22,10 @@ type Target = Pick<Database, 'execute' | 'query'>
 const ON = /^(on|yes|true|1)$/
 const OFF = /^(off|no|false|0)$/
 const NO_RESULT = { rows: [], columns: [], changes: 0, lastInsertRowid: undefined }
-/** What stands for a migration's own transaction within that of the Migrator. */
+/**
+ * The statements that replace a migration's own BEGIN, COMMIT and ROLLBACK when it runs inside the
+ * Migrator's transaction.
+ */
 const SAVEPOINT_COMMANDS = {
   begin: 'SAVEPOINT quorumlite_migration',
   commit: 'RELEASE quorumlite_migration',
@@ -32,24 +35,34 @@ const SAVEPOINT_COMMANDS = {
 type Control = keyof typeof SAVEPOINT_COMMANDS
 
 /**
- * Gives the statements of Kysely's Migrator the rules of docs/migrations.md for foreign keys. They
- * are off at first, DROP TABLE never changes child rows, and new violations are an error. A run
- * that writes nothing checks nothing. A migration may send BEGIN, COMMIT, ROLLBACK and VACUUM.
+ * Executes the statements of one run of Kysely's Migrator under the foreign key rules of
+ * docs/migrations.md: foreign keys are off at first, DROP TABLE never changes child rows, and new
+ * violations are an error. A run that writes nothing checks nothing. A migration may send BEGIN,
+ * COMMIT, ROLLBACK and VACUUM.
  */
 export class MigratorRun {
   readonly #database: Database
   readonly #options: OperationOptions
-  /** One transaction has all migrations of a run, and they may be slow. */
+  /**
+   * The options for the Migrator's transaction. They allow a long one, because it contains all
+   * migrations of the run, and they may be slow.
+   */
   readonly beginOptions: BeginOptions
   readonly #beforeTransaction = new WeakMap<Target, ForeignKeyFaults>()
-  /** The faults before the first write outside of a transaction, as with `disableTransactions`. */
+  /**
+   * The foreign key violations that existed before the first write outside of a transaction. Such
+   * writes occur with Kysely's option `disableTransactions`.
+   */
   #beforeLoneWrites: ForeignKeyFaults | undefined
-  /** Opened by the BEGIN of a migration, if the Migrator has no transaction. */
+  /** The transaction that a migration has opened with BEGIN, if the Migrator has none. */
   #ownTransaction: OpenTransaction | undefined
   #needsVacuum = false
   #hasFailed = false
   #hasEnded = false
-  /** Outside of transactions, and at their start. */
+  /**
+   * Whether foreign keys are on for statements outside of transactions, and at the start of each
+   * transaction.
+   */
   #hasForeignKeys = false
 
   constructor(database: Database, options: AdapterOptions) {
@@ -59,7 +72,10 @@ export class MigratorRun {
     this.#options = { timeoutMs, ...(signal && { signal }) }
   }
 
-  /** Runs statements in the transaction, or without one on the database. */
+  /**
+   * Returns a target that runs statements under these rules: in `transaction`, or on the database
+   * if there is no transaction.
+   */
   on(transaction: Target | undefined): Target {
     const target = transaction ?? this.#ownTransaction ?? this.#database
     if (this.#hasEnded) return target
@@ -72,7 +88,7 @@ export class MigratorRun {
     return { execute: execute as Target['execute'], query: target.query.bind(target) }
   }
 
-  /** @throws QuorumliteError for a violation that the transaction has caused */
+  /** @throws QuorumliteError if the transaction has caused a new foreign key violation */
   async beforeCommit(transaction: Target): Promise<void> {
     const before = this.#beforeTransaction.get(transaction)
     if (!before) return
@@ -81,7 +97,7 @@ export class MigratorRun {
     if (fault) throw fault
   }
 
-  /** VACUUM cannot run in the transaction. */
+  /** Runs a VACUUM that a migration has asked for, which could not run inside the transaction. */
   async afterCommit(): Promise<void> {
     if (!this.#needsVacuum) return
     this.#needsVacuum = false
@@ -92,9 +108,11 @@ export class MigratorRun {
   }
 
   /**
-   * `transaction` is still open if the Migrator was given one, and with older versions of Kysely.
-   * @throws QuorumliteError for a violation that writes outside of transactions have caused, and
-   * for a BEGIN without COMMIT
+   * Ends the run. `transaction` is still open at this point if the application gave the Migrator a
+   * transaction, and with older versions of Kysely.
+   *
+   * @throws QuorumliteError if writes outside of transactions have caused a foreign key violation,
+   *   or if a migration has sent BEGIN without COMMIT
    */
   async end(transaction: Target | undefined): Promise<void> {
     this.#hasEnded = true
@@ -108,7 +126,8 @@ export class MigratorRun {
       // This fails only if the transaction has ended, which its commit reports.
       await transaction.execute('PRAGMA foreign_keys = ON').catch(() => undefined)
     }
-    // Kysely would report this error instead of the one that has ended the migration.
+    // After a failed statement the check is skipped, because Kysely would report a violation
+    // instead of the error that ended the migration.
     if (!this.#beforeLoneWrites || this.#hasFailed) return
     const fault = findNewFault(this.#beforeLoneWrites, await this.#readFaults(this.#database))
     if (!fault) return
@@ -154,7 +173,11 @@ export class MigratorRun {
     this.#ownTransaction = undefined
   }
 
-  /** As for a batch with the option `migration`. After an OFF, the node keeps DROP TABLE from changing child rows. */
+  /**
+   * Records the existing violations, and sets the pragmas as for a batch with the option
+   * `migration`. Once foreign keys have been off in a transaction, the node keeps DROP TABLE from
+   * changing child rows.
+   */
   async #prepare(transaction: Target): Promise<void> {
     const before = await this.#readFaults(transaction)
     const settings = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = ${this.#hasForeignKeys}`

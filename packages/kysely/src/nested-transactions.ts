@@ -1,12 +1,15 @@
-// With Kysely's SqliteDialect the Migrator opens no transaction, so migrations for SQLite call
-// `db.transaction()` themselves. Here their `db` is a Transaction, for which Kysely refuses that.
-// A dialect cannot change the class, so the method is replaced on the objects of one Migrator run.
+// Lets migrations call `db.transaction()` inside the Migrator's transaction, by using savepoints.
+//
+// With Kysely's SqliteDialect the Migrator opens no transaction, so migrations written for SQLite
+// call `db.transaction()` themselves. With this dialect their `db` is already a Transaction, on
+// which Kysely refuses that call. A dialect cannot change Kysely's class, so the method is replaced
+// on the objects of one Migrator run.
 
 import { CompiledQuery, type Kysely, type Transaction, type TransactionBuilder } from 'kysely'
 
 type Work<T> = (trx: Transaction<unknown>) => Promise<T>
 
-/** SQLite takes the innermost savepoint that has this name. */
+/** One name serves all levels of nesting, because SQLite uses the innermost savepoint of a name. */
 const SAVEPOINT = 'quorumlite_nested_migration'
 
 /** `db` is the Migrator's transaction, or the connection on which it is about to open one. */
@@ -39,7 +42,8 @@ async function runNested<T>(trx: Transaction<unknown>, work: Work<T>): Promise<T
     await send('release')
     return result
   } catch (error) {
-    // These fail only if the whole transaction has ended, which its next statement reports.
+    // These two statements fail only if the whole transaction has ended, which its next statement
+    // reports.
     await send('rollback to')
       .then(() => send('release'))
       .catch(() => undefined)
