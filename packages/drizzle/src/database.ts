@@ -24,15 +24,16 @@ import {
   type TransactionWork,
 } from './session.ts'
 
+/** The options of `drizzle()`: Drizzle's own, and those of quorumlite for every query. */
 export interface QuorumliteDrizzleConfig<S extends Schema = Record<string, never>>
   extends DrizzleConfig<S>, AdapterOptions {}
 
 /**
- * Runs Drizzle's queries on a cluster. Drizzle wraps the error of a query: the QuorumliteError is
- * its `cause`.
+ * Creates a Drizzle database that runs its queries on a cluster. Drizzle wraps the error of a
+ * failed query, and the QuorumliteError is its `cause`.
  *
  * @param database `db` of `open()`, the client of `connect()`, or one of their databases
- * @throws QuorumliteError INVALID_ARGUMENT
+ * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
  * @example
  * const db = drizzle(node.db, { schema, consistency: 'session' })
  */
@@ -44,6 +45,13 @@ export function drizzle<S extends Schema = Record<string, never>>(
   return new QuorumliteDatabase(database, config)
 }
 
+/**
+ * The Drizzle database that `drizzle()` returns. `$client` is the quorumlite database under it.
+ *
+ * @example
+ * const db: QuorumliteDatabase<typeof schema> = drizzle(node.db, { schema })
+ * const rows = await db.select().from(schema.users)
+ */
 export class QuorumliteDatabase<
   S extends Schema = Record<string, never>,
 > extends BaseSQLiteDatabase<'async', QuorumliteRunResult, S> {
@@ -68,7 +76,15 @@ export class QuorumliteDatabase<
     this.$cache = Object.assign(cache, { invalidate: cache.onMutate.bind(cache) })
   }
 
-  /** Also takes the options of quorumlite's transactions, such as `retries` and `readOnly`. */
+  /**
+   * Runs `work` in a serializable transaction, and commits it unless `work` throws. `config` also
+   * takes the options of quorumlite's transactions, such as `retries` and `readOnly`.
+   *
+   * @throws whatever `work` throws; QuorumliteError if the transaction is lost or times out
+   *   (TRANSACTION_LOST, TRANSACTION_TIMEOUT), or if its commit fails
+   * @example
+   * await db.transaction((tx) => tx.insert(users).values({ name: 'Ada' }), { retries: 3 })
+   */
   override transaction<T>(
     work: TransactionWork<S, T>,
     config?: QuorumliteTransactionConfig,
@@ -76,7 +92,17 @@ export class QuorumliteDatabase<
     return super.transaction(work, config)
   }
 
-  /** Executes the queries as one write: in one transaction and one round trip, exactly once. */
+  /**
+   * Executes the queries as one write: in one transaction and one round trip, exactly once.
+   * Resolves with the result of each query, in order.
+   *
+   * @throws QuorumliteError the errors of any write. Drizzle does not wrap them.
+   * @example
+   * const [, all] = await db.batch([
+   *   db.insert(users).values({ name: 'Ada' }),
+   *   db.select().from(users),
+   * ])
+   */
   batch<U extends BatchItem<'sqlite'>, T extends Readonly<[U, ...U[]]>>(
     queries: T,
   ): Promise<BatchResponse<T>> {

@@ -9,7 +9,10 @@ import {
 import { QuorumliteError } from '@quorumlite/wire'
 import { type MigrationConfig, readMigrationFiles } from 'drizzle-orm/migrator'
 
-/** An entry of the journal, or a row of Drizzle's table. */
+/**
+ * What identifies a migration, both in drizzle-kit's journal and in Drizzle's table of applied
+ * migrations. `folderMillis` is its timestamp.
+ */
 interface Identity {
   readonly hash: string
   readonly folderMillis: number
@@ -17,12 +20,12 @@ interface Identity {
 
 /**
  * Applies the migrations of `drizzle-kit generate` that the database does not have yet, each as one
- * transaction. It uses Drizzle's own table, so an imported database continues where it was. Unlike
- * Drizzle's migrator, it does not skip an entry with an older timestamp. All processes of a service
- * may call it at once.
+ * transaction. It records them in Drizzle's own table, so an imported database continues where it
+ * was. Unlike Drizzle's migrator, it does not skip a migration because of an older timestamp. All
+ * processes of a service may call it at the same time.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if an entry is missing before an applied one; the error
- * of a failed statement, with file and line; the errors of any write
+ * @throws QuorumliteError INVALID_MIGRATIONS if a migration was never applied although a later one
+ *   was; the error of a failed statement, with file and line; the errors of any write
  * @example
  * await migrate(db, { migrationsFolder: './drizzle' })
  */
@@ -47,8 +50,9 @@ export async function migrate(
   }))
   const pending = findPending(migrations, records, table).map(
     ({ name, sql, hash, folderMillis }) => {
-      // The table has no unique column. If another process was first, the hash is NULL, which
-      // violates a constraint as well.
+      // The table has no unique column that would reject a second record. So if another process has
+      // already applied the migration, this statement inserts NULL as the hash, which violates NOT
+      // NULL instead.
       const insert = {
         sql: `insert into ${table} (hash, created_at)
         select iif(count(*) = 0, :hash, null), :folderMillis from ${table} where created_at = :folderMillis and hash = :hash`,
@@ -62,7 +66,11 @@ export async function migrate(
   }
 }
 
-/** @throws QuorumliteError INVALID_MIGRATIONS */
+/**
+ * Returns the entries of the journal that have no matching record in the table.
+ *
+ * @throws QuorumliteError INVALID_MIGRATIONS if an entry was skipped by later migrations
+ */
 function findPending<T extends Identity & { readonly name: string }>(
   entries: readonly T[],
   records: readonly Identity[],
@@ -78,12 +86,15 @@ function findPending<T extends Identity & { readonly name: string }>(
     }
   }
   match((a, b) => a.folderMillis === b.folderMillis && a.hash === b.hash)
-  // The file was edited or has other line endings, which Drizzle accepts.
+  // An entry also matches by timestamp alone: its file was edited or has other line endings, which
+  // Drizzle accepts.
   match((a, b) => a.folderMillis === b.folderMillis)
-  // The timestamp was edited. Drizzle applies the entry again only if it is now the newest.
+  // An entry also matches by hash alone: its timestamp was edited. Drizzle applies such an entry
+  // again only if it is now the newest.
   match((a, b) => a.hash === b.hash && a.folderMillis <= newest)
 
-  // Later migrations have run without such an entry, and may have made up for it.
+  // A pending entry that precedes an applied one is an error. Later migrations have run without it
+  // and may have made up for it, so it is not safe to apply it now.
   const lastApplied = entries.findLastIndex((entry) => !pending.has(entry))
   const skipped = entries.find(
     (entry, i) =>
@@ -96,7 +107,10 @@ function findPending<T extends Identity & { readonly name: string }>(
   throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
 
-/** `readMigrationFiles` does not return the names. */
+/**
+ * Reads the names of the migrations from the journal, because `readMigrationFiles` does not return
+ * them.
+ */
 function readNames(folder: string): string[] {
   const journal = readFileSync(join(folder, 'meta', '_journal.json'), 'utf8')
   return (JSON.parse(journal) as { entries: { tag: string }[] }).entries.map(({ tag }) => tag)

@@ -32,7 +32,10 @@ import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-pro
 /** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
 export type QuorumliteRunResult = RunResult<SqlValue[]>
 
-/** `behavior` makes no difference: a transaction holds the writer from its first statement, unless it is `readOnly` or `concurrent`. */
+/**
+ * The options of a transaction. Drizzle's `behavior` makes no difference: a transaction blocks
+ * other writers from its first statement on, unless it is `readOnly` or `concurrent`.
+ */
 export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {}
 
 export type Schema = Record<string, unknown>
@@ -52,7 +55,7 @@ export interface SessionContext<S extends Schema> extends AdapterSettings {
 
 type PrepareParameters = Parameters<SQLiteSession<'async', unknown, Schema, never>['prepareQuery']>
 
-/** Drizzle's declarations leave out this method of a `BatchItem`. */
+/** The internal method of a `BatchItem` that Drizzle's type declarations leave out. */
 interface Preparable {
   _prepare(): { getQuery(): Query; mapResult(result: unknown, isFromBatch: true): unknown }
 }
@@ -95,7 +98,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
     )
   }
 
-  /** Within a transaction it nests, by a savepoint. */
+  /** Runs `work` in a transaction. Inside another transaction it uses a savepoint. */
   transaction<T>(
     work: TransactionWork<S, T>,
     { behavior: _behavior, ...config }: QuorumliteTransactionConfig = {},
@@ -133,7 +136,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
     )
   }
 
-  // Drizzle calls these three for `db.all()`, `db.get()` and `db.values()` in a batch.
+  // Drizzle calls these three methods for `db.all()`, `db.get()` and `db.values()` in a batch.
 
   extractRawAllValueFromBatchResult({ columns, rows }: QuorumliteRunResult): Row[] {
     return rows.map((row) => toRow(columns, row))
@@ -161,7 +164,10 @@ async function guarded<T>(tx: Transaction, run: (tx: Transaction) => Promise<T>)
   }
 }
 
-/** Drizzle wraps the errors of queries. The driver has to recognize a lost transaction, for `retries`. */
+/**
+ * Unwraps the error of a lost or timed-out transaction. Drizzle wraps the errors of queries, but
+ * the driver has to recognize these two for its option `retries`.
+ */
 function unwrapLoss(error: unknown): never {
   const cause = error instanceof DrizzleQueryError && error.cause
   const code = cause instanceof QuorumliteError && cause.code
@@ -175,7 +181,10 @@ class QuorumliteTransaction<S extends Schema> extends SQLiteTransaction<
   ExtractTablesWithRelations<S>
 > {}
 
-/** Drizzle's proxy expects only one row for `get()`. Here it gets all, because `get()` and `all()` share entries of the cache. */
+/**
+ * Drizzle's proxy driver expects only one row as the result of `get()`. This class accepts all rows
+ * and takes the first, because `get()` and `all()` share entries of Drizzle's cache.
+ */
 class PreparedQuery extends RemotePreparedQuery {
   override mapGetResult(result: unknown, isFromBatch?: boolean): unknown {
     const rows = isFromBatch ? (result as QuorumliteRunResult).rows : (result as unknown[])
