@@ -23,15 +23,21 @@ import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { throwForPrisma } from './errors.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
 
+/** The options of `PrismaQuorumlite`. They apply to every query of the Prisma client. */
 export interface PrismaQuorumliteOptions extends Omit<AdapterOptions, 'integers'> {
-  /** How DateTime is stored. Default: `iso8601`. Files that Prisma wrote without an adapter have `unixepoch-ms`. */
+  /**
+   * How DateTime values are stored. Default: `iso8601`. Choose `unixepoch-ms` for a database that
+   * Prisma wrote without a driver adapter.
+   */
   readonly timestampFormat?: TimestampFormat
 }
 
 const ADAPTER_NAME = '@quorumlite/prisma'
 
 /**
- * Runs Prisma's queries on a cluster. `$disconnect()` does not close the database.
+ * The Prisma driver adapter for quorumlite. Prisma's `$disconnect()` does not close the database.
+ * Errors that have an equivalent in Prisma get its code, such as P2002. Others keep the code of the
+ * QuorumliteError, which is in `error.meta.cause`.
  *
  * @example
  * const prisma = new PrismaClient({ adapter: new PrismaQuorumlite(node.db) })
@@ -44,7 +50,8 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
 
   /**
    * @param database `db` of `open()`, the client of `connect()`, or one of their databases
-   * @throws QuorumliteError INVALID_ARGUMENT
+   * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database, or if
+   *   `timestampFormat` is unknown
    */
   constructor(
     database: Database,
@@ -111,10 +118,12 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
     if (level !== 'SERIALIZABLE')
       throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level })
     const guard = new TransactionGuard()
-    // Prisma starts the timer for its `timeout` in the context of this call, but not the function.
+    // Prisma starts the timer for its `timeout` in the async context of this call, but runs the
+    // transaction's callback in another. So `rollback` can tell a timeout by its context.
     guard.enter()
     try {
-      // Prisma does not tell an adapter its `timeout`. It rolls the transaction back by itself.
+      // The duration is unlimited, because Prisma does not tell an adapter its `timeout`. Prisma
+      // rolls the transaction back by itself.
       const options = { ...this.settings.options, durationMs: Infinity }
       const transaction = await this.target.begin(options)
       guard.watch(transaction)
@@ -131,7 +140,7 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
 }
 
 class AdapterTransaction extends Queryable<OpenTransaction> implements Transaction {
-  /** Prisma calls `commit` and `rollback` without sending them as SQL first. */
+  /** This option makes Prisma call `commit` and `rollback` without sending them as SQL first. */
   readonly options = { usePhantomQuery: true }
   readonly #guard: TransactionGuard
 
@@ -145,9 +154,13 @@ class AdapterTransaction extends Queryable<OpenTransaction> implements Transacti
     return this.target.commit().catch(throwForPrisma)
   }
 
-  /** An error here would replace the cause of the rollback. Nothing is committed in either case. */
+  /**
+   * Ignores errors, because they would replace the error that caused the rollback. Nothing is
+   * committed in either case.
+   */
   rollback(): Promise<void> {
-    // After Prisma's timeout the function still runs, and may be waiting for an outer write.
+    // After Prisma's timeout the transaction's callback is still running. It may be waiting for a
+    // write that it made outside of the transaction, and that write must fail now.
     if (this.#guard.isCurrent) this.#guard.expire()
     this.#guard.release()
     return this.target.rollback().catch(() => undefined)

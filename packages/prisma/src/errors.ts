@@ -2,21 +2,22 @@ import { DriverAdapterError, type MappedError } from '@prisma/driver-adapter-uti
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
- * Throws an error in the form that gives it a code of Prisma, such as P2002. Errors without an
- * equivalent keep their code: OUTCOME_UNKNOWN must not look like a failure.
+ * Throws an error in the form that Prisma converts to one of its own codes, such as P2002. An error
+ * without an equivalent keeps its code, because OUTCOME_UNKNOWN in particular must not look like a
+ * definite failure.
  */
 export function throwForPrisma(error: unknown): never {
   if (!(error instanceof QuorumliteError)) throw error
   const mapped = toMappedError(error)
-  // Prisma copies only `code`, `message` and `meta` to its own error. The caller needs the original
-  // for `ask()`.
+  // Prisma copies only `code`, `message` and `meta` to its own error. The original error goes into
+  // `meta`, because the application needs it to call `ask()` for the outcome of a write.
   if (!mapped) throw Object.assign(error.copy(), { meta: { cause: error } })
   const converted = new DriverAdapterError({
     ...mapped,
     originalCode: error.code,
     originalMessage: error.message,
   })
-  // Prisma does not convert the errors of a commit.
+  // Prisma does not convert the errors of a commit, so a conflict gets its code here.
   throw mapped.kind === 'TransactionWriteConflict'
     ? Object.assign(converted, { code: 'P2034' })
     : converted
@@ -41,7 +42,7 @@ function toMappedError({ code, message, details }: QuorumliteError): MappedError
       return { kind: 'NullConstraintViolation', ...constraint }
     case 'TRANSACTION_CONFLICT':
     case 'TRANSACTION_LOST':
-      // P2034, after which applications run a transaction again.
+      // Prisma reports this as P2034, the code after which applications retry a transaction.
       return { kind: 'TransactionWriteConflict' }
     case 'SQL_ERROR':
       return toMissingObject(message) ?? { kind: 'sqlite', extendedCode: sqliteCode, message }

@@ -25,13 +25,13 @@ const CREATE_TABLE = `create table if not exists _prisma_migrations (
 )`
 
 /**
- * Does what `prisma migrate deploy` does, which cannot use driver adapters: applies the migrations
- * that are not in Prisma's table yet. Each is one transaction, and all processes of a service may
- * call this at once.
+ * Applies the migrations in `directory` that are not in Prisma's table yet. It replaces
+ * `prisma migrate deploy`, which cannot use driver adapters. Each migration is one transaction, and
+ * all processes of a service may call this at the same time.
  *
  * @returns the names of the migrations that this call has applied
- * @throws QuorumliteError INVALID_MIGRATIONS; the error of a failed statement, with file and line;
- * the errors of any write
+ * @throws QuorumliteError INVALID_MIGRATIONS if the migrations cannot be read, or if Prisma left
+ *   one unfinished; the error of a failed statement, with file and line; the errors of any write
  * @example
  * await migrate(node.db, './prisma/migrations')
  */
@@ -51,8 +51,9 @@ export async function migrate(
     .map((migration) => {
       const { name } = migration
       const checksum = createHash('sha256').update(migration.sql).digest('hex')
-      // Names are not unique in the table. If another process was first, the id is NULL, which
-      // violates a constraint as well.
+      // The table has no unique constraint on names that would reject a second record. So if
+      // another process has already applied the migration, this statement inserts NULL as the id,
+      // which violates NOT NULL instead.
       const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
       select iif(count(*) = 0, ${randomUUID()}, null), ${checksum}, ${name}, unixepoch() * 1000, unixepoch() * 1000, 1
       from _prisma_migrations where migration_name = ${name} and rolled_back_at is null`
@@ -84,7 +85,10 @@ async function readMigrations(directory: string): Promise<Migration[]> {
   return migrations
 }
 
-/** The names of the applied migrations. An imported database may have one that Prisma did not finish. */
+/**
+ * Returns the names of the applied migrations. Throws INVALID_MIGRATIONS for a migration that
+ * Prisma did not finish, which an imported database may have.
+ */
 async function readRecorded(database: Database, options: OperationOptions): Promise<Set<unknown>> {
   const select =
     'select migration_name as name, finished_at from _prisma_migrations where rolled_back_at is null'

@@ -11,9 +11,16 @@ import {
 import type { RunResult } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 
+/**
+ * How DateTime values are stored: as ISO 8601 text such as `2026-01-31T12:00:00.000+00:00`, or as
+ * the number of milliseconds since the Unix epoch.
+ */
 export type TimestampFormat = 'iso8601' | 'unixepoch-ms'
 
-/** Prisma passes several types as strings. Only a bigint is bound as INTEGER. */
+/**
+ * Converts an argument of Prisma to a parameter. Prisma passes several types as strings. Only a
+ * bigint is bound as INTEGER.
+ */
 export function toParameter(
   value: unknown,
   type: ArgType | undefined,
@@ -39,7 +46,10 @@ export function toParameter(
   }
 }
 
-/** The integers of the rows have to be bigints, which tells them from whole REALs. */
+/**
+ * Converts a result for Prisma. The integers in the rows have to be bigints, because that
+ * distinguishes them from REALs with a whole value.
+ */
 export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]>): SqlResultSet {
   const types = columns.map((_, i) => {
     if (!columnTypes) return typeWithoutDeclaration(rows.map((row) => row[i]!))
@@ -73,7 +83,9 @@ const DECLARED_TYPES = new Map<string | undefined, ColumnType>(
   NAMES_OF_TYPES.flatMap(([type, ...names]) => names.map((name) => [name, type] as const)),
 )
 
-/** For a column without a known declared type, by its first value that is not NULL. */
+/**
+ * Infers the type of a column without a known declared type from its first value that is not NULL.
+ */
 function typeOfValue(value: SqlValue | undefined): ColumnType {
   if (typeof value === 'string') return ColumnTypeEnum.Text
   if (typeof value === 'bigint') return ColumnTypeEnum.Int64
