@@ -1,4 +1,5 @@
-// Finds single pages for SQLite, which cannot wait: the calling thread blocks during each read.
+// Looks up single pages on disk for SQLite. SQLite cannot wait for a promise, so the calling thread
+// blocks during each read.
 
 import { crc32 } from 'node:zlib'
 
@@ -6,16 +7,16 @@ import { LRUCache } from 'lru-cache'
 
 import { ENTRY_BYTES, OFFSET, toBuffer } from './subtree.ts'
 
-/** Returns undefined if the block is missing. */
+/** Reads a block synchronously. Returns undefined if the block is missing. */
 export type ReadBlock = (block: number) => Uint8Array | undefined
 
-/** 4 MiB, which map 512 MiB of pages. */
+/** The number of map blocks in the cache. They take 4 MiB, and map 512 MiB of pages. */
 const MAP_BLOCKS_MAX = 1_024
 
-/** The `PageSource` of an engine. */
+/** Reads pages from blocks, as the `PageSource` of an SQLite engine. */
 export class BlockPages {
   readonly #readBlock: ReadBlock
-  /** A block never changes, so nothing here is ever outdated. */
+  /** A cache of verified map blocks. A block never changes, so an entry is never outdated. */
   readonly #mapBlocks = new LRUCache<number, Buffer>({ max: MAP_BLOCKS_MAX })
 
   constructor(readBlock: ReadBlock) {
@@ -23,8 +24,9 @@ export class BlockPages {
   }
 
   /**
-   * Copies the hash of a page, and its content if `page` is given. The caller compares them. `root`
-   * is from `PageMap.encodedRoot`. Returns false for a hole. Throws if a block is missing or corrupt.
+   * Copies the stored hash of a page into `hash`, and its content into `page` if that is given. The
+   * caller verifies the content against the hash. `root` comes from `PageMap.encodedRoot`. Returns
+   * false if the root has no such page, and throws if a block is missing or corrupt.
    */
   read(root: Uint8Array, pgno: number, hash: Uint8Array, page: Uint8Array | undefined): boolean {
     const fanOut = root[OFFSET.fanOut]!

@@ -1,14 +1,20 @@
-/** The bits of a word are small integers, which a Map stores without an object. */
+/**
+ * The bits in one word of the bitmap. With 30 bits a word is a small integer for V8, which a Map
+ * stores without allocating an object.
+ */
 const WORD_BITS = 30
-/** A Map has at most 2^24 entries. */
+/** The words are spread over several Maps, because a Map can hold at most 2^24 entries. */
 const WORDS_PER_MAP = 2 ** 20
 
-/** A set of block numbers. They become sparse over time, so its memory follows the members and not the highest one. */
+/**
+ * A set of block numbers, as a sparse bitmap. The numbers in use become sparse over time, so its
+ * memory depends on the number of members and not on the highest number.
+ */
 export class BlockSet {
   readonly #maps = new Map<number, Map<number, number>>()
   size: number = 0
 
-  /** Returns whether the block is new. */
+  /** Adds a block. Returns false if it was already in the set. */
   add(block: number): boolean {
     if (this.has(block)) return false
     const word = Math.floor(block / WORD_BITS)

@@ -1,4 +1,5 @@
-// Immutable blocks in a key-value store. A block number is used once, so readers need no snapshot.
+// Stores immutable blocks in a key-value store, and tracks which roots are in use. Each block
+// number is used only once, so readers need no LevelDB snapshot.
 
 import { QuorumliteError } from '@quorumlite/wire'
 
@@ -19,20 +20,26 @@ export interface BlockLevel {
     del(key: Uint8Array): void
     write(options: object): Promise<void>
   }
-  /** A method of classic-level. Databases in memory have nothing to compact. */
+  /** Only classic-level has this method. Databases in memory have nothing to compact. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>
 }
 
 export interface BlockStoreOptions {
-  /** Entries in a map block. It must never change for a store. */
+  /** The number of entries in a map block. It must never change for an existing store. */
   readonly fanOut: number
-  /** As stored with the roots. It is above all blocks that they reach, even if those were lost. */
+  /**
+   * The next block number, as it was stored with the roots. It is above all blocks that those roots
+   * reach, even if some of the blocks were lost.
+   */
   readonly nextBlock: number
-  /** Called with the cause of the first failed write. Returns the error with which this and all later writes reject. */
+  /**
+   * Called with the cause of the first failed write. Returns the error with which this and all
+   * later writes reject.
+   */
   readonly onWriteFailed: (cause: unknown) => Error
 }
 
-/** What is in use at one moment. */
+/** The blocks that are in use at one moment, which the garbage collector has to keep. */
 export interface LiveBlocks {
   readonly roots: readonly Root[]
   /** Blocks from this number on may belong to roots that are not finished. */
@@ -43,7 +50,8 @@ export interface LiveBlocks {
 export const FAN_OUT = 128
 
 const KEY_BYTES = 6
-// LevelDB syncs only its current log file, so a later sync would not cover earlier batches.
+// Every batch is synced. LevelDB syncs only its current log file, so a later sync would not cover
+// earlier batches.
 const SYNCED = { sync: true }
 
 export class BlockStore {
@@ -64,7 +72,10 @@ export class BlockStore {
     this.#nextBlock = options.nextBlock
   }
 
-  /** Reads one key. The caller closes `level`, after `close`. */
+  /**
+   * Opens the store, which reads only the highest key. The caller still owns `level`, and closes it
+   * after `close`.
+   */
   static async open(level: BlockLevel, options: BlockStoreOptions): Promise<BlockStore> {
     const [highest] = await level.keys({ reverse: true, limit: 1 }).all()
     const nextBlock = Math.max(options.nextBlock, highest ? blockOf(highest) + 1 : 1)
@@ -79,7 +90,7 @@ export class BlockStore {
     return this.#syncedWrites
   }
 
-  /** Changes whenever blocks may have become garbage. */
+  /** Counts the released roots. It changes whenever blocks may have become garbage. */
   get releases(): number {
     return this.#releases
   }
@@ -111,7 +122,10 @@ export class BlockStore {
     }
   }
 
-  /** Undefined for a block that is missing, or that LevelDB reports as corrupt. */
+  /**
+   * Reads blocks. The result has undefined for each block that is missing, or that LevelDB reports
+   * as corrupt.
+   */
   async read(blocks: readonly number[]): Promise<(Uint8Array | undefined)[]> {
     try {
       return await this.#level.getMany(blocks.map(keyOf))
@@ -122,12 +136,18 @@ export class BlockStore {
     }
   }
 
-  /** Undefined for a block that is missing. Throws the errors of LevelDB. */
+  /**
+   * Reads a block synchronously. Returns undefined if it is missing, and throws the errors of
+   * LevelDB.
+   */
   readSync(block: number): Uint8Array | undefined {
     return readBlockSync(this.#level, block)
   }
 
-  /** The first `limit` numbers in use from `from` up to `below`. Undefined if LevelDB reports corruption. */
+  /**
+   * Lists the first `limit` stored block numbers with `from <= number < below`. Returns undefined
+   * if LevelDB reports corruption.
+   */
   async list(from: number, below: number, limit: number): Promise<number[] | undefined> {
     try {
       const keys = await this.#level.keys({ gte: keyOf(from), lt: keyOf(below), limit }).all()
@@ -138,7 +158,10 @@ export class BlockStore {
     }
   }
 
-  /** Resolves when the blocks are durable. Undefined deletes a block. Writes run one at a time, and are never retried. */
+  /**
+   * Writes blocks in one batch, and resolves when they are durable. The value undefined deletes a
+   * block. Writes run one at a time, and a failed write is never retried.
+   */
   write(blocks: ReadonlyMap<number, Uint8Array | undefined>): Promise<void> {
     return this.#inTurn(() => this.#write(blocks))
   }
@@ -153,12 +176,12 @@ export class BlockStore {
     })
   }
 
-  /** Returns the disk space of deleted blocks in this range. */
+  /** Frees the disk space of the deleted blocks in this range. */
   async compact(first: number, last: number): Promise<void> {
     await this.#level.compactRange?.(keyOf(first), keyOf(last))
   }
 
-  /** Waits for the write in progress. Later ones reject with CLOSED. */
+  /** Waits for the write in progress. Later writes reject with CLOSED. */
   async close(): Promise<void> {
     this.#refusal ??= new QuorumliteError('CLOSED', 'the storage is closed')
     await this.#lastWrite
@@ -187,7 +210,10 @@ export class BlockStore {
   }
 }
 
-/** The page store is the cache. With both encodings, abstract-level does not copy the options. */
+/**
+ * Read options that bypass LevelDB's block cache, because the page store already caches pages. Both
+ * encodings are given so that abstract-level does not copy the options for each read.
+ */
 const UNCACHED = { fillCache: false, keyEncoding: 'view', valueEncoding: 'view' }
 
 export function readBlockSync(
@@ -197,7 +223,7 @@ export function readBlockSync(
   return level.getSync(keyOf(block), UNCACHED)
 }
 
-/** Big-endian, so that the order of keys is that of the numbers. */
+/** Keys are big-endian, so that they sort in the order of the block numbers. */
 function keyOf(block: number): Uint8Array {
   const key = Buffer.allocUnsafe(KEY_BYTES)
   key.writeUIntBE(block, 0, KEY_BYTES)
@@ -208,10 +234,15 @@ function blockOf(key: Uint8Array): number {
   return key.length === KEY_BYTES ? toBuffer(key).readUIntBE(0, KEY_BYTES) : 0
 }
 
-/** How LevelDB reports a table that is too short, gone or unreadable. */
+/**
+ * Matches the messages with which LevelDB reports a table file that is too short, missing or
+ * unreadable.
+ */
 const UNREADABLE_TABLE = /\.ldb: (Invalid argument|No such file or directory|Input\/output error)$/
 
-/** Whether an error of LevelDB means that its files are damaged, so that a restart does not help. */
+/**
+ * Whether an error of LevelDB means that its files are damaged, so that a restart does not help.
+ */
 export function isCorruption(error: unknown): boolean {
   const { code, message } = error as { code?: unknown; message?: unknown }
   if (code === 'LEVEL_IO_ERROR') return UNREADABLE_TABLE.test(String(message))

@@ -1,5 +1,6 @@
-// Garbage is computed, not stored: a pass marks the blocks that the live roots reach, and deletes
-// the others. So a crash at any moment leaves nothing to repair.
+// Deletes the blocks that are no longer needed, by mark and sweep. A pass marks the blocks that the
+// live roots reach, and deletes the others. No list of garbage is stored, so a crash at any moment
+// leaves nothing to repair.
 
 import { crc32 } from 'node:zlib'
 
@@ -8,33 +9,43 @@ import type { BlockStore, LiveBlocks } from './block-store.ts'
 import { DamagedBlockError, PageMap } from './page-map.ts'
 import { type Subtree, toBuffer } from './subtree.ts'
 
-/** What the last pass has found. It only decides when the next one is due. */
+/** What the last pass has counted. It is only used to decide when the next pass is due. */
 interface Census {
   /** The pass has examined all blocks below this number. */
   readonly below: number
   readonly liveBlocks: number
-  /** Pages of the live roots. Those that forks share count for each. */
+  /**
+   * The total number of pages in the live roots. A page that several forks share counts once for
+   * each of them.
+   */
   readonly referencedPages: number
 }
 
-/** No root reaches it, since blocks are numbered from 1. */
+/**
+ * The block that stores the census. No root reaches it, because other blocks are numbered from 1.
+ */
 const CENSUS_BLOCK = 0
 const NO_CENSUS: Census = { below: 1, liveBlocks: 0, referencedPages: 0 }
 /** A pass is due when this share of the live blocks may have become garbage. */
 const GARBAGE_RATIO = 1 / 4
-/** From this share on, a pass takes no pauses: what is written meanwhile stays until the next one. */
+/**
+ * When this share of the live blocks may have become garbage, a running pass takes no more pauses.
+ * Garbage that is created during a pass stays until the next one.
+ */
 const LATE_RATIO = 1 / 3
 /**
- * A range with a smaller share of garbage is left to a later pass, unless this one was requested: to
- * free one block, LevelDB writes all blocks around it again. A load would be written twice.
+ * A range with a smaller share of garbage than this is left to a later pass, unless the current
+ * pass was requested. To free one block, LevelDB rewrites all the blocks around it, so the data of
+ * a bulk load would be written twice.
  */
 const SWEPT_RATIO_MIN = 1 / 32
-// In multiples of the fan-out, so that tests with small maps need few blocks.
-/** 1 MiB. */
+// The next three constants are multiples of the fan-out, so that tests with small maps need few
+// blocks. The sizes in their comments are for the normal fan-out of 128.
+/** A pass is not due for less possible garbage than this: 1 MiB. */
 const GARBAGE_BLOCKS_MIN = 2
-/** Map blocks that one step reads: those of 128 MiB. */
+/** The map blocks that one step of marking reads. They map 128 MiB of pages. */
 const MARKED_PER_STEP = 2
-/** 32 MiB. */
+/** The blocks that one step of sweeping examines: 32 MiB. */
 const SWEPT_PER_STEP = 64
 
 /** A pass of `GarbageCollector.restart`. */
@@ -56,13 +67,16 @@ export class GarbageCollector {
     this.#blocks = blocks
   }
 
-  /** False if `step` would do nothing. It costs nothing to ask. */
+  /** False if `step` would certainly do nothing. This check is cheap. */
   get mayHaveWork(): boolean {
     const hasReleases = this.#checkedReleases !== this.#blocks.releases
     return this.#pass !== undefined || this.#isRequested || hasReleases
   }
 
-  /** The running pass does not keep up with the writes. Those by which the databases have grown are no garbage. */
+  /**
+   * Whether the running pass is falling behind the writes. Blocks by which the databases have grown
+   * do not count, because they created no garbage.
+   */
   get isLate(): boolean {
     if (!this.#pass || !this.#census?.liveBlocks) return false
     const { below, liveBlocks, referencedPages } = this.#census
@@ -87,8 +101,8 @@ export class GarbageCollector {
   async step(): Promise<void> {
     this.#census ??= decodeCensus((await this.#blocks.read([CENSUS_BLOCK]))[0])
     if (!this.#pass) {
-      // Roots and limit are taken in one step: a root that is finished later has only blocks that
-      // one of these reaches, or blocks above the limit.
+      // The roots and the limit `below` are taken at the same moment. A root that is finished later
+      // therefore has only blocks that these roots reach, or blocks from the limit on.
       const { live, releases } = this.#blocks
       this.#checkedReleases = releases
       if (!this.#isRequested && !this.#isDue(live, this.#census)) return
@@ -103,7 +117,8 @@ export class GarbageCollector {
 
   #isDue(live: LiveBlocks, last: Census): boolean {
     const written = live.below - last.below
-    // After a restart, the numbers of deleted blocks at the end are given again.
+    // The next block number can fall: after a restart, the numbers of deleted blocks at the end of
+    // the store are used again.
     if (written < 0) return true
     const dropped = Math.max(0, last.referencedPages - countReferencedPages(live))
     const blocksMin = GARBAGE_BLOCKS_MIN * this.#blocks.fanOut
@@ -112,7 +127,8 @@ export class GarbageCollector {
 
   async *#run(live: LiveBlocks, ratioMin: number): AsyncGenerator<void, boolean> {
     const marks = new BlockSet()
-    // The blocks below a damaged map block are unknown, and would count as garbage.
+    // Nothing is swept if a map block is damaged. The blocks below it are unknown, and would be
+    // mistaken for garbage.
     const isComplete = yield* this.#mark(live, marks)
     const isSwept = isComplete && (yield* this.#sweep(live, marks, ratioMin))
     const referencedPages = countReferencedPages(live)
@@ -121,7 +137,7 @@ export class GarbageCollector {
     return isSwept
   }
 
-  /** Returns false if a map block is damaged. */
+  /** Adds all blocks that the roots reach to `marks`. Returns false if a map block is damaged. */
   async *#mark({ roots }: LiveBlocks, marks: BlockSet): AsyncGenerator<void, boolean> {
     const map = new PageMap(this.#blocks, 0, undefined)
     const unread: Subtree[] = []
@@ -158,7 +174,8 @@ export class GarbageCollector {
         await blocks.write(new Map(garbage.map((block) => [block, undefined])))
         await blocks.compact(garbage[0]!, garbage.at(-1)!)
       }
-      // A damaged table is skipped: otherwise all later blocks would stay forever. Its keys may be wrong.
+      // A range in a damaged LevelDB table is skipped, or no later block would ever be collected.
+      // Such a table may also return wrong keys, so `from` is never allowed to move back.
       from = found ? Math.max(from, found.at(-1)!) + 1 : from + limit
       if (!found) isComplete = false
       yield
@@ -181,7 +198,10 @@ function encodeCensus({ below, liveBlocks, referencedPages }: Census): Uint8Arra
   return bytes
 }
 
-/** Without an intact one, the next pass is only due earlier. */
+/**
+ * Returns `NO_CENSUS` if the block is missing or damaged. That is harmless: it only makes the next
+ * pass due earlier.
+ */
 function decodeCensus(block: Uint8Array | undefined): Census {
   const bytes = block && toBuffer(block)
   if (bytes?.length !== 22 || bytes.readUInt32LE() !== crc32(bytes.subarray(4))) return NO_CENSUS

@@ -1,4 +1,5 @@
-// Reads one version of a database. Each block is compared with the CRC in the entry that names it.
+// Reads one version of a database from its page map, the tree of blocks below a root. Each block is
+// verified against the CRC in the entry that points to it.
 
 import { crc32 } from 'node:zlib'
 
@@ -11,7 +12,7 @@ import { type Root, type Subtree, decodeMapBlock, encodeRoot } from './subtree.t
 export interface StoredPage {
   readonly pgno: number
   readonly data: Uint8Array
-  /** 8 bytes, as the page store has computed them. */
+  /** The hash of the page: 8 bytes, as computed by the page store. */
   readonly hash: Uint8Array
   /** No log entry after this index changed the page. The creation of a fork does not count. */
   readonly changedIndex: number
@@ -20,9 +21,12 @@ export interface StoredPage {
 /** A block is missing or corrupt. The code is STORAGE_DAMAGED. */
 export class DamagedBlockError extends QuorumliteError {
   readonly database: number
-  /** 0 for a map block: all pages below it are lost. */
+  /**
+   * The number of the damaged page. It is 0 for a damaged map block, in which case all pages below
+   * that block are lost.
+   */
   readonly pgno: number
-  /** The entry that names the block. */
+  /** The entry of the page map that points to the damaged block. */
   readonly tree: Subtree
 
   constructor(database: number, tree: Subtree, why: string) {
@@ -39,9 +43,15 @@ export class DamagedBlockError extends QuorumliteError {
 
 type Blocks = Pick<BlockStore, 'fanOut' | 'read'>
 
-/** The root has to be retained while this is used. Methods throw DamagedBlockError. */
+/**
+ * Reads the pages and map blocks of one root. The root has to be retained for as long as this
+ * object is used. Methods throw DamagedBlockError.
+ */
 export class PageMap {
-  /** For errors only: forks share blocks. */
+  /**
+   * The id of the database, used only in errors. Blocks do not belong to one database, because
+   * forks share them.
+   */
   readonly database: number
   /** Undefined if the database has no pages. */
   readonly root: Root | undefined
@@ -53,7 +63,7 @@ export class PageMap {
     this.root = root
   }
 
-  /** For the page store. */
+  /** The root in the form that the page store needs to find pages. */
   get encodedRoot(): Uint8Array {
     return encodeRoot(this.root, this.#blocks.fanOut)
   }
@@ -81,9 +91,10 @@ export class PageMap {
   }
 
   /**
-   * As `entries`, without the blocks in `intact`, so that those of forks are visited once. The caller
-   * adds the pages that it has verified; a map block is added when all below it is. Yields an error
-   * in place of a damaged map block, and continues.
+   * Like `entries`, but skips the blocks in `intact`, so that blocks shared by forks are visited
+   * only once. The caller adds the pages that it has verified to `intact`, and this method adds a
+   * map block once everything below it is intact. For a damaged map block it yields an error, and
+   * continues.
    */
   async *unverified(
     intact: BlockSet,
@@ -146,7 +157,8 @@ export class PageMap {
     let previous: Promise<StoredPage[]> | undefined
     for await (const entries of this.entries()) {
       const reading = this.read(entries)
-      // The caller may stop before this is awaited.
+      // The caller may stop before `reading` is awaited, which must not cause an unhandled
+      // rejection.
       reading.catch(() => undefined)
       if (previous) yield await previous
       previous = reading

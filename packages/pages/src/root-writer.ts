@@ -17,13 +17,16 @@ import {
   toBuffer,
 } from './subtree.ts'
 
-/** `data` must not change afterwards. */
+/** Writes or deletes one page. `data` is not copied, so it must not be changed afterwards. */
 export interface PageWrite {
   readonly database: number
   readonly pgno: number
-  /** Undefined deletes the page. */
+  /** The content of the page. Undefined deletes the page. */
   readonly data: Uint8Array | undefined
-  /** 8 bytes, stored with the page and not verified here. Undefined for a deleted page. */
+  /**
+   * The 8-byte hash of the page, which is stored with it but not verified here. Undefined for a
+   * deleted page.
+   */
   readonly hash: Uint8Array | undefined
   /** No log entry after this index changed the page. Default: the index of the writer. */
   readonly changedIndex?: number
@@ -40,29 +43,38 @@ export interface RangeWrite {
 
 export type PageChange = PageWrite | RangeWrite
 
-/** A subtree at its place, or a range without pages. */
+/** The new content of the pages `first` to `last`: a subtree, or undefined for no pages. */
 interface Replacement {
   readonly first: number
   readonly last: number
   readonly tree: Subtree | undefined
 }
 
-/** Small, because appends to the log use the same disk. */
+/**
+ * Blocks are written in batches of about this size. It is small, because appends to the Raft log
+ * use the same disk and should not wait long.
+ */
 const BATCH_BYTES = 256 * 1024
 
-/** One call runs at a time. After an error the writer can only be disposed. */
+/**
+ * Builds new roots from existing ones. The caller must wait for each call before the next. After an
+ * error the writer can only be disposed.
+ */
 export class RootWriter implements Disposable {
   readonly #blocks: BlockStore
   readonly #roots: Map<number, Root>
   readonly #changedIndex: number
   readonly #retained: Disposable[]
-  /** Appended and not written yet. */
+  /** The blocks that were appended but are not written to disk yet. */
   #pending = new Map<number, Uint8Array>()
   #pendingBytes = 0
   #pages = 0
   #isDisposed = false
 
-  /** Keeps `roots` and all that it writes from the garbage collection, until it is disposed. */
+  /**
+   * The writer protects `roots` and all blocks that it writes from garbage collection, until it is
+   * disposed.
+   */
   constructor(blocks: BlockStore, roots: Roots, changedIndex = 0) {
     this.#blocks = blocks
     this.#roots = new Map(roots)
@@ -75,15 +87,17 @@ export class RootWriter implements Disposable {
     return this.#pages
   }
 
-  /** The database with all changes so far. */
+  /** Returns the page map of a database, with all changes so far. */
   mapOf(database: number): PageMap {
     const blocks = { fanOut: this.#blocks.fanOut, read: this.#read }
     return new PageMap(blocks, database, this.#roots.get(database))
   }
 
   /**
-   * Applies the changes in their order. It is fastest if those of a database are adjacent and
-   * ascend. @throws DamagedBlockError if a map block that has to be copied is damaged
+   * Applies the changes in order. This is fastest if the changes of each database are adjacent and
+   * sorted by page number.
+   *
+   * @throws DamagedBlockError if a map block that has to be copied is damaged
    */
   async write(changes: readonly PageChange[]): Promise<void> {
     let run: Replacement[] = []
@@ -100,7 +114,9 @@ export class RootWriter implements Disposable {
     }
   }
 
-  /** Replaces the pages of a database by those of a root, which has to be retained at this moment. */
+  /**
+   * Replaces the pages of a database by those of a root, which has to be retained at this moment.
+   */
   setRoot(database: number, encodedRoot: Uint8Array): void {
     const root = decodeRoot(encodedRoot)
     if (!root) return void this.#roots.delete(database)
@@ -109,12 +125,12 @@ export class RootWriter implements Disposable {
     this.#roots.set(database, root)
   }
 
-  /** As `BlockStore.readSync`, also for blocks that are not written yet. */
+  /** Like `BlockStore.readSync`, but also finds blocks that are not written yet. */
   readSync(block: number): Uint8Array | undefined {
     return this.#pending.get(block) ?? this.#blocks.readSync(block)
   }
 
-  /** Drops all other databases. */
+  /** Drops the roots of all databases that are not in `databases`. */
   keepOnly(databases: ReadonlySet<number>): void {
     for (const database of this.#roots.keys()) {
       if (!databases.has(database)) this.#roots.delete(database)
@@ -127,7 +143,9 @@ export class RootWriter implements Disposable {
     return new Map(this.#roots)
   }
 
-  /** A running `write` rejects with ABORTED. */
+  /**
+   * Releases the roots and blocks to the garbage collector. A running `write` rejects with ABORTED.
+   */
   [Symbol.dispose](): void {
     this.#isDisposed = true
     for (const retained of this.#retained) retained[Symbol.dispose]()
@@ -157,7 +175,9 @@ export class RootWriter implements Disposable {
     return replacements
   }
 
-  /** `replacements` ascend and do not overlap. */
+  /**
+   * Gives a database a new root with the replacements, which must be sorted and must not overlap.
+   */
   async #replace(database: number, replacements: readonly Replacement[]): Promise<void> {
     const map = this.mapOf(database)
     const lastPgno = replacements.findLast(({ tree }) => tree)?.last ?? 0
@@ -171,7 +191,10 @@ export class RootWriter implements Disposable {
     else this.#roots.delete(database)
   }
 
-  /** Returns `old` itself if nothing changes, so that it stays shared. */
+  /**
+   * Applies the replacements to one subtree. Returns `old` itself if nothing changes, so that its
+   * blocks stay shared.
+   */
   async #replaceBelow(
     map: PageMap,
     old: Subtree | undefined,
@@ -239,7 +262,8 @@ export class RootWriter implements Disposable {
   readonly #read = async (blocks: readonly number[]): Promise<(Uint8Array | undefined)[]> => {
     const pending = blocks.map((block) => this.#pending.get(block))
     const stored = pending.includes(undefined) ? await this.#blocks.read(blocks) : []
-    // Blocks of a disposed writer may be deleted, which is no damage.
+    // The garbage collector may have deleted the blocks of a disposed writer. That must not be
+    // reported as damage.
     this.#assertOpen()
     return pending.map((bytes, i) => bytes ?? stored[i])
   }

@@ -1,31 +1,35 @@
-// The entries of page maps. docs/formats.md has their bytes.
+// The entries of page maps, and their encoding. A page map is the tree of blocks that leads from a
+// root to the pages of a database. docs/formats.md describes the bytes.
 
 import assert from 'node:assert/strict'
 
-/** An entry of a page map, with its place: one page at depth 0, otherwise a map block and all below it. */
+/**
+ * An entry of a page map, with its position in the tree. At depth 0 it stands for one page, and
+ * otherwise for a map block and everything below it.
+ */
 export interface Subtree {
   readonly depth: number
-  /** It spans `fanOut ** depth` page numbers from this one on. */
+  /** The subtree spans `fanOut ** depth` page numbers, starting with this one. */
   readonly firstPgno: number
   readonly block: number
   /** CRC-32 of the block. */
   readonly crc: number
-  /** XOR of the hashes of its pages. */
+  /** The XOR of the hashes of all pages in the subtree. */
   readonly hash: bigint
-  /** The highest changed index of its pages. */
+  /** No log entry after this index changed a page of the subtree. */
   readonly changedIndex: number
-  /** The number of its pages, without holes. At least 1. */
+  /** The number of pages that exist in the subtree. It is at least 1. */
   readonly pages: number
 }
 
 /** The top entry of a page map: one immutable version of a database. */
 export type Root = Subtree
 
-/** By database id. A database without pages has none. */
+/** The root of each database, by database id. A database without pages has no root. */
 export type Roots = ReadonlyMap<number, Root>
 
 export const ENTRY_BYTES = 32
-/** Only `encodeRoot` writes `fanOut`. */
+/** The byte offsets of the fields in an entry. Only `encodeRoot` writes the field `fanOut`. */
 export const OFFSET = {
   block: 0,
   depth: 6,
@@ -37,7 +41,7 @@ export const OFFSET = {
 } as const
 const ROOT_BYTES = 8 + ENTRY_BYTES
 
-/** `children` are indexed by their slots. Empty slots at the end are not stored. */
+/** Encodes a map block. `children` is indexed by slot. Empty slots at the end are not stored. */
 export function encodeMapBlock(children: readonly (Subtree | undefined)[]): Uint8Array {
   const bytes = Buffer.alloc((children.findLastIndex(Boolean) + 1) * ENTRY_BYTES)
   for (const [slot, child] of children.entries()) {
@@ -46,7 +50,10 @@ export function encodeMapBlock(children: readonly (Subtree | undefined)[]): Uint
   return bytes
 }
 
-/** Returns the children by their slots. `childSpan`: the page numbers that each slot spans. */
+/**
+ * Decodes a map block into its children, indexed by slot. `childSpan` is the number of pages that
+ * each slot spans.
+ */
 export function decodeMapBlock(
   block: Uint8Array,
   { firstPgno }: Subtree,
@@ -69,7 +76,7 @@ export function encodeRoots(roots: Roots): Uint8Array {
   return bytes
 }
 
-/** The caller has verified the bytes. */
+/** Decodes the result of `encodeRoots`. The caller must have verified the bytes. */
 export function decodeRoots(encoded: Uint8Array): Roots {
   const bytes = toBuffer(encoded)
   const roots = new Map<number, Root>()
@@ -81,7 +88,10 @@ export function decodeRoots(encoded: Uint8Array): Roots {
   return roots
 }
 
-/** A root for the page store, which needs nothing else to find its pages. Zeros if there are none. */
+/**
+ * Encodes a root together with the fan-out, which is all that the page store needs to find its
+ * pages. A database without pages is encoded as zeros.
+ */
 export function encodeRoot(root: Root | undefined, fanOut: number): Uint8Array {
   const bytes = new Uint8Array(ENTRY_BYTES)
   if (!root) return bytes
