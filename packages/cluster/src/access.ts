@@ -1,3 +1,5 @@
+// Implements `cluster.access`: the management of principals, their roles and their tokens.
+
 import {
   accessRequestsOf,
   nodeRequestsOf,
@@ -26,42 +28,59 @@ import {
 } from '@quorumlite/wire'
 import { askMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
 
+/** A principal, which is a named identity of clients, with the roles that it was granted. */
 export interface PrincipalInfo {
   readonly name: string
   readonly grants: readonly Grant[]
 }
 
+/** A token as the cluster lists it. The token itself is not stored, and cannot be listed. */
 export interface TokenInfo {
-  /** 16 hex digits. Not confidential: audit events name it. */
+  /** The id of the token: 16 hex digits. It is not confidential, and appears in audit events. */
   readonly id: string
   readonly principal: string
   readonly createdAt: Date
-  /** null: never. */
+  /** When the token expires, or null if it never does. */
   readonly expiresAt: Date | null
   /**
-   * When a connection was last open with it, by the clock of that node, and from which address.
-   * null: no member that has answered knows of a use.
+   * When a connection with this token was last open, by the clock of the node that served it, and
+   * the address that it came from. Null if none of the members that answered knows of a use.
    */
   readonly lastUse: { readonly at: Date; readonly address: string } | null
-  /** The ids of the members that have not told their uses. Absent if all have. */
+  /**
+   * The ids of the members that did not answer, so that `lastUse` may be outdated. Absent if all
+   * members answered.
+   */
   readonly useUnknownOn?: readonly number[]
-  /** Of a join token: the peer id of the node that has redeemed it, and is no member yet. */
+  /**
+   * For a join token that was redeemed: the peer id of the node that redeemed it and is not a
+   * member yet.
+   */
   readonly claimedBy?: string
 }
 
+/** A new token. This is the only time that its secret text is available. */
 export interface CreatedToken extends Omit<TokenInfo, 'createdAt' | 'lastUse' | 'useUnknownOn'> {
-  /** For `connect`. The cluster cannot show it again. Not enumerable, so that logging this object does not reveal it. */
+  /**
+   * The secret text, for the option `token` of `connect` or the option `joinToken` of a node. The
+   * cluster cannot show it again. The property is not enumerable, so that logging this object does
+   * not reveal it.
+   */
   readonly token: string
 }
 
 export interface CreateTokenOptions extends OperationOptions {
-  /** Each node compares it with its own clock. Default: never; for a join token, in an hour. */
+  /**
+   * When the token expires. Each node compares this time with its own clock. By default a token
+   * never expires, and a join token expires after one hour.
+   */
   readonly expiresAt?: Date
 }
 
 /**
- * Principals and their tokens. Changes are executed exactly once, like writes. All methods throw
- * PERMISSION_DENIED without the cluster secret or the role `admin` for all databases. Changes throw
+ * Manages principals, which are the named identities of clients, with their roles and tokens.
+ * Changes are executed exactly once, like writes. All methods throw PERMISSION_DENIED unless the
+ * caller has the cluster secret or the role `admin` for all databases. Changes throw
  * UPGRADE_REQUIRED before cluster version 2.
  *
  * @example
@@ -71,11 +90,13 @@ export interface CreateTokenOptions extends OperationOptions {
  */
 export interface ClusterAccess {
   /**
-   * Sets the role of a principal for a database, or with `*` for all. Creates the principal if it
-   * does not exist. Dropping a database deletes its grants.
+   * Sets the role of a principal for one database, or for all databases if `database` is `*`.
+   * Creates the principal if it does not exist. Dropping a database deletes its grants.
    *
    * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, INVALID_ARGUMENT,
-   * TOO_MANY_ACCESS_RECORDS
+   *   TOO_MANY_ACCESS_RECORDS
+   * @example
+   * await cluster.access.grant('reports', 'read', '*')
    */
   grant(
     principal: string,
@@ -83,19 +104,39 @@ export interface ClusterAccess {
     database: string,
     options?: OperationOptions,
   ): Promise<void>
-  /** Removes the grant for a database, or for `*`. @throws QuorumliteError PRINCIPAL_NOT_FOUND, GRANT_NOT_FOUND */
+  /**
+   * Removes the grant that a principal has for one database, or its grant for `*`.
+   *
+   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, GRANT_NOT_FOUND, INVALID_NAME
+   * @example
+   * await cluster.access.revokeGrant('shop-api', 'shop')
+   */
   revokeGrant(principal: string, database: string, options?: OperationOptions): Promise<void>
-  /** Also revokes its tokens. @throws QuorumliteError PRINCIPAL_NOT_FOUND */
+  /**
+   * Removes a principal with its grants, and revokes its tokens.
+   *
+   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, INVALID_NAME
+   * @example
+   * await cluster.access.removePrincipal('shop-api')
+   */
   removePrincipal(principal: string, options?: OperationOptions): Promise<void>
-  /** In the order of their creation. */
+  /**
+   * Lists the principals with their grants, in the order of their creation.
+   *
+   * @example
+   * for (const { name, grants } of await cluster.access.principals()) console.log(name, grants)
+   */
   principals(options?: OperationOptions): Promise<readonly PrincipalInfo[]>
 
   /**
-   * Generates a token in this process, and sends only its verifier to the cluster. It can be used
-   * at once, on any node.
+   * Generates a token for a principal in this process, and sends only its verifier to the cluster.
+   * The token can be used at once, on any node.
    *
-   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an
-   * expiry in the past
+   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, INVALID_NAME, TOO_MANY_ACCESS_RECORDS;
+   *   INVALID_ARGUMENT for an expiry in the past
+   * @example
+   * const expiresAt = new Date(Date.now() + 30 * 86_400_000)
+   * const { id, token } = await cluster.access.createToken('shop-api', { expiresAt })
    */
   createToken(principal: string, options?: CreateTokenOptions): Promise<CreatedToken>
   /**
@@ -104,16 +145,28 @@ export interface ClusterAccess {
    * and can be revoked.
    *
    * @throws QuorumliteError TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
+   * @example
+   * const { token: joinToken } = await cluster.access.createJoinToken()
    */
   createJoinToken(options?: CreateTokenOptions): Promise<CreatedToken>
   /**
-   * Ends a token, and the connections, transactions and statements that use it. Resolves with its id.
+   * Revokes a token, and ends the connections, transactions and statements that use it. Resolves
+   * with the id of the token.
    *
-   * @param id its id, or the token itself, which is not sent
+   * @param id the id of the token, or the token itself. Only the id is sent to the cluster.
    * @throws QuorumliteError TOKEN_NOT_FOUND, INVALID_ARGUMENT
+   * @example
+   * const { id } = await cluster.access.createToken('shop-api')
+   * await cluster.access.revokeToken(id)
    */
   revokeToken(id: string, options?: OperationOptions): Promise<string>
-  /** In the order of their creation. Expired ones are listed for at least a day. Waits up to 2 s for the last uses that each member knows. */
+  /**
+   * Lists the tokens in the order of their creation. Expired tokens stay listed for at least a day.
+   * The call waits up to 2 s for the members to report when each token was last used.
+   *
+   * @example
+   * for (const { id, lastUse } of await cluster.access.tokens()) console.log(id, lastUse?.at)
+   */
   tokens(options?: OperationOptions): Promise<readonly TokenInfo[]>
 }
 
@@ -184,7 +237,10 @@ export function accessOf(client: Client): ClusterAccess {
   }
 }
 
-/** The latest use of each token. */
+/**
+ * Asks all members for the latest use of each token. Also returns the ids of the members that did
+ * not answer.
+ */
 async function collectUses(
   client: Client,
   options: OperationOptions = {},

@@ -1,3 +1,6 @@
+// Implements `cluster.activity()` and `cluster.cancel()`, which list and end the clients,
+// transactions and statements of all members.
+
 import { nodeRequestsOf, type Client, type OperationOptions } from '@quorumlite/client'
 import {
   QuorumliteError,
@@ -11,36 +14,47 @@ import { askMembers } from './ask-members.ts'
 
 /** A client of one node, or one of its transactions or statements. */
 export interface Activity {
-  /** For `cancel`. */
+  /** The id to pass to `cluster.cancel()`. */
   readonly id: string
   readonly nodeId: number
   readonly kind: ActivityKind
   readonly state: ActivityState
   readonly waitsFor?: ActivityWait
-  /** The id of the transaction or statement that it waits for. */
+  /** The id of the transaction or statement that this activity waits for. */
   readonly blockedBy?: string
-  /** The id of its client, and of the transaction that a statement is part of. */
+  /** The id of the client that this activity belongs to. */
   readonly client: string
+  /** For a statement in a transaction: the id of that transaction. */
   readonly transaction?: string
-  /** Absent for a client, and for a stream of all databases. */
+  /** The name of the database. Absent for a client, and for a stream of all databases. */
   readonly database?: string
-  /** `(secret)` for a holder of the cluster secret. */
+  /** The principal of the client, or `(secret)` if the client has the cluster secret. */
   readonly principal: string
   readonly tokenId?: string
-  /** `host:port`, with ` via node N` if a node relays the client; or `(in process)`. */
+  /**
+   * The client's address as `host:port`, followed by ` via node N` if a node relays the client. It
+   * is `(in process)` for the client inside the node's own process.
+   */
   readonly address: string
-  /** Since it has arrived at the node, including waits. */
+  /** The time since the activity arrived at the node, including waits. */
   readonly ageMs: number
-  /** With `?` for each literal, and shortened. Of a transaction: its last statement. */
+  /**
+   * The SQL text, shortened and with `?` in place of each literal. For a transaction it is the last
+   * statement.
+   */
   readonly sql?: string
-  /** While a large commit is replicated: the pages of 4 KiB that a majority has stored, and all of them. */
+  /**
+   * Present while a large commit is being replicated: how many of its pages of 4 KiB a majority has
+   * stored, and how many there are in total.
+   */
   readonly progress?: { readonly pagesDone: number; readonly pagesTotal: number }
 }
 
+/** The result of `cluster.activity()`. */
 export interface ClusterActivity {
-  /** Statements and transactions, the oldest first; then clients. */
+  /** The statements and transactions, oldest first, followed by the clients. */
   readonly activities: readonly Activity[]
-  /** A node lists its first 1,000, and counts the others. */
+  /** The number of activities that are not listed, because each node lists at most 1,000. */
   readonly omitted: number
   /** Members whose activity is missing. One that runs release 0.2 has UPGRADE_REQUIRED. */
   readonly unanswered: readonly {
@@ -64,7 +78,7 @@ export async function collectActivity(
   )
   const lists = answers.flatMap((answer) => ('value' in answer ? [answer] : []))
   const unanswered = answers.flatMap((answer) => ('error' in answer ? [answer] : []))
-  // An empty list would say that nothing runs.
+  // If no member answered, the call fails. An empty list would wrongly suggest that nothing runs.
   if (lists.length === 0 && unanswered[0]) throw unanswered[0].error
   const activities = lists
     .flatMap(({ nodeId, value }) => value.records.map((record) => toActivity(nodeId, record)))
@@ -89,7 +103,11 @@ export async function cancelActivity(
   return outcome as CancelOutcome
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT if this is not the id of an activity */
+/**
+ * Returns the id of the node that an activity runs on, which is the first part of its id.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if this is not the id of an activity
+ */
 export function nodeOfActivity(id: string): number {
   const match = typeof id === 'string' ? /^([1-9]\d{0,14})\.[\w.]{1,64}$/.exec(id) : null
   if (match) return Number(match[1])
@@ -97,7 +115,7 @@ export function nodeOfActivity(id: string): number {
   throw new QuorumliteError('INVALID_ARGUMENT', message)
 }
 
-/** Empty texts are left out. */
+/** Converts a record from the wire. Fields that are empty strings are left out. */
 function toActivity(
   nodeId: number,
   { id, pagesDone = 0, pagesTotal, ...record }: ActivityRecord,

@@ -1,11 +1,18 @@
+// Derives the archive's status and problems, as `cluster.status()` reports them, from the statuses
+// of the nodes.
+
 import type { ArchiveStatus, NodeStatus } from '@quorumlite/wire'
 
-/** Beyond three intervals, a lag above this is a problem. */
+/** The archive's lag counts as a problem if it exceeds three archiving intervals by this much. */
 const LAG_MS_MAX = 60_000
 
-/** The latest report that any node has. Undefined if the cluster has no archiver. */
+/**
+ * Returns the most recent report of an archiver that any node has. Undefined if the cluster has no
+ * archiver.
+ */
 export function archiveStatusOf(statuses: readonly NodeStatus[]): ArchiveStatus | undefined {
-  // A node that has only checked its store has no interval.
+  // A node that has only checked its store, without archiving, reports no interval. Such a report
+  // is used only if there is no other.
   const rank = ({ intervalMs }: ArchiveStatus): number => (intervalMs > 0 ? 0 : 1)
   return statuses
     .flatMap(({ archive }) => archive ?? [])

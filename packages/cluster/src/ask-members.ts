@@ -10,8 +10,9 @@ export type MemberAnswer<Value> = { readonly nodeId: number; readonly name: stri
 )
 
 /**
- * A client knows no members if it has only met a node that is joining, and has no state yet. It
- * learns them from the leader. Without one the list stays empty.
+ * Makes sure that the client knows the members. It knows none if it has only met a node that is
+ * still joining and has no state. It then learns them from the leader. If there is no leader, the
+ * list stays empty.
  */
 export async function learnMembers(client: Client, signal?: AbortSignal): Promise<void> {
   if (client.members.length > 0) return
@@ -22,7 +23,10 @@ export async function learnMembers(client: Client, signal?: AbortSignal): Promis
   }
 }
 
-/** Asks all members at the same time. Throws only errors that say nothing about a member. */
+/**
+ * Asks all members at the same time. The failure of a member becomes its answer. Errors that are
+ * about the caller, such as ABORTED or PERMISSION_DENIED, are thrown instead.
+ */
 export async function askMembers<Value>(
   client: Client,
   ask: (nodeId: number) => Promise<Value>,

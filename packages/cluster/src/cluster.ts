@@ -23,14 +23,18 @@ export interface StatusOptions {
   readonly signal?: AbortSignal
 }
 
-/** A node id, or the name of a node if no other has the same. */
+/** A node id, or the name of a node if no other node has the same name. */
 export type NodeReference = number | string
 
 export interface RemovalOptions extends OperationOptions {
-  /** Makes the change also if no majority is left, or if the cluster then tolerates fewer failures while a voter is down. */
+  /**
+   * Makes the change even if no majority would be left, or if a voter is down and the cluster would
+   * then tolerate fewer failures.
+   */
   readonly force?: boolean
 }
 
+/** A member of the cluster with its current role, as listed by `cluster.nodes()`. */
 export interface NodeInfo extends Member {
   readonly role: Role
   readonly voter: boolean
@@ -38,18 +42,25 @@ export interface NodeInfo extends Member {
 }
 
 /**
- * Management of a cluster. The leader makes the changes; they are idempotent, and sent again when
- * the leader is lost. All throw TIMEOUT, with the reason for the delay, after their time limit. The
- * change may still be made after that.
+ * Manages a cluster: its members, their roles, the leadership and access. The leader makes the
+ * changes. They are idempotent, and are sent again if the leader is lost. When the time limit is
+ * reached, a change throws TIMEOUT with the reason for the delay, but it may still take effect
+ * later. A change throws PERMISSION_DENIED unless the caller has the cluster secret or the role
+ * `admin` for all databases.
+ *
+ * @example
+ * await using cluster = await openCluster({ addresses, secret: { file: 'cluster.secret' } })
+ * const { healthy } = await cluster.status()
  */
 export interface Cluster {
-  /** Principals, their roles and their tokens. */
+  /** Manages principals, their roles and their tokens. */
   readonly access: ClusterAccess
 
   /**
-   * Asks every member for its status. Members that do not answer are listed with the error. Throws
-   * only if none answers.
+   * Asks every member for its status, and summarizes the health of the cluster. Members that do not
+   * answer are listed with their error.
    *
+   * @throws QuorumliteError UNAVAILABLE if no member answers
    * @example
    * const { healthy, problems } = await cluster.status()
    * if (!healthy) console.error(problems.join('\n'))
@@ -57,79 +68,112 @@ export interface Cluster {
   status(options?: StatusOptions): Promise<ClusterStatus>
 
   /**
-   * The metrics and slow statements of every member. Members that do not answer are listed with the
-   * error. Needs no leader.
+   * Returns the metrics and slow statements of every member. Members that do not answer are listed
+   * with their error. The call needs no leader.
    *
+   * @throws QuorumliteError PERMISSION_DENIED for a token without a role for all databases
    * @example
-   * for (const { name, slowStatements } of await cluster.metrics()) console.log(name, slowStatements)
+   * for (const { name, slowStatements } of await cluster.metrics()) {
+   *   console.log(name, slowStatements)
+   * }
    */
   metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]>
 
   /**
-   * The statements, transactions and clients of every member, and what each waits for. Needs no
-   * leader, and is answered while a long statement runs. A token sees those of its principal, and
-   * of databases for which it has `admin`; with `read` for all databases, everything.
+   * Lists the statements, transactions and clients of every member, and what each of them waits
+   * for. The call needs no leader, and is answered even while a long statement runs. A caller with
+   * a token sees the activities of its own principal, and those in databases for which it has the
+   * role `admin`. With the role `read` for all databases it sees everything.
    *
-   * @throws the error of a member if none answers
+   * @throws QuorumliteError the error of the first member, if no member answers
    * @example
-   * for (const { id, kind, ageMs, sql } of (await cluster.activity()).activities) console.log(id, kind, ageMs, sql)
+   * const { activities } = await cluster.activity()
+   * for (const { id, kind, ageMs, sql } of activities) console.log(id, kind, ageMs, sql)
    */
   activity(options?: StatusOptions): Promise<ClusterActivity>
 
   /**
-   * Ends a statement, a transaction or a client, by its id from {@link activity}. Its caller gets
-   * the error CANCELLED. A statement in a transaction ends that, too. A client loses its statements,
-   * transactions and connection, and may connect again. A token can cancel what belongs to its
-   * principal, and to databases for which it has `admin`.
+   * Ends a statement, a transaction or a client, given its id from {@link activity}. The cancelled
+   * call fails with the error CANCELLED. Cancelling a statement also ends its transaction. A
+   * cancelled client loses its statements, transactions and connection, but may connect again. A
+   * caller with a token can cancel the activities of its own principal, and those in databases for
+   * which it has the role `admin`.
    *
-   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED, UPGRADE_REQUIRED
+   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED,
+   *   UPGRADE_REQUIRED
    * @example
    * const { activities } = await cluster.activity()
-   * for (const { id, kind, ageMs } of activities) if (kind === 'query' && ageMs > 30_000) await cluster.cancel(id)
+   * for (const { id, kind, ageMs } of activities) {
+   *   if (kind === 'query' && ageMs > 30_000) await cluster.cancel(id)
+   * }
    */
   cancel(id: string, options?: OperationOptions): Promise<CancelOutcome>
 
-  /** The members with their roles. */
+  /**
+   * Lists the members with their roles, in the order of their ids.
+   *
+   * @throws QuorumliteError UNAVAILABLE if no member answers
+   * @example
+   * for (const { nodeId, role, leader } of await cluster.nodes()) console.log(nodeId, role, leader)
+   */
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
 
-  /** The policy, as the leader has it. */
+  /**
+   * Asks the leader for the role policy: how many voters and standbys it maintains.
+   *
+   * @throws QuorumliteError the errors of {@link waitForLeader}
+   * @example
+   * const { voters, standbys } = await cluster.policy()
+   */
   policy(options?: OperationOptions): Promise<RolePolicy>
   /**
-   * Changes the given settings of the policy. Surplus voters are demoted at once; all other roles
-   * change in the background.
+   * Changes the given settings of the role policy. Surplus voters are demoted at once, and all
+   * other roles change in the background.
    *
    * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED; LOWER_AVAILABILITY if fewer voters
-   * are up than are to remain
+   *   are up than the new policy keeps
    * @example
    * await cluster.setPolicy({ voters: 5, standbys: 2 })
    */
   setPolicy(changes: Partial<RolePolicy>, options?: OperationOptions): Promise<void>
 
   /**
-   * `standby` and `spare` become the fixed role of a node; a voter first hands its vote over, if
-   * another member can take it. `auto` leaves the role to the policy again. `voter` also adds the
-   * node to the voters, after it has caught up; from the fifth voter on, the policy maintains five.
+   * Sets the role of a node.
+   * - `standby` and `spare` become its fixed role, which the policy does not change. A voter first
+   *   hands its vote over to another member, if one can take it.
+   * - `auto` lets the policy decide the role again.
+   * - `voter` does the same as `auto`, and also adds the node to the voters once it has caught up.
+   *   From the fifth voter on, the policy maintains five voters.
    *
-   * @throws QuorumliteError as {@link Cluster.removeNode}; INVALID_ARGUMENT, UPGRADE_REQUIRED
+   * @throws QuorumliteError the errors of {@link Cluster.removeNode}; INVALID_ARGUMENT,
+   *   UPGRADE_REQUIRED
+   * @example
+   * await cluster.setRole('db-4', 'standby')
    */
   setRole(node: NodeReference, role: Role | 'auto', options?: RemovalOptions): Promise<void>
   /** The same as {@link setRole} with `voter`. */
   addNode(node: NodeReference, options?: OperationOptions): Promise<void>
   /**
-   * Removes a node permanently: its id is never used again. A voter first hands its vote over, if
-   * another member can take it. After this its machine can be shut down.
+   * Removes a node permanently: its id is never used again. A voter first hands its vote over to
+   * another member, if one can take it. When the call resolves, the node's machine can be shut
+   * down.
    *
    * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other
    *   voters are down, so that the cluster would stop or tolerate fewer failures than before;
    *   TIMEOUT also if the remaining nodes have no majority
+   * @example
+   * await cluster.removeNode('db-4')
    */
   removeNode(node: NodeReference, options?: RemovalOptions): Promise<void>
 
   /**
-   * Transfers the leadership to a voter; by default to the one with the most recent log. The leader
-   * completes its writes first.
+   * Transfers the leadership to a voter, by default to the one with the most recent log. The leader
+   * completes its pending writes first.
    *
-   * @throws QuorumliteError NOT_A_MEMBER
+   * @throws QuorumliteError NOT_A_MEMBER; INVALID_ARGUMENT for an impossible id or an ambiguous
+   *   name
+   * @example
+   * await cluster.transferLeadership('db-2')
    */
   transferLeadership(node?: NodeReference, options?: OperationOptions): Promise<void>
 
@@ -167,7 +211,7 @@ export interface Cluster {
   waitForLeader(options?: OperationOptions): Promise<number>
 }
 
-/** A cluster with a client of its own, which `close` closes. */
+/** The result of `openCluster`: a `Cluster` with its own client, which `close` closes. */
 export interface OwnedCluster extends Cluster, AsyncDisposable {
   close(): Promise<void>
 }
@@ -175,7 +219,7 @@ export interface OwnedCluster extends Cluster, AsyncDisposable {
 export type ClusterOptions = Omit<ConnectOptions, 'database' | 'integers' | 'rowsBytesMax'>
 
 /**
- * The cluster that a client is connected to.
+ * Returns the management interface of the cluster that an existing client is connected to.
  *
  * @example
  * const cluster = clusterOf(client)
@@ -186,9 +230,10 @@ export function clusterOf(client: Client): Cluster {
 }
 
 /**
- * Connects to a cluster to manage it.
+ * Connects to a cluster to manage it. Close the result when you are done, or declare it with
+ * `await using`.
  *
- * @throws the errors of `connect` in @quorumlite/client
+ * @throws QuorumliteError the errors of `connect`
  * @example
  * await using cluster = await openCluster({ addresses, secret: { file: 'cluster.secret' } })
  * await cluster.removeNode(4)
@@ -282,7 +327,10 @@ class ClientCluster implements Cluster {
     return this.#client.waitForLeader(options)
   }
 
-  /** An answer can report new members, which are then asked as well. */
+  /**
+   * Asks all members for their status. An answer can reveal new members, which are then asked as
+   * well.
+   */
   async #askAllMembers(options: StatusOptions): Promise<Answer[]> {
     await learnMembers(this.#client, options.signal)
     const answers = new Map<number, Answer>()
@@ -305,7 +353,7 @@ class ClientCluster implements Cluster {
     try {
       return { member, status: await this.#client.status(member.nodeId, { ...options, timeoutMs }) }
     } catch (error) {
-      // An aborted call says nothing about the members.
+      // An aborted call is not a failure of the member, so the error is thrown instead of listed.
       if (!(error instanceof QuorumliteError) || options.signal?.aborted) throw error
       return { member, error }
     }
@@ -316,13 +364,18 @@ function noAnswer(
   errors: readonly { readonly member: Member; readonly error: QuorumliteError }[],
   cause: QuorumliteError,
 ): QuorumliteError {
-  // The client was closed.
+  // If the client was closed, that is the error to report, not that the members are unavailable.
   if (errors.every(({ error }) => error.code === 'CLOSED')) return cause
   const why = errors.map(({ member, error }) => `node ${member.nodeId}: ${error.message}`)
   return new QuorumliteError('UNAVAILABLE', `no member answers: ${why.join('; ')}`, { cause })
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT for an impossible id or an ambiguous name; NOT_A_MEMBER for an unknown name */
+/**
+ * Resolves a node id or name to the node id.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT for an impossible id or an ambiguous name; NOT_A_MEMBER
+ *   for an unknown name
+ */
 export function nodeIdOf({ members }: Client, node: NodeReference): number {
   if (typeof node === 'number') {
     if (Number.isSafeInteger(node) && node > 0) return node

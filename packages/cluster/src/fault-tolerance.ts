@@ -1,13 +1,23 @@
 import type { NodeStatus } from '@quorumlite/wire'
 
-/** The losses after which a majority of the voters would be left, given the nodes that are down already. */
+/**
+ * Which further failures the cluster would survive with a majority of its voters, given the nodes
+ * that are already down.
+ */
 export interface FaultTolerance {
-  /** Any this many further nodes may fail at once. -1: there is no majority. */
+  /**
+   * How many more nodes may fail at once, whichever they are. It is -1 if there is no majority even
+   * now.
+   */
   readonly nodes: number
-  /** The same for whole failure domains. Absent if no node has one. Nodes without one count as the domain ''. */
+  /**
+   * How many more whole failure domains may fail at once. Absent if no node has a failure domain.
+   * Nodes without one count as the domain ''.
+   */
   readonly domains?: number
   /** The loss of any one of these nodes would stop all writes. */
   readonly criticalNodes: readonly number[]
+  /** The loss of any one of these failure domains would stop all writes. */
   readonly criticalDomains: readonly string[]
 }
 
@@ -34,7 +44,10 @@ export function assessFaultTolerance(
   }
 }
 
-/** Nodes with the same unit fail together. */
+/**
+ * Computes how many units may fail, and which single units must not. A unit is a group of nodes
+ * that fail together: one node, or one failure domain.
+ */
 function assess<Unit>(
   nodes: readonly NodeCondition[],
   quorums: readonly (readonly number[])[],

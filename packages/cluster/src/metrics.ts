@@ -5,7 +5,7 @@ import { askMembers } from './ask-members.ts'
 export interface MemberMetrics extends NodeMetrics {
   readonly nodeId: number
   readonly name: string
-  /** Why the member gave no answer. It has no metrics then. */
+  /** The reason why the member did not answer. If it is set, the metrics are empty. */
   readonly error?: QuorumliteError
 }
 

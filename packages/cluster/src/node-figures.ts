@@ -1,3 +1,6 @@
+// Turns two successive collections of the members' metrics into the rates, percentiles and gauges
+// that `quorumlite top` and the web console display.
+
 import type { Metrics, MetricSample, SlowStatement } from '@quorumlite/wire'
 import type { MemberMetrics } from './metrics.ts'
 
@@ -24,10 +27,16 @@ type Figure =
   | 'residentBytes'
   | 'diskFreeBytes'
 
-/** Undefined: not known, or nothing has happened in the interval. */
+/**
+ * The displayed numbers of a node. A figure is undefined if it is not known, or if nothing happened
+ * in the interval to compute it from.
+ */
 export type Figures = Readonly<Record<Figure, number | undefined>>
 
-/** What `top` and the console show of one node. Rates and percentiles are those of the last interval. */
+/**
+ * What `top` and the console show of one node. Rates and percentiles are those of the last
+ * interval.
+ */
 export interface NodeFigures extends Figures {
   readonly nodeId: number
   readonly name: string
@@ -85,11 +94,17 @@ function stateOf(interval: Interval): NodeFigures['state'] {
   return interval.value('is_leader') === 1 ? 'leader' : 'follower'
 }
 
-/** Two collections of one node. Methods add up the series that have one of these label values, or all. */
+/**
+ * The metrics of one node at the start and the end of an interval. Each method adds up the series
+ * of a metric that have one of the given label values, or all series if none is given.
+ */
 class Interval {
   readonly #before: Metrics
   readonly #now: Metrics
-  /** By the clock of the node. 0 if it has restarted, or has not answered twice. */
+  /**
+   * The length of the interval by the node's own clock. It is 0 if the node has restarted, or did
+   * not answer both times.
+   */
   readonly #seconds: number
 
   constructor(before: Metrics, now: Metrics) {
@@ -103,12 +118,15 @@ class Interval {
     return sum(this.#now, name, labels)
   }
 
-  /** Of a histogram: observations in a second. */
+  /** The increase of a counter per second. For a histogram it is the observations per second. */
   rate(name: string, ...labels: string[]): number | undefined {
     return this.#seconds > 0 ? this.#increase(name, labels) / this.#seconds : undefined
   }
 
-  /** Interpolates within a bucket, as `histogram_quantile` of Prometheus does. */
+  /**
+   * The 99th percentile of a histogram in this interval. It interpolates within a bucket, as
+   * `histogram_quantile` of Prometheus does.
+   */
   p99Ms(name: string, ...labels: string[]): number | undefined {
     const rank = 0.99 * this.#increase(name, labels)
     if (this.#seconds === 0 || rank === 0) return undefined

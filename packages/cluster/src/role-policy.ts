@@ -6,13 +6,22 @@ import {
   rule,
 } from '@quorumlite/wire'
 
-/** The roles that the leader maintains. The cluster stores it. */
+/** How many voters and standbys the leader maintains. The policy is stored in the cluster. */
 export interface RolePolicy {
-  /** 3, 5 or 7. Default: the number of founders, rounded up to 3 or 5; 1 in a cluster of one node. */
+  /**
+   * The number of voters: 3, 5 or 7. The default is the number of nodes that founded the cluster,
+   * rounded up to 3 or 5. It is 1 in a cluster of one node.
+   */
   readonly voters: number
-  /** Nodes with a fixed role do not count. The remaining nodes are spares. Default: `all`. */
+  /**
+   * The number of standbys, not counting nodes with a fixed role. The remaining nodes become
+   * spares. Default: `all`.
+   */
   readonly standbys: number | 'all'
-  /** A voter or standby is replaced after this silence. At least two election timeouts; default: ten, which is 10,000. */
+  /**
+   * A voter or standby that has not responded for this long is replaced. The minimum is two
+   * election timeouts. The default is ten election timeouts, normally 10,000 ms.
+   */
   readonly replaceAfterMs: number
 }
 
@@ -30,7 +39,11 @@ export function policyOf({ voterTarget, roleSettings = DEFAULT_SETTINGS }: NodeS
   }
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Validates changes of the policy, and converts them to a request.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function toPolicyRequest(changes: Partial<RolePolicy>): SetPolicyRequest {
   const { voters, standbys, replaceAfterMs } = changes
   const request = { voters, standbys: standbys === 'all' ? MEMBERS_MAX : standbys, replaceAfterMs }

@@ -1,3 +1,6 @@
+// Combines the statuses that the members report into the result of `cluster.status()`. Each
+// function that returns a list of sentences checks for one kind of problem.
+
 import {
   type ArchiveStatus,
   type Member,
@@ -14,37 +17,50 @@ import { archiveProblems, archiveStatusOf } from './archive-status.ts'
 import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
 import { policyOf, type RolePolicy } from './role-policy.ts'
 
-/** One member with its status, or the error why it has not answered. */
+/** One member with its status, or with the error that explains why it did not answer. */
 export interface NodeReport {
   readonly member: Member
-  /** From the most recent configuration that any member has reported. */
+  /** The member's role in the most recent configuration that any member has reported. */
   readonly role: Role
-  /** Set if the policy does not change its role. */
+  /** Set if the member was given a fixed role, which the policy does not change. */
   readonly fixedRole?: FixedRole
   readonly voter: boolean
   readonly status?: NodeStatus
   readonly error?: QuorumliteError
 }
 
+/** The result of `cluster.status()`: the health of the cluster and the state of each member. */
 export interface ClusterStatus {
-  /** There is one leader, stalled nodes do not keep it from writing, and all nodes have the same data. */
+  /**
+   * True if there is exactly one leader, stalled nodes do not keep it from writing, and all nodes
+   * have the same data.
+   */
   readonly healthy: boolean
-  /** What an operator should check, the most severe first. A healthy cluster can have some, for example a node that is down. */
+  /**
+   * Sentences about what an operator should check, the most severe first. A healthy cluster can
+   * have problems too, for example a node that is down.
+   */
   readonly problems: readonly string[]
   readonly leaderId?: number
   /** The highest term that any node has reported. */
   readonly term: number
-  /** Rises when all members run a release that supports a higher one. See docs/upgrades.md. */
+  /**
+   * The version of the formats that the cluster uses. It rises when all members run a release that
+   * supports a higher one. See docs/upgrades.md.
+   */
   readonly clusterVersion: number
-  /** In the order of their ids. */
+  /** All members, in the order of their ids. */
   readonly nodes: readonly NodeReport[]
   /** Which losses the cluster would survive now. */
   readonly tolerates: FaultTolerance
-  /** Absent if only spares answer. */
+  /** The role policy. Absent if only spares answer, because they do not know it. */
   readonly policy?: RolePolicy
-  /** The last 64 changes of roles, with their reasons; the oldest first. */
+  /** The last 64 changes of roles with their reasons, oldest first. */
   readonly roleChanges: readonly RoleChange[]
-  /** Lag, errors and restorable range of the archive. Absent without one, and for a token without a role for all databases. */
+  /**
+   * The lag, errors and restorable range of the archive. Absent if there is no archive, or if the
+   * caller's token has no role for all databases.
+   */
   readonly archive?: ArchiveStatus
 }
 
@@ -109,7 +125,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
 }
 
 function toReport(answer: Answer, known: NodeStatus | undefined): NodeReport {
-  // The client's record is from before the answers.
+  // The client's record of the member predates the answers, so a reported record is preferred.
   const member =
     known?.members.find(({ nodeId }) => nodeId === answer.member.nodeId) ?? answer.member
   const role = roleOf(member, known?.confState.voters ?? [])
@@ -117,7 +133,9 @@ function toReport(answer: Answer, known: NodeStatus | undefined): NodeReport {
   return { ...answer, member, role, ...(fixedRole && { fixedRole }), voter: role === 'voter' }
 }
 
-/** The status of the node with the highest applied index, which has the most recent configuration. */
+/**
+ * The status of the node with the highest applied index, which has the most recent configuration.
+ */
 function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   return statuses.reduce<NodeStatus | undefined>(
     (best, status) => (best && best.appliedIndex >= status.appliedIndex ? best : status),
@@ -125,7 +143,10 @@ function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   )
 }
 
-/** A node that answers this client may still be stalled or cut off from the others, and then does not help their majority. */
+/**
+ * Whether a node counts towards the majority. A node that answers this client may still be stalled,
+ * or cut off from the other nodes.
+ */
 function isUp(status: NodeStatus | undefined, leader: NodeStatus | undefined): boolean {
   return status?.failure === '' && !status.stall && (!leader || status.leaderId !== 0)
 }
@@ -141,13 +162,16 @@ function differentTimelines(statuses: readonly NodeStatus[]): string[] {
   if (!known) return []
   return statuses.flatMap(({ nodeId, clusterId, timelineId }) => {
     if (!equal(clusterId, known.clusterId)) return [`node ${nodeId} belongs to another cluster`]
-    // A node that joins has none before its first snapshot.
+    // A joining node has no timeline until it has received its first snapshot.
     if (timelineId.byteLength === 0 || equal(timelineId, known.timelineId)) return []
     return [`node ${nodeId} is on another timeline than node ${known.nodeId}`]
   })
 }
 
-/** After the same number of commits a database has the same pages on all nodes, also if their applied indexes differ. */
+/**
+ * Reports nodes whose data differs. After the same number of commits, a database must have the same
+ * checksum on all nodes, even if their applied indexes differ.
+ */
 function differentChecksums(statuses: readonly NodeStatus[]): string[] {
   const seen = new Map<string, { nodeId: number; checksum: string }>()
   const problems: string[] = []
@@ -169,7 +193,7 @@ function differentChecksums(statuses: readonly NodeStatus[]): string[] {
 
 function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
   return nodes.flatMap(({ member: { nodeId }, role, status, error }) => {
-    // A spare refuses clients with a token.
+    // A spare refuses clients that use a token. That is no failure if the leader can reach it.
     const isConnected = leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected)
     if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
@@ -181,7 +205,7 @@ function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined):
   })
 }
 
-/** Standbys that the leader will make voters, with what they wait for. */
+/** Reports the standbys that the leader is going to make voters, and what they are waiting for. */
 function joining(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
   if (!leader) return []
   const { members, confState, peers, lastIndex } = leader
@@ -249,7 +273,7 @@ function shortOfSpace(statuses: readonly NodeStatus[]): string[] {
   })
 }
 
-/** A node with less than this part of its memory for databases left is short of memory. */
+/** A node is short of memory if less than this share of its memory for databases is available. */
 const MIN_FREE_MEMORY_RATIO = 1 / 32
 
 function shortOfMemory(statuses: readonly NodeStatus[]): string[] {
@@ -286,7 +310,10 @@ function lowRedundancy(nodes: readonly NodeReport[], leader: NodeStatus | undefi
   return []
 }
 
-/** If even the loss of one node stops the cluster, `lowRedundancy` says so. */
+/**
+ * Reports failure domains whose loss would stop the cluster. They are not listed if the loss of a
+ * single node would already stop it, which `lowRedundancy` reports.
+ */
 function criticalDomains(tolerates: FaultTolerance): string[] {
   if (tolerates.nodes < 1) return []
   return tolerates.criticalDomains.map((domain) => {
@@ -304,12 +331,12 @@ interface Node {
   readonly status?: NodeStatus
 }
 
-/** The highest version that any node has applied. */
+/** The highest cluster version that any node has applied. */
 function clusterVersionOf(nodes: readonly Node[]): number {
   return highest(nodes, 'current')
 }
 
-/** Nodes that are too old for the cluster version, or that keep it from rising. */
+/** Reports nodes that are too old for the cluster version, or that keep it from rising. */
 function upgradeProblems(nodes: readonly Node[], leader: NodeStatus | undefined): string[] {
   const version = clusterVersionOf(nodes)
   const isUpgrading = highest(nodes, 'supported') > version
