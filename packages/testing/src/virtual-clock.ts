@@ -24,9 +24,9 @@ export interface VirtualClockOptions {
   /** Initial wall clock, in milliseconds since the Unix epoch. Default: 2026-01-01. */
   readonly wallMs?: number
   /**
-   * The real event loop runs after this number of callbacks, for libraries that use `setImmediate`.
-   * Promise jobs run after each callback. Default: 1. Higher values are faster, as a turn of the
-   * event loop costs more than most callbacks.
+   * The real event loop gets a turn after this many callbacks, for libraries that use
+   * `setImmediate`. Promise jobs run after every callback regardless. Default: 1. Higher values are
+   * faster, because a turn of the event loop costs more than most callbacks.
    */
   readonly turnEvery?: number
 }
@@ -43,7 +43,7 @@ export function createVirtualClock(options: VirtualClockOptions = {}): VirtualCl
 
 interface Scheduled {
   readonly atMs: number
-  /** Order of timers with the same time. */
+  /** A sequence number that orders timers with the same time. */
   readonly order: number
   readonly callback: () => void
   cancelled: boolean
@@ -82,7 +82,7 @@ class QueueClock implements VirtualClock {
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
-    // Creates the message only on failure: this function is called for every simulated event.
+    // The message is built only on failure, because this function runs for every simulated event.
     if (!Number.isFinite(delayMs)) assert.fail(`a timer needs a finite delay, got ${delayMs}`)
     const scheduled = this.#schedule(this.#nowMs + Math.max(0, delayMs), callback)
     this.#heap.push(scheduled)

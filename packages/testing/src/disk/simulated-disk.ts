@@ -1,7 +1,8 @@
-// A simulated disk, which loses unsynced writes at a crash. As in LevelDB, batches are atomic, and
-// a crash keeps a prefix of the unsynced ones, or any subset, as when LevelDB changes its log file.
-// Its two databases lose theirs independently.
-// The disk is deterministic: it uses only the given randomness and scheduler.
+// A simulated disk that loses unsynced writes at a crash. It holds the journal files and two
+// LevelDB databases, which lose their writes independently. As in LevelDB, batches are atomic. A
+// crash keeps a prefix of the unsynced batches, or any subset of them, as can happen when LevelDB
+// switches its log file. The disk is deterministic: it uses only the given randomness and
+// scheduler.
 
 import assert from 'node:assert/strict'
 import { queueMicrotask } from '@quorumlite/runtime'
@@ -12,60 +13,86 @@ import { SortedMap, toByteString } from './sorted-map.ts'
 import { type BatchOperation, type DiskHandle, SimulatedLevel } from './simulated-leveldb.ts'
 
 export interface SimulatedDiskOptions {
-  /** Uniform in [0, 1). Decides which unsynced writes survive a crash. */
+  /**
+   * A source of numbers that are uniform in [0, 1). It decides which unsynced writes survive a
+   * crash.
+   */
   readonly random: { next(): number }
   /** Continues an operation asynchronously. Default: `queueMicrotask`. */
   readonly schedule?: (resume: () => void) => void
 }
 
 /**
- * The next step of a write. `write`: nothing is written yet. `sync`: written but not synced.
- * `acknowledge`: durable, but the caller does not know it yet.
+ * The step that a write is about to take:
+ * - `write`: nothing is written yet.
+ * - `sync`: the data is written but not synced.
+ * - `acknowledge`: the data is durable, but the caller does not know it yet.
  */
 export interface WriteStep {
   readonly kind: 'write' | 'sync' | 'acknowledge'
   readonly part: DiskPart
-  /** Counted from 1 for the whole disk. */
+  /** The number of this step, counted from 1 over all writes to the disk. */
   readonly number: number
 }
 
-/** Which unsynced writes a crash loses. `suffix` and `any` are random. */
+/** Which unsynced writes a crash loses: all, none, a random suffix, or any random subset. */
 export type CrashLoss = 'all' | 'none' | 'suffix' | 'any'
 
 export type DiskFault = 'EIO' | 'ENOSPC'
 
 export type DiskPart = 'journal' | LevelPart
 
-/** The database of rows, or that of blocks. */
+/**
+ * One of the two LevelDB databases of a node: `blocks` holds the blocks of pages, and `level` holds
+ * its other records.
+ */
 export type LevelPart = 'level' | 'blocks'
 
 export interface SimulatedDisk {
-  /** Databases and files, for `openStorage`. */
+  /** Opens both databases and the journal files, in the form that `openStorage` takes. */
   open(): {
     readonly level: StorageLevel
     readonly blocks: StorageLevel
     readonly files: JournalFiles
   }
-  /** Returns a database that opens itself. Only one of each part can be open at a time (LEVEL_LOCKED). Default: 'level'. */
+  /**
+   * Returns one of the databases, by default `level`, which opens itself. Each database can be open
+   * only once at a time; a second attempt fails with LEVEL_LOCKED.
+   */
   openLevel(part?: LevelPart): StorageLevel
-  /** Simulates a power failure: loses unsynced writes, and rejects all pending and later calls of open handles. Default: 'suffix'. */
+  /**
+   * Simulates a power failure: loses unsynced writes, and rejects all pending and later calls of
+   * open handles. `loss` is `suffix` by default.
+   */
   crash(loss?: CrashLoss): void
-  /** Makes the next synced write fail. A crash may lose it. Undefined cancels the fault. */
+  /**
+   * Makes the next synced write fail, so that a crash may lose that write. Undefined cancels the
+   * fault.
+   */
   failNextSync(fault: DiskFault | undefined): void
   /** All syncs of this part fail with EIO, until the next crash. */
   brokenPart: DiskPart | undefined
-  /** Free space; at 0, synced writes fail with ENOSPC. Initially 1 TiB. Writes do not reduce it. */
+  /**
+   * The free space, initially 1 TiB. Writes do not reduce it. If a test sets it to 0, synced writes
+   * fail with ENOSPC.
+   */
   freeBytes: number
-  /** Called at every step of every write. It may crash the disk, or return a promise that delays the write. */
+  /**
+   * Called at every step of every write. It may crash the disk, or return a promise that delays the
+   * write.
+   */
   onStep: ((step: WriteStep) => void | Promise<void>) | undefined
   /** The journal's files by number. Tests may corrupt them. */
   readonly journal: Map<number, { readonly bytes: Uint8Array }>
-  /** Replaces each durable value for which `change` returns another one. Default: in both databases. */
+  /**
+   * Replaces each durable value for which `change` returns another one. Without `part`, this
+   * applies to both databases.
+   */
   corrupt(
     change: (key: Uint8Array, value: Uint8Array) => Uint8Array | undefined,
     part?: LevelPart,
   ): void
-  /** The value that would survive any crash. It must not be changed. */
+  /** Returns the value of a key that would survive any crash. The caller must not change it. */
   readDurable(part: LevelPart, key: Uint8Array): Uint8Array | undefined
   readonly counters: SimulatedDiskCounters
 }
@@ -83,7 +110,7 @@ export function createSimulatedDisk(options: SimulatedDiskOptions): SimulatedDis
   return new Disk(options)
 }
 
-/** Has the codes and messages of LevelDB. */
+/** An error with the codes and messages of LevelDB. */
 class DiskError extends Error {
   override readonly name: string = 'DiskError'
   readonly code: string
@@ -95,9 +122,9 @@ class DiskError extends Error {
 }
 
 class LevelContent {
-  /** Survives a crash. */
+  /** The content that survives a crash. */
   durable = new SortedMap()
-  /** Durable content and unsynced writes. */
+  /** The content that reads see: the durable content plus the unsynced writes. */
   content = new SortedMap()
   unsynced: (readonly BatchOperation[])[] = []
   isHeld = false
@@ -167,7 +194,7 @@ class Disk implements SimulatedDisk {
         const value = durable.get(key) as Uint8Array
         const changed = change(new Uint8Array(Buffer.from(key, 'latin1')), new Uint8Array(value))
         if (changed === undefined) continue
-        // An unsynced write may have replaced or deleted it.
+        // The visible value is only changed if no unsynced write has replaced or deleted it.
         if (content.get(key) === value) content.set(key, changed)
         durable.set(key, changed)
       }
@@ -201,7 +228,7 @@ class Disk implements SimulatedDisk {
     }
   }
 
-  /** Functions that fail after the next crash. */
+  /** Returns the operations of one handle of the disk. They all fail after the next crash. */
   #untilCrash(part: DiskPart): FileDisk {
     const epoch = this.#epoch
     const assertAlive = (): void => {
@@ -239,7 +266,10 @@ class Disk implements SimulatedDisk {
     return { turn, assertAlive, write }
   }
 
-  /** Returns a function that makes all writes to the database durable. */
+  /**
+   * Applies a batch without syncing it. Returns a function that makes all writes to this database
+   * durable.
+   */
   #write(level: LevelContent, operations: readonly BatchOperation[]): () => void {
     level.unsynced.push(operations)
     this.#counters.unsyncedMax = Math.max(this.#counters.unsyncedMax, level.unsynced.length)

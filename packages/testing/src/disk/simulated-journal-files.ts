@@ -1,4 +1,5 @@
-// Journal files on a simulated disk. Of an unsynced write, any sectors may survive a crash.
+// Journal files on a simulated disk. Any subset of the sectors of an unsynced write may survive a
+// crash.
 
 import type { JournalFile, JournalFiles } from '@quorumlite/storage'
 
@@ -13,11 +14,11 @@ interface Content {
 interface PendingWrite {
   readonly content: Content
   readonly offset: number
-  /** The replaced bytes. */
+  /** The bytes that the write has overwritten, which a crash may bring back. */
   readonly before: Uint8Array
 }
 
-/** Survives crashes. */
+/** The contents of the journal files. This object outlives crashes, unlike the handles. */
 export class FileStore {
   readonly contents: Map<number, Content> = new Map()
   readonly #pending = new Set<PendingWrite>()
@@ -57,7 +58,10 @@ export interface FileDisk {
   /** Waits for the scheduler. Rejects if the disk has crashed. */
   turn(): Promise<void>
   assertAlive(): void
-  /** Runs all steps of a write. `begin` writes, and returns a function that makes the write durable. Default: synced. */
+  /**
+   * Runs all steps of a write. `begin` writes, and returns a function that makes the write durable.
+   * `sync` is true by default.
+   */
   write(begin: () => () => void, sync?: boolean): Promise<void>
 }
 
@@ -86,7 +90,10 @@ export class SimulatedFiles implements JournalFiles {
     await this.open(number).write(bytes, offset)
   }
 
-  /** File names are durable immediately. */
+  /**
+   * Creates a file, or renames the file `reuse`. In this simulation the new name is durable
+   * immediately.
+   */
   async create(number: number, size: number, reuse?: number): Promise<void> {
     await this.#disk.write(() => {
       const { contents } = this.#store

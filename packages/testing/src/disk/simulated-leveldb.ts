@@ -16,7 +16,7 @@ export type BatchOperation =
 
 /** The disk as used by one open database. */
 export interface DiskHandle {
-  /** Includes unsynced writes. */
+  /** The content of the database, including unsynced writes. */
   content(): SortedMap
   /** Waits for the scheduler. Rejects if the disk has crashed since the handle was created. */
   turn(): Promise<void>
@@ -39,7 +39,8 @@ type EncodedOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array }
 
-// A constant, because abstract-level's types lack `getSync`.
+// The manifest is a separate constant because abstract-level's types lack `getSync`, and would
+// reject it in an inline object.
 const MANIFEST = { encodings: { view: true }, getSync: true, has: true, permanence: true }
 
 export class SimulatedLevel extends AbstractLevel<
@@ -77,7 +78,8 @@ export class SimulatedLevel extends AbstractLevel<
   }
 
   async _batch(operations: readonly EncodedOperation[], options: object): Promise<void> {
-    // Copied immediately, because the caller may reuse its buffers after the call.
+    // The operations are copied immediately, because the caller may reuse its buffers after the
+    // call.
     const copies = operations.map((operation): BatchOperation => {
       const key = toByteString(operation.key)
       if (operation.type === 'del') return { type: 'del', key }

@@ -1,10 +1,13 @@
 const BLOCK_BYTES = 4096
 
-/** The scratch files of write threads and uploads, in memory. They are sparse, and take free space until they are closed. */
+/**
+ * Simulates in memory the scratch files of write threads and uploads. The files are sparse, and
+ * take up free space until they are closed.
+ */
 export class SimulatedScratchDisk {
   openFiles = 0
   usedBytes = 0
-  /** The maximum of `usedBytes`. */
+  /** The highest value that `usedBytes` has had. */
   peakBytes = 0
   /** Called before each operation, which fails if it throws. */
   onOperation: ((operation: 'create' | 'read' | 'write') => void) | undefined

@@ -44,7 +44,10 @@ export class SortedMap {
     if (this.#values.delete(key)) this.#keys.splice(this.#position(key), 1)
   }
 
-  /** Keys in the range, ascending, at most `limit` (from the end if `reverse`, then descending). */
+  /**
+   * Returns at most `limit` keys of the range: ascending from its start, or with `reverse`
+   * descending from its end.
+   */
   keys(range: StringRange, limit: number, reverse: boolean): ByteString[] {
     const from = Math.max(
       range.gte === undefined ? 0 : this.#position(range.gte),

@@ -107,7 +107,7 @@ export class ConnectionEnd {
     this.#pipe.clear()
   }
 
-  /** Called when a direction may have been unblocked. */
+  /** Resumes the delivery of waiting packets. Called when a direction may have been unblocked. */
   wake(): void {
     this.#pipe.wake()
   }
@@ -126,7 +126,8 @@ export class ConnectionEnd {
     if (this.#closed) return
     this.#pipe.send(() => {
       if (!this.other.#closed) packet()
-      // A restarted machine resets connections that it does not know.
+      // The other end is already closed. It answers with a reset, as a restarted machine does for a
+      // connection that it does not know.
       else if (!this.#closed) this.other.#pipe.send(() => this.finish(connectionReset()))
     })
   }
@@ -141,7 +142,10 @@ interface Packet {
   deliver(): void
 }
 
-/** One direction of a connection. As in TCP, packets stay in order, and wait while the network is blocked. */
+/**
+ * One direction of a connection. As in TCP, packets stay in order, and wait while the network is
+ * blocked.
+ */
 class Pipe {
   readonly #network: NetworkConditions
   readonly #from: string
@@ -174,8 +178,8 @@ class Pipe {
     if (next === undefined || this.#timer !== undefined) return
     if (this.#network.isBlocked(this.#from, this.#to)) return
     const { clock } = this.#network
-    // One packet for each timer, so that promise jobs run before the next packet, as between real
-    // events.
+    // Each packet gets its own timer, so that promise jobs run before the next packet, as they do
+    // between real events.
     this.#timer = clock.setTimer(Math.max(0, next.atMs - clock.nowMs()), () => {
       this.#timer = undefined
       if (this.#network.isBlocked(this.#from, this.#to)) return

@@ -22,9 +22,9 @@ export interface SimulatedNetworkOptions {
 }
 
 export interface ProcessOptions {
-  /** Default: true. */
+  /** Whether the process accepts connections. Default: true. */
   readonly listen?: boolean
-  /** Default: the peer id. */
+  /** The host in the address of the process. Default: the peer id. */
   readonly host?: string
 }
 
@@ -37,22 +37,35 @@ export interface SimulatedNetwork {
 
   /** Sets the hosts that addresses like `/dns/<name>/tcp/1` lead to. A dial uses the first. */
   setName(name: string, hosts: readonly string[]): void
-  /** Returns an address for each host of a name. @throws QuorumliteError UNAVAILABLE if it has none */
+  /**
+   * Returns an address for each host of a name.
+   *
+   * @throws QuorumliteError UNAVAILABLE if the name has no hosts
+   */
   resolve(address: string): string[]
 
   /** Blocks one direction: delays packets of existing connections, and drops those of new ones. */
   partition(from: string, to: string): void
-  /** Ends a partition; delayed packets arrive. Default: all partitions. */
+  /**
+   * Ends the partitions in this direction, or by default all partitions. Delayed packets then
+   * arrive.
+   */
   heal(from?: string, to?: string): void
   /** Sets the delay of one direction, or the default of all directions. */
   setDelay(delay: Delay, from?: string, to?: string): void
   /** Breaks all connections between two peers. Packets are lost, and both ends get an error. */
   resetConnections(a: string, b: string): void
-  /** As `kill -9`: connections close, and dials are refused. */
+  /** Ends a process as `kill -9` does: its connections close, and dials are refused. */
   kill(peerId: string): void
-  /** As a power failure: peers are not notified, and dials time out until the peer id starts again. */
+  /**
+   * Ends a process as a power failure does: peers are not notified, and dials time out until the
+   * peer id starts again.
+   */
   loseMachine(peerId: string): void
-  /** As `SIGSTOP`: connections stay open, but no packets pass, and dials time out. */
+  /**
+   * Pauses a process as `SIGSTOP` does: its connections stay open, but no packets pass, and dials
+   * time out.
+   */
   freeze(peerId: string): void
   thaw(peerId: string): void
 }

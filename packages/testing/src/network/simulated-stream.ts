@@ -4,14 +4,19 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { type ByteStream, type ByteStreamEvents, STREAM_WINDOW_BYTES } from '@quorumlite/transport'
 import { type Random, randomInteger, queueMicrotask } from '@quorumlite/runtime'
 
-/** Credit is returned in steps, so that small frames do not double the number of packets. */
+/**
+ * Credit is returned in steps of this size, so that small frames do not double the number of
+ * packets.
+ */
 const CREDIT_STEP_BYTES = STREAM_WINDOW_BYTES / 2
 
 /** Runs `packet` at the other end of the connection, after all earlier packets. */
 export type SendPacket = (packet: () => void) => void
 
 export class SimulatedStream implements ByteStream {
-  /** The stream object of the other process. Only packets may use it. */
+  /**
+   * The stream object in the other process. Only code that runs as a delivered packet may use it.
+   */
   remote: SimulatedStream | undefined
   readonly #sendPacket: SendPacket
   readonly #random: Random
@@ -107,7 +112,10 @@ export class SimulatedStream implements ByteStream {
     this.#finishWhenEnded()
   }
 
-  /** Takes as much as the credit allows. Splits some writes randomly, because receivers must not rely on their boundaries. */
+  /**
+   * Takes as much of the next write as the credit allows. Some writes are split at random, because
+   * receivers must not rely on the boundaries of writes.
+   */
   #takeUnsent(): Uint8Array {
     const first = this.#unsent[0]!
     let length = Math.min(first.byteLength, this.#creditBytes)
@@ -148,7 +156,8 @@ export class SimulatedStream implements ByteStream {
       if (bytes === undefined) break
       this.#consumedBytes += bytes.byteLength
       this.#events.onData(bytes)
-      // A reader that keeps the bytes fails here as it would with a socket.
+      // The bytes are overwritten, so that a reader that keeps them fails here as it would with a
+      // socket that reuses its buffer.
       bytes.fill(0xdb)
     }
     this.#returnCredit()

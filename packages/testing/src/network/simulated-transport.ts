@@ -1,4 +1,5 @@
-// A process in the simulated network.
+// The `Transport` of one process in the simulated network: it dials, accepts connections and opens
+// channels.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import {
@@ -37,13 +38,16 @@ interface Target {
 
 export class SimulatedTransport implements Transport, ConnectionOwner {
   readonly peerId: string
-  /** Undefined if the process does not listen. */
+  /** The host that the process listens on. Undefined if it does not listen. */
   readonly host: string | undefined
   readonly addresses: readonly string[]
   readonly #router: NetworkRouter
   readonly #handlers = new Map<string, (channel: Channel) => void>()
   readonly #ends = new Set<ConnectionEnd>()
-  /** Ends of dials whose answer has not arrived. The peer can use them already. */
+  /**
+   * This process's ends of the connections that it has dialed, while the answer has not arrived.
+   * The peer can already use these connections.
+   */
   readonly #unansweredEnds = new Set<ConnectionEnd>()
   readonly #dialing = new Map<string, Promise<ConnectionEnd>>()
   readonly #disconnectListeners: ((peerId: string) => void)[] = []
@@ -209,7 +213,8 @@ class OpenAttempt {
       const onAbort = (): void => settle(() => reject(this.#abortedError()))
       const timer = this.#router.clock.setTimer(timeoutMs, () => {
         settle(() => reject(this.#error('TIMEOUT')))
-        // As over TCP: the next attempt must not reuse a dead connection.
+        // As over TCP, a connection that timed out is closed, so that the next attempt does not
+        // reuse a dead connection.
         if (timeoutMs >= DIAL_TIMEOUT_MS) connected?.close(undefined)
       })
       signal?.addEventListener('abort', onAbort)
