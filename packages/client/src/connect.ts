@@ -63,7 +63,6 @@ export async function connectWithHooks(
     : keys
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
-  // Connections and routing.
   const topology = new ClusterTopology(seeds, clock)
   const positions = new PositionTracker()
   const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess

@@ -1,4 +1,4 @@
-// First, because it defines Symbol.dispose where Node 20 lacks it.
+// This import comes first because it defines Symbol.dispose, which Node 20 may lack.
 import '@quorumlite/runtime'
 
 export type { Client, DatabaseInfo, ImportFile, ImportSource } from './api/client.ts'
@@ -83,7 +83,7 @@ export {
 export { connect } from './connect.ts'
 export { type Real, real } from '@quorumlite/wire'
 
-// For the other packages of quorumlite, which do not export these again.
+// The exports below are for the other packages of quorumlite. They are not public API.
 export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
 export { toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'

@@ -15,9 +15,12 @@ import assert from 'node:assert'
 export const GROUP = 1
 
 export const OPERATION_TIMEOUT_MS = 10_000
-/** For how long an import may make no progress. It may wait for a long write. */
+/** An import fails if it makes no progress for this long. It may have to wait for a long write. */
 export const IMPORT_TIMEOUT_MS = 600_000
-/** A migration may rebuild a large table, and may first wait for that of another process. */
+/**
+ * The default time limit of a migration. It may rebuild a large table, and may first have to wait
+ * for the migration of another process.
+ */
 export const MIGRATION_TIMEOUT_MS = 3_600_000
 /** How long the driver asks for the outcome of a write after its deadline. */
 export const OUTCOME_GRACE_MS = 3000
@@ -29,27 +32,50 @@ export const OUTCOME_ATTEMPT_MS = 5000
  * longer cannot learn its last outcomes.
  */
 export const SESSION_TTL_MS = 600_000
-/** After this part of its lifetime without a confirmed renewal a session may have expired: new writes use a new one. */
+/**
+ * When this fraction of a session's lifetime has passed without a confirmed renewal, the session
+ * may have expired, so new writes use a new one.
+ */
 export const SESSION_DOUBT_RATIO = 0.8
 
-/** Writes, reads and BEGINs in flight on one connection. The rest is reserved for requests that complete or cancel others. */
+/**
+ * The maximum number of writes, reads and BEGINs in flight on one connection. The rest of the
+ * node's limit is reserved for requests that complete or cancel others.
+ */
 export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
 
-/** Beyond `OUTSTANDING_REQUESTS_MAX` writes, a database gets only so many: the others may all wait for one long write. */
+/**
+ * Once `OUTSTANDING_REQUESTS_MAX` writes are pending, a database may still have this many of its
+ * own. The other pending writes may all be waiting for one long write to another database.
+ */
 export const RESERVED_WRITES = 32
 export const WRITES_MAX: number = 2 * OUTSTANDING_REQUESTS_MAX
 
-/** BEGINs that wait at the leader for one database. The rest of its limit is for transactions that are open or cancelled. */
+/**
+ * The maximum number of BEGINs that wait at the leader for one database. The rest of the leader's
+ * limit is for transactions that are open or cancelled.
+ */
 export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
 
-/** BEGINs of concurrent transactions in flight for one database. Above the leader's limit, so many try again. */
+/**
+ * The maximum number of BEGINs of concurrent transactions in flight for one database. When the
+ * leader is at its limit of transactions, only this many keep retrying.
+ */
 export const CONCURRENT_BEGINS_MAX = 16
 
-/** A connection with requests in flight that has received nothing for this long is probed ... */
+/**
+ * A connection with requests in flight sends a probe when it has received nothing for this long.
+ */
 export const SILENCE_MS = 400
-/** ... after this much longer without an answer, the other nodes are asked for a new leader ... */
+/**
+ * If the probe is not answered within this time, the client asks the other nodes whether there is a
+ * new leader.
+ */
 export const PROBE_OVERDUE_MS = 300
-/** ... and after this much longer, it is aborted. TCP would take minutes to notice a machine without power. */
+/**
+ * If an overdue probe stays unanswered for this much longer, the connection is aborted. TCP would
+ * take minutes to notice a machine that has lost power.
+ */
 export const PROBE_TIMEOUT_MS = 2300
 
 /** While a transaction holds a writer, its connection sends a probe at this interval. */
@@ -57,41 +83,75 @@ export const KEEP_ALIVE_MS = 500
 
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400
-/** The same for the addresses of one name. It is the delay that RFC 8305 recommends. */
+/**
+ * How long a connection attempt may take before the next address of the same host name is tried.
+ * RFC 8305 recommends this delay.
+ */
 export const NEXT_ADDRESS_MS = 250
-/** How long a direct connection to a member may take before other members are asked to forward one. Less than a search round. */
+/**
+ * How long a direct connection attempt may take before other members are asked to relay a
+ * connection. It is shorter than `SEARCH_ROUND_MS`.
+ */
 export const RELAY_AFTER_MS = 700
-/** A leader that is late with its answer to a probe is called through other members after this much longer. */
+/**
+ * When the leader's answer to a probe has been overdue for this long, the client tries to reach it
+ * through other members.
+ */
 export const RELAY_SILENT_AFTER_MS = 800
-/** How long one search for the leader lasts. Then nodes that could not be reached are tried again. */
+/**
+ * How long one search for the leader lasts. Then nodes that could not be reached are tried again.
+ */
 export const SEARCH_ROUND_MS = 1000
-/** How long a node without a known leader delays its answer, to report a new leader at once. Less than a search round. */
+/**
+ * A node that knows no leader may delay its status for this long, so that it can report a new
+ * leader as soon as one is elected. It is shorter than `SEARCH_ROUND_MS`.
+ */
 export const ELECTION_WAIT_MS = 800
-/** The longest pause between two searches. A new leader may be found that much later. */
+/**
+ * The longest pause between two searches for the leader. A new leader may be found that much later.
+ */
 export const SEARCH_PAUSE_MAX_MS = 200
-/** Calls fail after this time without a majority: two election timeouts, with the default timing of nodes. */
+/**
+ * Calls fail after this time without a majority: two election timeouts, with the default timing of
+ * nodes.
+ */
 export const MAJORITY_WAIT_MS = 2000
 export const STATUS_TIMEOUT_MS = 2000
-/** For this long after a leader could not be reached, other nodes' reports that it leads are ignored. */
+/**
+ * For this long after a leader could not be reached, other nodes' reports that it leads are
+ * ignored.
+ */
 export const SUSPICION_MS = 1000
-/** For this long after a node has refused a read or lost it, reads prefer the other nodes. */
+/**
+ * For this long after a read has failed because of a node's state or connection, reads prefer the
+ * other nodes.
+ */
 export const AVOID_READER_MS = 10_000
-/** Spare connections are opened this long after start, so that services that start together do not all connect at once. */
+/**
+ * Connections to the other members are opened this long after the client has connected, so that
+ * services that start together do not all connect at once.
+ */
 export const SPARE_CONNECTIONS_DELAY_MS = 1000
-/** How often the list of members is refreshed ... */
+/** The interval at which the list of members is refreshed. */
 export const MEMBERS_REFRESH_MS = 30_000
-/** ... and while only one member is known, or none answers. */
+/**
+ * The interval at which the list of members is refreshed while only one member is known, or none
+ * answers.
+ */
 export const LONE_MEMBER_REFRESH_MS = 1_000
 
-/** The pause before a refused statement of a transaction is sent again. It is short, because the transaction is idle meanwhile. */
+/**
+ * The pause before a refused statement of a transaction is sent again. It is short, because the
+ * transaction is idle meanwhile.
+ */
 export const STEP_RETRY_MS = 100
 
 export const ROWS_BYTES_MAX: number = 128 * 1024 * 1024
 
-/** Chunks of a stream that are sent ahead of the reader. */
+/** The default number of chunks that a node may send ahead of a stream's reader. */
 export const STREAM_WINDOW = 8
 
-/** Larger statements and batches are uploaded first. */
+/** Statements and batches above this size are uploaded in chunks before their request is sent. */
 export const INLINE_BATCH_BYTES: number = 1024 * 1024
 
 /** A chunk of `executeMany` ends with this many rows, or with the row that reaches this size. */
@@ -100,26 +160,36 @@ export const BULK_CHUNK_BYTES: number = 512 * 1024
 
 export const UPLOAD_CHUNK_BYTES: number = 256 * 1024
 export const UPLOAD_CHUNKS_IN_FLIGHT = 4
-/** So much of a source that can be read only once is kept, in case its upload has to start again. */
+/**
+ * The client keeps up to this many bytes of a source that can be read only once, in case its upload
+ * has to start again.
+ */
 export const UPLOAD_KEPT_BYTES_MAX: number = 32 * 1024 * 1024
-/** Further uploads of one import do not count as progress: otherwise it could start again for ever. */
+/**
+ * Only this many uploads of one import count as progress and renew its deadline. Otherwise an
+ * import could keep restarting forever.
+ */
 export const IMPORT_UPLOADS_MAX = 4
 
 /**
- * Concurrent uploads on one connection; together as many as a node accepts. Statements of
- * transactions have their own limit: a write may wait for the transaction whose statement is being
- * uploaded.
+ * The limits for concurrent uploads on one connection, which add up to what a node accepts.
+ * Statements of transactions have their own limit, because a write that holds an upload slot may be
+ * waiting for the transaction whose statement needs one.
  */
 export const STEP_UPLOADS_MAX = 1
 export const WRITE_UPLOADS_MAX: number = UPLOADS_PER_STREAM_MAX - STEP_UPLOADS_MAX
 
 /**
- * Concurrent connection attempts of all clients in a process. A handshake takes tens of
- * milliseconds of processor time at each end: hundreds at once would all time out, and start again.
+ * The maximum number of concurrent connection attempts of all clients in a process. A handshake
+ * takes tens of milliseconds of processor time at each end, so hundreds at once would all time out
+ * and start again.
  */
 export const DIALS_MAX = 8
 
-/** How long closing waits for the outcomes of pending writes, and then for the sessions to be closed. */
+/**
+ * How long closing waits for the outcomes of pending writes, and then for the sessions to be
+ * closed.
+ */
 export const CLOSE_OUTCOMES_MS = 2000
 export const CLOSE_SESSIONS_MS = 1000
 

@@ -2,13 +2,20 @@ import type { QuorumliteError } from '@quorumlite/wire'
 import type { MajorityWatch } from './connections/majority-watch.ts'
 import { Deadline } from './timing/deadline.ts'
 
-/** The parents of the deadlines of all calls of a client. A call is open for as long as its deadline is a child of one. */
+/**
+ * Tracks the open calls of a client, so that `close` can wait for them or abort them. The deadline
+ * of every call is a child of one of the deadlines here, and the call counts as open until its
+ * deadline ends or is disposed.
+ */
 export class OpenCalls {
   readonly #operations: Deadline
   readonly #majority: MajorityWatch
   readonly #withoutMajority: Deadline
   #scopes: Deadline
-  /** An ended deadline, once new calls are refused. */
+  /**
+   * Set when the client refuses new calls. This deadline has ended, so a call that takes it as its
+   * parent fails at once.
+   */
   #refusal: Deadline | undefined
 
   constructor(operations: Deadline, majority: MajorityWatch) {
@@ -19,7 +26,7 @@ export class OpenCalls {
     this.#scopes = new Deadline({ clock, parent: operations })
   }
 
-  /** For transactions, streams and bulk writes. */
+  /** The parent deadline for transactions, streams and `executeMany`. */
   get scopeParent(): Deadline {
     return this.#scopes
   }
@@ -36,8 +43,8 @@ export class OpenCalls {
     refusal.end(reason)
     const scopes = this.#scopes
     this.#scopes = refusal
-    // Single calls are still accepted: the code within a transaction or a stream may depend on
-    // them.
+    // While transactions and streams drain, single calls are still accepted, because the code
+    // within a transaction or a stream may depend on them.
     if (drainMs > 0 && !scopes.isUnused) await this.#drain(scopes, endMs)
     this.#refusal = refusal
     for (const calls of [this.#majority.calls, this.#withoutMajority]) {
@@ -46,7 +53,9 @@ export class OpenCalls {
     this.#operations.end(reason)
   }
 
-  /** Waits until the calls of `parent` have ended and returned to their callers, or until `endMs`. */
+  /**
+   * Waits until the calls of `parent` have ended and returned to their callers, or until `endMs`.
+   */
   #drain(parent: Deadline, endMs: number): Promise<void> {
     const { clock } = parent
     return new Promise((resolve) => {

@@ -63,15 +63,20 @@ export interface RemoteClientOptions extends ClientContext {
   readonly outcomes: OutcomeResolver
   readonly commits: ExactlyOnceRequests
   readonly sessions: readonly WriteSessions[]
-  /** Ends when no more requests are sent, after `calls`. */
+  /** Ends when the client sends no more requests, which is after its open calls have ended. */
   readonly lifetime: Deadline
-  /** Undefined if the caller closes the transport. */
+  /**
+   * The transport if the client opened it and has to close it; undefined if the caller supplied it.
+   */
   readonly ownTransport: Dialer | undefined
 }
 
 const CLIENTS = new WeakMap<ClientContext, RemoteClient>()
 
-/** The client, which is also its default database. */
+/**
+ * Implements {@link Client}. It extends `RemoteDatabase`, because a client is also the handle of
+ * its default database.
+ */
 export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
   readonly closeBegun: Deadline
@@ -129,7 +134,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
-    // The empty name stands for all databases; a caller that gives it has made a mistake.
+    // In the request, the empty name means all databases. A caller who passes it explicitly has
+    // made a mistake, so it is refused.
     const { database = '', ...call } = options
     if (database !== '' || 'database' in options) checkDatabaseName(database)
     const pagesMax = bytes === null ? 0 : toPages(bytes)
@@ -186,7 +192,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
     return this.#askNode(nodeId, options, (node, deadline) => {
-      // Monitors ask each member, and have to learn of new ones before the periodic refresh.
+      // The status request updates the list of members. Monitoring tools ask each member for its
+      // metrics, and have to learn of new members before the periodic refresh.
       this.#options.router.status(node, deadline).catch(() => undefined)
       return node.request({ kind: 'metrics', value: {} }, 'metrics', deadline)
     })
@@ -224,7 +231,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async administer(body: AdminRequest, options: OperationOptions = {}): Promise<void> {
     using deadline = this.createDeadline(options)
     await this.#options.router.requestLeader(body, 'done', deadline)
-    // The next periodic refresh may come after the remaining members have been replaced, too.
+    // Refresh the members now: by the next periodic refresh, all the members that this client knows
+    // may have been replaced.
     void this.#options.members.refresh()
   }
 
@@ -290,7 +298,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return { reads, router, topology, timeoutsOf, closing: this.closeBegun }
   }
 
-  /** One attempt at one member. */
+  /** Runs `ask` on the connection to one member, without retries. */
   async #askNode<T>(
     nodeId: number,
     options: OperationOptions,
@@ -341,10 +349,10 @@ export type AdminRequest = Extract<
 >
 
 /**
- * Sends an administrative request to the leader, until it is answered. For @quorumlite/cluster,
- * which has a method for each request.
+ * Sends an administrative request to the leader, and repeats it until it is answered. The package
+ * @quorumlite/cluster uses this, and has a method for each request.
  *
- * @param client from `connect`
+ * @param client a client that `connect` has returned
  */
 export async function administer(
   client: Client,
@@ -378,7 +386,10 @@ export function nodeRequestsOf(
   return client
 }
 
-/** The requests about principals and tokens. For @quorumlite/cluster, which has a method for each change. */
+/**
+ * Gives @quorumlite/cluster the client's internal methods that list and change principals and
+ * tokens.
+ */
 export function accessRequestsOf(
   client: Client,
 ): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
@@ -386,7 +397,11 @@ export function accessRequestsOf(
   return client
 }
 
-/** Reads that do not take the client's one TIMELINE_CHANGED away from the application. */
+/**
+ * Reads for work that the application does not await. After a recovery, a client reports possibly
+ * lost writes with a single TIMELINE_CHANGED error. These reads leave that error for the
+ * application's own next call.
+ */
 export interface BackgroundReads {
   database(name: string): Database
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
@@ -394,7 +409,7 @@ export interface BackgroundReads {
   pages(options: PageStreamOptions): PageStream
 }
 
-/** The client of a database, with its settings. */
+/** The client that a database handle belongs to, with that client's settings. */
 export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
   readonly client: Client
   readonly background: BackgroundReads
@@ -403,7 +418,8 @@ export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers'
 }
 
 /**
- * For @quorumlite/feed, whose functions take a database.
+ * Returns the client that a database handle belongs to. The package @quorumlite/feed needs this,
+ * because its functions take only a database.
  *
  * @throws QuorumliteError INVALID_ARGUMENT for any other object
  */
@@ -425,18 +441,21 @@ export function originOf(database: Database): DatabaseOrigin {
   }
 }
 
-/** Returns all rows of a query, or undefined if they cannot be read at once. */
+/**
+ * Runs a query synchronously on the node in this process. Returns all rows, or undefined if they
+ * cannot be read at once.
+ */
 export type InProcessReader = (statement: Statement) =>
   | (Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells' | 'nodeId'> & {
-      /** The group is the client's. */
+      /** The log position of the rows. The client adds the id of the Raft group. */
       readonly position: Omit<LogPosition, 'group'>
     })
   | undefined
 
 /**
- * Answers a query with rows that `read` returns, as if a node had sent them: in the same format,
- * and with their position recorded. For a process that embeds a node. Returns undefined if `read`
- * does.
+ * Answers a query with the rows that `read` returns, as if a node had sent them: they get the same
+ * format, and the client records their position. A process that embeds a node uses this. Returns
+ * undefined if `read` does.
  *
  * @throws the errors of `Database.query` for invalid arguments and results
  */

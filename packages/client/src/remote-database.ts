@@ -84,28 +84,41 @@ export interface ClientContext {
   readonly forwardedFor?: string | undefined
 }
 
+/**
+ * Implements {@link Database}: it validates and encodes each call, gives it a deadline, and passes
+ * it to the reads, writes or transactions of its client.
+ */
 export class RemoteDatabase implements Database {
   readonly name: string
   protected readonly context: ClientContext
   readonly #tracer: CallTracer
   readonly #settings = new HandleSettings()
 
-  /** How the client of a database returns integers; undefined for an object that only wraps one. */
+  /**
+   * Returns the `integers` option of the database's client; undefined if `database` is only a
+   * wrapper around a handle of the driver.
+   */
   static integersOf(database: Database): IntegerMode | undefined {
     return database instanceof RemoteDatabase ? database.context.integers : undefined
   }
 
-  /** What a database shares with the others of its client; undefined for an object that only wraps one. */
+  /**
+   * Returns the context of the database's client; undefined if `database` is only a wrapper around
+   * a handle of the driver.
+   */
   static contextOf(database: Database): ClientContext | undefined {
     return database instanceof RemoteDatabase ? database.context : undefined
   }
 
-  /** New settings for an adapter, which inherit those of its database. */
+  /** Creates the PRAGMA settings of an adapter, which inherit those of its database. */
   static deriveSettings(database: Database): HandleSettings {
     return new HandleSettings(database instanceof RemoteDatabase ? database.#settings : undefined)
   }
 
-  /** For the package `feed`. Resolves with whether the request has changed something. */
+  /**
+   * Sends a write that manages the change feed, for the package @quorumlite/feed. Resolves with
+   * whether the request has changed something.
+   */
   static async sendCaptureRequest(
     this: void,
     database: Database,
@@ -170,7 +183,8 @@ export class RemoteDatabase implements Database {
     rows: RowSource,
     options: ExecuteManyOptions = {},
   ): Promise<ExecuteManyResult> {
-    // A client that drains waits for all commits.
+    // The scope counts as an open call, so a closing client that drains waits for all commits of
+    // this call, not only for the current one.
     using _scope = this.#createScope(options)
     try {
       const span = this.#tracer.startStatement(sql)
@@ -190,7 +204,8 @@ export class RemoteDatabase implements Database {
   ): Promise<Rows<T>> {
     const format = this.toQueryFormat(options)
     const deadline = this.createDeadline(options)
-    // `using` would do the same. The code that it is compiled to takes a microsecond.
+    // The deadline is disposed by hand, because the code that `using` is compiled to takes a
+    // microsecond.
     try {
       const encoded = this.#settingsOf(options).toQuery(
         encodeQuery(statement, params, options.columnTypes),
@@ -268,7 +283,10 @@ export class RemoteDatabase implements Database {
     await this.context.reads.waitFor(position, deadline)
   }
 
-  /** The deadline of one operation. It ends early without a majority, unless the operation needs none. */
+  /**
+   * Validates the options and creates the deadline of one operation. If the operation needs a
+   * majority, the deadline ends early when the majority is down.
+   */
   protected createDeadline(
     options: OperationOptions & QueryOptions,
     needsMajority?: boolean,
@@ -281,8 +299,8 @@ export class RemoteDatabase implements Database {
   }
 
   protected toQueryFormat(options: QueryOptions): QueryFormat {
-    // Without spread operators: here and in `queryInProcess` they double the processor time of a
-    // short read.
+    // Spread operators are avoided here and in `queryInProcess`, because they double the processor
+    // time of a short read.
     const { values = false, integers = this.context.integers } = options
     const { rowsBytesMax: bytesMax = this.context.rowsBytesMax } = options
     return { values, integers, bytesMax }
@@ -296,7 +314,7 @@ export class RemoteDatabase implements Database {
     checkCounters(statements)
     if (toAttachments(options as AttachOptions)) throw writeWithAttachments()
     const { foreignKeysOff = false, migration = false } = options
-    // A migration has its own rules for settings.
+    // A migration neither uses nor changes the PRAGMA settings of the handle.
     const settings = migration ? new HandleSettings() : this.#settingsOf(options)
     const { changes, rest } = findLastingSettings(statements)
     if (rest === 'nothing' && !migration)
@@ -307,7 +325,7 @@ export class RemoteDatabase implements Database {
     const batch = { database: this.name, statements: limited, foreignKeysOff, migration }
     const deadline = this.createDeadline(options)
     let executed: ExecutedWrite
-    // As in `query`, instead of `using`.
+    // The deadline is disposed by hand, because `using` is slower.
     try {
       const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
       const admitted = this.context.transactions.admit(this.name, deadline)
@@ -320,7 +338,10 @@ export class RemoteDatabase implements Database {
     return decodeResults(executed, statements.length, this.#format(options))
   }
 
-  /** A request that only changes settings needs no node. */
+  /**
+   * Handles a request that consists only of PRAGMA settings. The handle remembers them, and nothing
+   * is sent to a node.
+   */
   #changeSettings(
     settings: HandleSettings,
     changes: readonly SettingChange[],
@@ -380,7 +401,10 @@ export class RemoteDatabase implements Database {
 export const sendCaptureRequest: typeof RemoteDatabase.sendCaptureRequest =
   RemoteDatabase.sendCaptureRequest
 
-/** If the results cannot be decoded, the error states that the write was executed. */
+/**
+ * Decodes the results of a committed write. If that fails, the error states that the write was
+ * executed.
+ */
 function decodeResults(
   { results, position }: ExecutedWrite,
   count: number,

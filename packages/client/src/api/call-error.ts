@@ -6,9 +6,9 @@ export interface CallErrorOptions {
 }
 
 /**
- * The error for the caller of a statement: with its SQL, and with a stack of the async functions
- * that await it. To be called in the `catch` of an async function. V8 then finds these functions,
- * so that a call that succeeds does not have to capture a stack.
+ * Returns a copy of `error` for the caller of a statement, with the statement's SQL and a stack
+ * trace of the async functions that await the call. Call this in the `catch` block of an async
+ * function: V8 can find those functions there, so successful calls need not capture a stack.
  */
 export function callError(
   error: unknown,
@@ -17,7 +17,8 @@ export function callError(
   params?: SqlParameters,
 ): unknown {
   if (!(error instanceof QuorumliteError)) return error
-  // One error can fail many calls, for example when the client closes.
+  // The error is copied because one error object can fail many calls, for example when the client
+  // closes.
   const own = error.copy()
   Error.captureStackTrace(own, callError)
   const given = typeof statement === 'string' ? { sql: statement } : statement

@@ -81,7 +81,12 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   force: rule.boolean,
 }
 
-/** Visits only the given names, because every call pays for this. @throws OptionError */
+/**
+ * Validates the options of a call. It visits only the options that were given, because it runs for
+ * every call.
+ *
+ * @throws OptionError
+ */
 export function checkCallOptions(options: object): void {
   checkOption('argument', options, rule.anyObject)
   for (const name in options) {
@@ -90,7 +95,12 @@ export function checkCallOptions(options: object): void {
   }
 }
 
-/** Nodes would reject a wrong handle until the time limit. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Validates the argument of `outcomeOf`. Without this check, nodes would reject a malformed handle
+ * again and again until the call times out.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function checkHandle(handle: unknown): void {
   const { session, sequenceNumber } = (handle ?? {}) as Record<string, unknown>
   if (isId(session) && isId(sequenceNumber)) return

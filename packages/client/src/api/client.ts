@@ -13,16 +13,22 @@ import type {
 import type { PageStream, PageStreamOptions } from './page-stream.ts'
 import type { WriteHandle, WriteOutcome } from './result.ts'
 
-/** The bytes of an SQLite file. A function is called again if the upload has to start again. */
+/**
+ * The bytes of an SQLite file for `importDatabase`. If the source is a function, it is called again
+ * whenever the upload has to restart.
+ */
 export type ImportSource =
   | Uint8Array
   | ImportFile
   | AsyncIterable<Uint8Array>
   | (() => AsyncIterable<Uint8Array>)
 
-/** A file that can be read several times: a Blob, as from `fs.openAsBlob`, or the result of `readDatabaseFile`. */
+/**
+ * A file that can be read several times: a Blob, as from `fs.openAsBlob`, or the result of
+ * `readDatabaseFile`.
+ */
 export interface ImportFile {
-  /** In bytes. */
+  /** The size of the file in bytes. */
   readonly size: number
   stream(): AsyncIterable<Uint8Array>
 }
@@ -33,22 +39,46 @@ export interface ImportFile {
  * database. All rejections are instances of QuorumliteError.
  *
  * @example
- * await using client = await connect({ addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } })
- * await client.execute('create table if not exists account (id integer primary key, balance integer)')
+ * await using client = await connect({
+ *   addresses: ['db-1:4100'],
+ *   secret: { file: 'cluster.secret' },
+ * })
+ * await client.execute('create table account (id integer primary key, balance integer)')
  */
 export interface Client extends Database, AsyncDisposable {
   /**
    * The latest log position that this client has received; undefined before the first result.
-   * Another client that reads with it as `position`, and `session` consistency, sees at least the
+   * Another client that passes it as the option `position` of a `session` read sees at least the
    * same state.
    */
   readonly position: LogPosition | undefined
 
-  /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
+  /**
+   * Returns a handle for the database with this name. It sends no request, so it does not check
+   * that the database exists.
+   *
+   * @throws QuorumliteError INVALID_NAME
+   * @example
+   * const rows = await client.database('tenant-17').query('select * from account')
+   */
   database(name: string): Database
-  /** @throws QuorumliteError DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES, and the errors of any write */
+  /**
+   * Creates an empty database.
+   *
+   * @throws QuorumliteError DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES, and the errors of
+   * any write (see {@link Database})
+   * @example
+   * await client.createDatabase('tenant-17', { ifNotExists: true })
+   */
   createDatabase(name: string, options?: CreateDatabaseOptions): Promise<void>
-  /** @throws QuorumliteError DATABASE_NOT_FOUND, and the errors of any write */
+  /**
+   * Deletes a database with all its data, and revokes the grants for its name.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, and the errors of any write (see
+   * {@link Database})
+   * @example
+   * await client.dropDatabase('tenant-17', { ifExists: true })
+   */
   dropDatabase(name: string, options?: DropDatabaseOptions): Promise<void>
   /**
    * Creates a database with the current content of `source`. It takes milliseconds for any size and
@@ -77,7 +107,13 @@ export interface Client extends Database, AsyncDisposable {
    * await client.setSizeLimit(64 * 2 ** 20, { database: 'tenant-17' })
    */
   setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void>
-  /** All databases, as the leader reports them. */
+  /**
+   * Lists all databases, as the leader reports them.
+   *
+   * @throws QuorumliteError NO_LEADER, TIMEOUT, ABORTED
+   * @example
+   * for (const { name, pageCount } of await client.databases()) console.log(name, pageCount * 4096)
+   */
   databases(options?: OperationOptions): Promise<readonly DatabaseInfo[]>
 
   /**
@@ -94,13 +130,17 @@ export interface Client extends Database, AsyncDisposable {
    * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, DISK_LOW, and the errors of
    * any write
    * @example
-   * await client.importDatabase('main', await fs.openAsBlob('export.db'), { onProgress: console.log })
+   * const file = await fs.openAsBlob('export.db')
+   * await client.importDatabase('main', file, { onProgress: console.log })
    */
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>
 
   /**
-   * Follows what is committed: with the changed pages, or with `pages: false` as notices.
+   * Opens an endless stream of the cluster's commits. By default its events contain the changed
+   * pages. With `pages: false` they are notices, which only say that a database has changed.
    *
+   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options. {@link CommitStream}
+   * lists the errors that occur while the stream is read.
    * @example
    * for await (const notice of client.commits({ database: 'shop', pages: false })) {
    *   if (notice.kind === 'changed') cache.clear()
@@ -109,24 +149,33 @@ export interface Client extends Database, AsyncDisposable {
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
   commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
   /**
-   * The pages of databases at one log position: all, or those that have changed. Together with
-   * {@link Client.commits} after that position, they give an exact copy. Writers are not blocked.
-   * It needs the role `admin` for all databases.
+   * Opens a stream of the pages of databases at one log position: either all pages, or those that
+   * changed since an earlier position. Applying the events of {@link Client.commits} after that
+   * position keeps an exact copy. Writers are not blocked. The client needs the role `admin` for
+   * all databases, or for the one that the option `database` names.
    *
+   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options; StreamError while the
+   * stream is read
    * @example
    * await using stream = client.pages({ database: 'shop' })
    * const { position } = await stream.catalog()
    * for await (const { database, pages } of stream) await copy.write(database.id, pages)
-   * for await (const event of client.commits({ database: 'shop', after: position })) await copy.apply(event)
+   * for await (const event of client.commits({ database: 'shop', after: position })) {
+   *   await copy.apply(event)
+   * }
    */
   pages(options?: PageStreamOptions): PageStream
 
   /**
-   * The outcome of a write that failed with OUTCOME_UNKNOWN, in this process or another one. If it
-   * has not been executed, it never will be.
+   * Looks up the outcome of a write that failed with OUTCOME_UNKNOWN, in this process or another
+   * one. If the write has not been executed by now, it never will be.
    *
    * @throws QuorumliteError TIMEOUT; SESSION_EXPIRED or NUMBER_TOO_OLD if the cluster has deleted
-   * the outcome
+   * the outcome; INVALID_ARGUMENT for a malformed handle
+   * @example
+   * // Both numbers are from the `details` of the OUTCOME_UNKNOWN error.
+   * const outcome = await client.outcomeOf({ session, sequenceNumber })
+   * if (outcome.kind === 'not-executed') await sendPaymentAgain()
    */
   outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome>
 
@@ -135,20 +184,44 @@ export interface Client extends Database, AsyncDisposable {
   /** The node id of the leader; undefined while none is known. */
   readonly leaderId: number | undefined
 
-  /** The status of one node, as it reports it. @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT */
+  /**
+   * Asks one node for its status.
+   *
+   * @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT
+   * @example
+   * const { role, appliedIndex } = await client.status(1)
+   */
   status(nodeId: number, options?: OperationOptions): Promise<NodeStatus>
-  /** The metrics and slow statements of one node. @throws as {@link Client.status}; UPGRADE_REQUIRED for a node of an older release */
+  /**
+   * Asks one node for its metrics and its slow statements.
+   *
+   * @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT; UPGRADE_REQUIRED for a node of an
+   * older release
+   * @example
+   * for (const { nodeId } of client.members) console.log(await client.metrics(nodeId))
+   */
   metrics(nodeId: number, options?: OperationOptions): Promise<NodeMetrics>
-  /** Resolves with the node id of the leader when a node reports that it leads. */
+  /**
+   * Waits until a node confirms that it is the leader, and resolves with its node id.
+   *
+   * @throws QuorumliteError TIMEOUT, ABORTED
+   * @example
+   * const leaderId = await client.waitForLeader({ timeoutMs: 60_000 })
+   */
   waitForLeader(options?: OperationOptions): Promise<number>
 
   /**
-   * Closes the sessions and connections, in a few seconds at most. Calls that outlast `drainMs`
-   * reject with CLOSED; the errors of writes state the outcome. Idempotent.
+   * Closes the client's sessions and connections. Pending calls get `drainMs` to finish, and then
+   * reject with CLOSED; the error of a write states whether it was executed. The rest takes a few
+   * seconds at most. Closing again has no further effect.
+   *
+   * @example
+   * await client.close({ drainMs: 5000 })
    */
   close(options?: CloseOptions): Promise<void>
 }
 
+/** One database, as `Client.databases` lists it. */
 export interface DatabaseInfo {
   readonly id: number
   readonly name: string
@@ -156,9 +229,9 @@ export interface DatabaseInfo {
   readonly sequence: number
   /** The size in pages of 4096 bytes. */
   readonly pageCount: number
-  /** The size limit in pages: its own, or that of the cluster. */
+  /** The size limit in pages: the database's own limit, or else the cluster's default. */
   readonly pagesMax: number
   readonly hasOwnLimit: boolean
-  /** 16 hex digits: the XOR of the hashes of all pages. */
+  /** The XOR of the hashes of all pages, as 16 hex digits. */
   readonly checksum: string
 }

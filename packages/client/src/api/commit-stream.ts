@@ -4,34 +4,41 @@ import type { StoredDatabase } from './page-stream.ts'
 
 export interface CommitStreamOptions {
   /**
-   * The stream has what follows this position: that of an earlier event, of a catalog of
-   * `Client.pages`, or of a result. Default: it begins after all writes that were acknowledged
+   * The stream begins after this log position, which can come from an earlier event, from a catalog
+   * of `Client.pages`, or from a result. Default: it begins after all writes that were acknowledged
    * before its first event was requested.
    */
   readonly after?: LogPosition | undefined
-  /** Only the databases that have or had this name, or one of these, and their drafts. They need not exist. Default: all. */
+  /**
+   * Limits the stream to the databases that have or had one of these names, and to their drafts
+   * (see {@link CommitEvent}). The databases need not exist. Default: all databases.
+   */
   readonly database?: string | readonly string[] | undefined
   /**
-   * Sends a `progress` within a few milliseconds after any entry of the log, also one that has no event in this
-   * stream. Default: false, about once a second.
+   * If true, the stream sends a `progress` event within a few milliseconds after every log entry,
+   * even one that has no other event in this stream. Default: false, which sends one about once a
+   * second.
    */
   readonly promptProgress?: boolean
   /**
-   * True (default): {@link CommitEvent}s. They need the role `admin` for `database`, or without it
-   * for all databases, because pages contain deleted rows. False: {@link CommitNotice}s, of the
-   * databases that the client may read.
+   * If true (the default), the stream yields {@link CommitEvent}s. Pages can contain deleted rows,
+   * so this needs the role `admin` for `database`, or for all databases if that option is absent.
+   * If false, the stream yields {@link CommitNotice}s about the databases that the client may read.
    */
   readonly pages?: boolean
   /** The node that is asked first. Others take over when it fails. Default: as for reads. */
   readonly readFrom?: ReadFrom
   /**
-   * How long no node may serve the stream, in milliseconds. A stream without commits is served.
-   * `Infinity` outlasts any outage. Default: the client's time limit.
+   * The stream fails if no node serves it for this many milliseconds. Time without commits does not
+   * count. With `Infinity` the stream outlasts any outage. Default: the client's time limit.
    */
   readonly timeoutMs?: number
-  /** Ends the stream with ABORTED. */
+  /** Aborting this signal ends the stream with ABORTED. */
   readonly signal?: AbortSignal
-  /** Chunks of up to 256 KiB that are sent ahead of the reader, and kept in memory. 1 to 64; default: 8. */
+  /**
+   * How many chunks of up to 256 KiB the node may send ahead of the reader. They are kept in
+   * memory. From 1 to 64; default: 8.
+   */
   readonly window?: number
   /**
    * Called when the stream continues on another connection. No event is lost by that, but the
@@ -41,16 +48,17 @@ export interface CommitStreamOptions {
 }
 
 /**
- * Committed changes in the order of the log, each once, without an end. The request is sent when the
- * first event is requested. If its node fails or loses the leader, the stream continues on another
- * one. It can be read once; leaving the loop ends it.
+ * An endless stream of committed changes, in the order of the log and each exactly once. The
+ * request is sent when the first event is requested. If the serving node fails or loses the leader,
+ * the stream continues on another node. A stream can be read once; leaving the loop ends it.
  *
- * A slow reader delays no write, and holds no log: nodes keep that for a minute (`commitHistoryMs`).
- * A node that restarts has only the commits after its last checkpoint.
+ * A slow reader delays no write and does not make nodes keep their log: they keep it for a minute
+ * (`commitHistoryMs`). A node that restarts has only the commits after its last checkpoint.
  *
- * @throws QuorumliteError POSITION_TOO_OLD if no node that answers has what follows: call
+ * @throws QuorumliteError POSITION_TOO_OLD if no reachable node still has the next commits: call
  * `Client.pages`, and continue after the position of its catalog. TIMELINE_CHANGED after a recovery
- * or restore of the cluster: start again with all pages. PERMISSION_DENIED, TIMEOUT, ABORTED, CLOSED
+ * or restore of the cluster: start again with all pages. PERMISSION_DENIED, TIMEOUT, ABORTED,
+ * CLOSED
  */
 export interface CommitStream<Event = CommitEvent>
   extends AsyncIterable<Event, undefined>, AsyncDisposable {
@@ -64,21 +72,27 @@ export interface CommitStream<Event = CommitEvent>
 }
 
 export interface EventPosition {
-  /** Pass it as `after` to continue. Only a `progress` can have the position of the event before it. */
+  /**
+   * The log position of the event. Pass it as `after` to continue from here. Only a `progress`
+   * event can have the same position as the event before it.
+   */
   readonly position: LogPosition
   /**
    * When the leader proposed the entry, in milliseconds since 1970. It is the same on all nodes. It
-   * decreases only if a clock was wrong by more than a minute. Before cluster version 3 it is the time at which the sending node applied it.
+   * decreases only if a clock was wrong by more than a minute. Before cluster version 3 it is the
+   * time at which the sending node applied it.
    */
   readonly timeMs: number
 }
 
 /**
- * What an applied entry of the log has changed. Entries without an effect have no event.
+ * An event that says what one applied log entry has changed. Entries without an effect have no
+ * event.
  *
- * A commit that is too large for memory is built in a draft: `created` or `copied` with
- * `database.draftOf`, commits of the draft, and then `adopted`, `discarded`, or `dropped` for its
- * target. Events of other databases come between them, but no commit of the target.
+ * A commit that is too large for memory is built in a draft, a temporary database without a name.
+ * The stream then has `created` or `copied` with `database.draftOf`, the commits of the draft, and
+ * finally `adopted`, `discarded`, or `dropped` for the draft's target. Events of other databases
+ * can come between these, but no commit of the target.
  */
 export type CommitEvent =
   | PagesCommitted
@@ -90,97 +104,114 @@ export type CommitEvent =
   | SettingsChanged
   | StreamProgress
 
-/** One SQLite commit, which may contain many writes. A provisional database is an ordinary one from here on. */
+/**
+ * One SQLite commit, which may contain many writes. If the database was provisional (see
+ * {@link StoredDatabase.provisional}), this commit makes it an ordinary one.
+ */
 export interface PagesCommitted extends EventPosition {
   readonly kind: 'commit'
-  /** Of a database or a draft. */
+  /** The id of the database or draft that was changed. */
   readonly databaseId: number
-  /** Of the database after this commit: one more than before. */
+  /** The number of commits of the database, including this one. */
   readonly sequence: number
-  /** After this commit. Pages above it are gone. Those that it adds without a record are holes. */
+  /**
+   * The size of the database in pages after this commit. Pages with higher numbers no longer exist.
+   * Pages that the commit adds without a page record are holes, which read as zeros.
+   */
   readonly pageCount: number
-  /** After this commit: see {@link StoredDatabase.checksum}. */
+  /** The checksum of the database after this commit. See {@link StoredDatabase.checksum}. */
   readonly checksum: string
   /**
-   * The header and all page records, as in "Commits" of docs/formats.md, also if the commit took
-   * several entries. Most records are deltas. It is at most about `transactionBytesMax` long.
+   * The encoded commit: its header and all page records, as described under "Commits" in
+   * docs/formats.md. It is complete even if it took several log entries. Most records are deltas.
+   * Its length is at most about `transactionBytesMax`.
    */
   readonly data: Uint8Array
 }
 
-/** A database or a draft with one page. Its sequence is 0. */
+/** A database or a draft was created. It has one page, and its `sequence` is 0. */
 export interface DatabaseCreated extends EventPosition {
   readonly kind: 'created'
   readonly database: StoredDatabase
   readonly page1: Uint8Array
 }
 
-/** A database or a draft with the pages that another database has at this position. Its sequence is 0. */
+/**
+ * A database or a draft was created with the pages that another database has at this position. Its
+ * `sequence` is 0.
+ */
 export interface DatabaseCopied extends EventPosition {
   readonly kind: 'copied'
   readonly database: StoredDatabase
-  /** With the option `database`, the stream may have had nothing of it. */
+  /**
+   * The id of the database that was copied. If the option `database` is set, the stream may have
+   * had no events about that source.
+   */
   readonly sourceId: number
 }
 
-/** One commit that gives a database exactly the pages of a draft, which ends. */
+/** A database has replaced its pages with those of a draft, in one commit. The draft is gone. */
 export interface DraftAdopted extends EventPosition {
   readonly kind: 'adopted'
-  /** After the commit: its sequence is one more than before, and it is not provisional. */
+  /** The database after the commit: its `sequence` has grown by one, and it is not provisional. */
   readonly database: StoredDatabase
   readonly draftId: number
 }
 
-/** Drafts have ended without an effect. */
+/** Drafts were deleted without changing their target databases. */
 export interface DraftsDiscarded extends EventPosition {
   readonly kind: 'discarded'
   readonly draftIds: readonly number[]
 }
 
-/** Its drafts end with it, and the grants for its name are revoked. */
+/** A database was dropped. Its drafts are deleted too, and the grants for its name are revoked. */
 export interface DatabaseDropped extends EventPosition {
   readonly kind: 'dropped'
-  /** As it was last. */
+  /** The last state of the database before it was dropped. */
   readonly database: StoredDatabase
 }
 
-/** No page has changed. */
+/** A setting of a database or of the cluster has changed. No page has changed. */
 export interface SettingsChanged extends EventPosition {
   readonly kind: 'settings'
   /**
-   * The database that has another `pagesMax`, or is no longer provisional. Undefined: principals,
-   * tokens, the default size limit or the policy may have changed. `Client.pages` has the new ones.
+   * The database that has a new `pagesMax`, or is no longer provisional. If this is undefined, the
+   * principals, the tokens, the default size limit or the role policy may have changed; the catalog
+   * of `Client.pages` has their new values.
    */
   readonly database: StoredDatabase | undefined
 }
 
 /**
- * The stream has had all events up to this position, and its node has applied nothing more. One is
- * sent when the stream has caught up for the first time, and then about once a second while it is
- * caught up, also without commits. `timeMs` is that of the last entry, not the present time.
+ * Reports that the stream has delivered all events up to this position, and that its node has
+ * applied nothing more. It is sent when the stream first catches up, and then about once a second
+ * while it stays caught up, even without commits. `timeMs` is the time of the last log entry, not
+ * the present time.
  */
 export interface StreamProgress extends EventPosition {
   readonly kind: 'progress'
 }
 
 /**
- * Tells that a database has changed, and not how. Of several `changed` of one database, only the
- * last may be sent. Drafts and provisional databases do not appear.
+ * An event that says that a database has changed, without the changed pages. Several `changed`
+ * notices of one database may be merged into the last one. Drafts and provisional databases have no
+ * notices.
  */
 export type CommitNotice = DatabaseNotice | StreamProgress
 
 export interface DatabaseNotice extends EventPosition {
-  /** A copy is `created`, too. */
+  /** What has happened to the database. A new copy is reported as `created`. */
   readonly kind: 'created' | 'changed' | 'dropped'
   readonly databaseId: number
   readonly name: string
-  /** The number of its commits up to this position. */
+  /** The number of commits of the database up to this position. */
   readonly sequence: number
   /**
-   * Of `changed`: the tables whose rows may have changed since the notice before it, also through
-   * triggers and foreign keys. A virtual table stands for its shadow tables, and tables that SQLite
-   * or quorumlite maintain are left out. Null if anything may have changed: after a change of the
-   * schema, a load or a very large commit, before cluster version 3, and for the other kinds.
+   * For `changed`: the tables whose rows may have changed since the previous notice, including
+   * changes by triggers and foreign keys. A virtual table is listed instead of its shadow tables,
+   * and tables that SQLite or quorumlite maintain are left out. Null if anything may have changed:
+   * after a schema change, an import or a very large commit, before cluster version 3, and for the
+   * other kinds of notice.
    */
   readonly tables: readonly string[] | null
 }

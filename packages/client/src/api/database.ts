@@ -42,10 +42,13 @@ export interface Database {
     options: ExecuteOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>>
   /**
-   * Executes one statement, or a script without parameters, as a transaction.
+   * Executes one statement, or a script without parameters, as a transaction on the leader.
+   * Resolves when a majority of the voters has the commit on disk.
    *
+   * @throws QuorumliteError the errors of any write, which {@link Database} lists
    * @example
-   * const { changes } = await db.execute('update account set balance = balance - ? where id = ?', [100, 1])
+   * const text = 'update account set balance = balance - ? where id = ?'
+   * const { changes } = await db.execute(text, [100, 1])
    */
   execute<T = Row>(
     statement: StatementInput,
@@ -59,9 +62,11 @@ export interface Database {
     options: ExecuteOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>[]>
   /**
-   * Executes statements as one transaction, in one round trip. `details.statementIndex` of an error
-   * is the index of the statement that failed.
+   * Executes statements as one transaction, in one round trip, and returns one result for each. If
+   * a statement fails, nothing is changed, and `details.statementIndex` of the error is its index.
    *
+   * @throws QuorumliteError INVALID_ARGUMENT if the batch is too large, and the errors of any
+   * write, which {@link Database} lists
    * @example
    * await db.batch([
    *   sql`update account set balance = balance - ${100} where id = ${1}`,
@@ -79,7 +84,9 @@ export interface Database {
    * errors of any write
    * @example
    * await db.executeMany('insert into account values (?, ?)', [[1, 100], [2, 0]])
-   * await db.executeMany('insert into event values (:at, :what)', readEvents(), { commit: 'chunk' })
+   * await db.executeMany('insert into event values (:at, :what)', readEvents(), {
+   *   commit: 'chunk',
+   * })
    */
   executeMany(
     sql: string,
@@ -94,12 +101,14 @@ export interface Database {
     options: QueryOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
   /**
-   * Reads from a snapshot. Does not wait for writers. For many rows, use {@link Database.stream}.
+   * Runs a read-only statement on a snapshot and returns all its rows. It does not wait for
+   * writers. For large results, use {@link Database.stream}.
    *
    * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT,
    * ABORTED, SQL_ERROR and others
    * @example
-   * const rows = await db.query('select * from account where balance > ?', [0], { consistency: 'session' })
+   * const text = 'select * from account where balance > ?'
+   * const rows = await db.query(text, [0], { consistency: 'session' })
    */
   query<T = Row>(
     statement: StatementInput,
@@ -114,12 +123,14 @@ export interface Database {
     options: StreamOptions & { readonly values: true },
   ): RowStream<SqlValue[]>
   /**
-   * As {@link Database.query}, for any number of rows: they are returned while they are received,
-   * and take bounded memory.
+   * Like {@link Database.query}, but for any number of rows: they are yielded as they arrive, and
+   * take bounded memory.
    *
    * @throws QuorumliteError for invalid parameters; StreamError while the rows are read
    * @example
-   * for await (const { id, name } of db.stream('select id, name from account order by id')) print(id, name)
+   * for await (const { id, name } of db.stream('select id, name from account order by id')) {
+   *   console.log(id, name)
+   * }
    */
   stream<T = Row>(
     statement: StatementInput,
@@ -128,20 +139,24 @@ export interface Database {
   ): RowStream<T>
 
   /**
-   * Compiles one statement, which may be a write, and does not run it. It reads the schema as a
-   * query does, and does not see the changes of open transactions.
+   * Compiles one statement without running it, and reports its columns and parameters. The
+   * statement may be a write. The call reads the schema as a query does, so it does not see the
+   * changes of open transactions.
    *
    * @throws QuorumliteError SQL_ERROR if it does not compile, STATEMENT_REFUSED, INVALID_ARGUMENT
    * for several statements, UPGRADE_REQUIRED from a node of release 0.2, and the errors of a query
    * @example
-   * const { columns, parameters, readOnly } = await db.describe('select id from account where owner = :owner')
+   * const text = 'select id from account where owner = :owner'
+   * const { columns, parameters, readOnly } = await db.describe(text)
    * // [{ name: 'id', type: 'INTEGER', table: 'account', column: 'id' }], [':owner'], true
    */
   describe(sql: string, options?: DescribeOptions): Promise<StatementDescription>
 
   /**
-   * A snapshot of the whole database as an SQLite file. Writers are not blocked.
+   * Streams a snapshot of the whole database as the bytes of an SQLite file. Writers are not
+   * blocked.
    *
+   * @throws StreamError while the bytes are read
    * @example
    * for await (const chunk of db.export()) await file.writeFile(chunk)
    */
@@ -172,9 +187,22 @@ export interface Database {
    * Otherwise prefer {@link Database.transaction}.
    *
    * @throws QuorumliteError TIMEOUT, NO_LEADER, DATABASE_NOT_FOUND and others
+   * @example
+   * await using tx = await db.begin()
+   * await tx.execute('update account set balance = 0 where id = ?', [1])
+   * await tx.commit()
    */
   begin(options?: BeginOptions): Promise<OpenTransaction>
 
-  /** Resolves when a node that this client reads from has published `position`. */
+  /**
+   * Waits until a node that this client reads from has applied the log up to `position`. Later
+   * `session` reads of this client see at least that state.
+   *
+   * @throws QuorumliteError TIMEOUT, ABORTED; TIMELINE_CHANGED if the position is from before a
+   * recovery of the cluster
+   * @example
+   * const { position } = await otherClient.execute('delete from cart')
+   * await db.waitFor(position)
+   */
   waitFor(position: LogPosition, options?: OperationOptions): Promise<void>
 }

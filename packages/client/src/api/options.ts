@@ -14,19 +14,22 @@ export interface ConnectOptions {
    */
   readonly secret?: string | Uint8Array | { readonly file: string } | undefined
   /**
-   * Instead of `secret`: a token from `quorumlite tokens create`, as text, bytes or file. The
-   * client has the roles of its principal. It is never sent. A file is read again for each
-   * connection, so that the token can be replaced while the client runs.
+   * An access token from `quorumlite tokens create`, to use instead of `secret`: its text, its
+   * bytes, or its file. The client gets the roles of the token's principal. The token is never
+   * sent. A file is read again for each connection, so the token can be replaced while the client
+   * runs.
    */
   readonly token?: string | Uint8Array | { readonly file: string } | undefined
-  /** The default database. Default: `main`. */
+  /**
+   * The database that the client's own `execute`, `query` and similar methods use. Default: `main`.
+   */
   readonly database?: string
   /** The default time limit of an operation, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number
   /**
    * Whether calls wait until their time limit while a majority of the voters is down. Default:
-   * false, they fail after some seconds. In both cases they wait for elections, and for a cluster
-   * that is starting.
+   * false, which makes them fail with NO_LEADER or NOT_EXECUTED after a few seconds. In both cases
+   * calls wait for elections, and for a cluster that is starting.
    */
   readonly waitForMajority?: boolean
   /**
@@ -41,19 +44,31 @@ export interface ConnectOptions {
   readonly integers?: IntegerMode
   /** The maximum size of the rows that a query or a write returns, in bytes. Default: 128 MiB. */
   readonly rowsBytesMax?: number
-  /** The default of {@link BeginOptions.concurrent} for all transactions of this client. Default: false. */
+  /**
+   * The default of {@link BeginOptions.concurrent} for all transactions of this client. Default:
+   * false.
+   */
   readonly concurrent?: boolean
-  /** Whether errors have the `params` of their statement beside its `sql`. Default: false, because errors are often logged. */
+  /**
+   * Whether errors include the `params` of their statement in addition to its `sql`. Default:
+   * false, because errors are often logged.
+   */
   readonly paramsInErrors?: boolean
-  /** Whether calls are spans of OpenTelemetry, if the application has registered a tracer provider. Default: true. */
+  /**
+   * Whether calls create OpenTelemetry spans. This needs a tracer provider that the application has
+   * registered. Default: true.
+   */
   readonly tracing?: boolean
   /** Cancels connecting. */
   readonly signal?: AbortSignal
-  /** A shared transport, which the client does not close. Default: its own, with a temporary key. */
+  /**
+   * A transport to share with other clients. The client does not close it. Default: the client
+   * opens its own transport, with a temporary key.
+   */
   readonly transport?: Dialer
-  /** For tests. */
+  /** The source of time and timers. Tests pass a simulated clock. Default: the system clock. */
   readonly clock?: Clock
-  /** For tests. */
+  /** The source of randomness. Tests pass a seeded one. Default: the system's. */
   readonly random?: Random
 }
 
@@ -64,40 +79,51 @@ export type ClientOptions = Omit<
 >
 
 export interface OperationOptions {
-  /** The time limit in milliseconds. */
+  /** The time limit of this call in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number
   /** Cancels the operation, with code ABORTED. */
   readonly signal?: AbortSignal
 }
 
 /**
- * - `linearizable`: sees all writes that were acknowledged to any client before the read began. The
- *   node that answers asks the leader once.
- * - `session`: sees everything that this client has seen. Waits until the node has it.
- * - `stale`: sees the current state of the node.
+ * How recent the state must be that a read sees:
+ * - `linearizable`: the read sees all writes that were acknowledged to any client before it began.
+ *   The node that answers asks the leader once.
+ * - `session`: the read sees everything that this client has seen. It waits until the node has
+ *   caught up to that.
+ * - `stale`: the read sees whatever state the node has now.
  */
 export type ConsistencyLevel = 'linearizable' | 'session' | 'stale'
 
-/** `any` node that can be reached (first the one in this process), the `leader`, or a node by its id. */
+/**
+ * Which node answers a read: `any` reachable node (preferably the one in this process), the
+ * `leader`, or the node with this id.
+ */
 export type ReadFrom = 'leader' | 'any' | number
 
 export interface ReadOptions {
-  /** Default: `linearizable`. */
+  /** How recent the state must be that the read sees. Default: `linearizable`. */
   readonly consistency?: ConsistencyLevel
-  /** For `session`: the minimum log position to read from. Default: the latest that this client has received. */
+  /**
+   * For `session`: the minimum log position to read from. Default: the latest that this client has
+   * received.
+   */
   readonly position?: LogPosition
-  /** For `stale`: rejects nodes that have not heard from a leader, or have stood still, for longer than this. Default: no limit. */
+  /**
+   * For `stale` reads: a node refuses the read if it has not heard from a leader, or has been
+   * stalled, for more than this many milliseconds. Default: no limit.
+   */
   readonly maxStalenessMs?: number
-  /** Default: the leader if it is connected, otherwise any connected node. */
+  /** Which node answers. Default: the leader if it is connected, otherwise any connected node. */
   readonly readFrom?: ReadFrom
 }
 
 export interface AttachOptions {
   /**
-   * Up to 10 other databases, by the alias under which the SQL names them. All are read at one
-   * position of the log, and each needs the role `read`. An alias is a letter or underscore followed
-   * by letters, digits and underscores, and neither `main` nor `temp`. Only for reads: writes
-   * change one database.
+   * Up to 10 other databases that the read may use, as a map from the alias in the SQL to the name
+   * of the database. All are read at the same log position, and the client needs the role `read`
+   * for each. An alias is a letter or underscore followed by letters, digits and underscores, and
+   * is neither `main` nor `temp`. Writes cannot attach, because a write changes one database.
    *
    * @example
    * const text = 'select name, total from customer join billing.invoice using (customer_id)'
@@ -107,21 +133,29 @@ export interface AttachOptions {
 }
 
 export interface RowOptions {
-  /** Returns rows as arrays of values. Values of columns with the same name are then all included. */
+  /**
+   * Returns each row as an array of values instead of an object. Unlike an object, an array keeps
+   * the values of all columns that have the same name.
+   */
   readonly values?: boolean
-  /** Adds `columnTypes` to the result: the declared type of each column. Nodes of release 0.2 do not send them. */
+  /**
+   * Adds `columnTypes` to the result: the declared type of each column. Nodes of release 0.2 do not
+   * send them.
+   */
   readonly columnTypes?: boolean
-  /** Default: as in the options of `connect`. */
+  /** How 64-bit integers are returned. Default: {@link ConnectOptions.integers}. */
   readonly integers?: IntegerMode
 }
 
 export interface QueryOptions extends OperationOptions, ReadOptions, AttachOptions, RowOptions {
-  /** Default: as in the options of `connect`. */
+  /**
+   * The maximum size of the returned rows in bytes. Default: {@link ConnectOptions.rowsBytesMax}.
+   */
   readonly rowsBytesMax?: number
 }
 
 export interface DescribeOptions extends OperationOptions, ReadOptions, AttachOptions {
-  /** Adds `tables` to the description. */
+  /** Adds `tables` to the description: the tables that the result of a query depends on. */
   readonly tables?: boolean
 }
 
@@ -133,7 +167,10 @@ export interface ChunkedReadOptions extends ReadOptions {
   readonly timeoutMs?: number
   /** Cancels the stream, also on the node, with code ABORTED. */
   readonly signal?: AbortSignal
-  /** Chunks of up to 256 KiB that are sent ahead of the reader, and kept in memory. 1 to 64; default: 8. */
+  /**
+   * How many chunks of up to 256 KiB the node may send ahead of the reader. They are kept in
+   * memory. From 1 to 64; default: 8.
+   */
   readonly window?: number
 }
 
@@ -145,113 +182,154 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
   /** Executes with `PRAGMA foreign_keys = OFF`, which some schema changes need. */
   readonly foreignKeysOff?: boolean
   /**
-   * For schema changes: foreign keys are off at first, and the write fails if it leaves a violation
-   * that was not there before. Like any write, it may run for its `timeoutMs`.
+   * Runs the write as a schema migration: it begins with foreign keys off, and fails if it leaves a
+   * foreign key violation that was not there before. Like any write, it may run for its
+   * `timeoutMs`.
    */
   readonly migration?: boolean
-  /** For the rows of all statements together. Above it, nothing is changed. Default: as in the options of `connect`. */
+  /**
+   * The maximum size in bytes of the rows that all statements together return. A write that exceeds
+   * it fails and changes nothing. Default: {@link ConnectOptions.rowsBytesMax}.
+   */
   readonly rowsBytesMax?: number
 }
 
-/** `timeoutMs` applies to each commit. */
+/** The options of `executeMany`. Here `timeoutMs` applies to each commit, not to the whole call. */
 export interface ExecuteManyOptions extends OperationOptions {
   /**
-   * - `all` (default): one transaction. The rows are collected first, and may take 128 MiB.
-   * - `chunk`: one transaction for each chunk, in order. Any number of rows takes bounded memory.
-   *   After an error, earlier chunks stay committed.
+   * How the rows are committed:
+   * - `all` (default): in one transaction. The rows are collected first, and may take up to 128
+   *   MiB.
+   * - `chunk`: in one transaction for each chunk, in order. Any number of rows takes bounded
+   *   memory. After an error, earlier chunks stay committed.
    */
   readonly commit?: 'all' | 'chunk'
-  /** Rows of a chunk, which also ends at 512 KiB. Default: 4096. */
+  /** The maximum number of rows in a chunk. A chunk also ends at 512 KiB. Default: 4096. */
   readonly chunkRows?: number
   /** Called after each commit with the number of rows that are committed so far. */
   readonly onCommit?: (rowCount: number) => void
 }
 
-/** The options of {@link ReadOptions} and `attach` apply to read-only transactions. Others run on the leader. */
+/**
+ * The options of a transaction. Those of {@link ReadOptions} and `attach` apply only to read-only
+ * transactions. All other transactions run on the leader.
+ */
 export interface BeginOptions extends ReadOptions, AttachOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */
   readonly readOnly?: boolean
   /**
-   * How long the transaction may stay open, in milliseconds, however long it pauses. It is also the
-   * time limit for BEGIN (which waits for the writer), for each statement and for COMMIT. More than
-   * the node's limit `transactionTotalMs` (with a token: `tokenTransactionTotalMs`) is refused with
-   * INVALID_ARGUMENT; `Infinity` asks for that maximum. Default: it may stay open for 30 s, or for
-   * the client's `timeoutMs` if that is longer. A read-only one gets at least `snapshotAgeMaxMs`.
+   * How long the transaction may stay open, in milliseconds, whether it is busy or idle. This is
+   * also the time limit for BEGIN (which waits for the writer), for each statement and for COMMIT.
+   * More than the node's limit `transactionTotalMs` (with a token: `tokenTransactionTotalMs`) is
+   * refused with INVALID_ARGUMENT; `Infinity` asks for that maximum. Default: the transaction may
+   * stay open for 30 s, or for the client's `timeoutMs` if that is longer. A read-only transaction
+   * gets at least `snapshotAgeMaxMs`.
    */
   readonly timeoutMs?: number
-  /** Only how long the transaction may stay open, if that differs from `timeoutMs`. */
+  /**
+   * How long the transaction may stay open, in milliseconds. Set it if that should differ from
+   * `timeoutMs`, which then limits only BEGIN, each statement and COMMIT.
+   */
   readonly durationMs?: number
   /**
-   * Runs in a write thread of the leader, and waits for one if all are busy. Its statements may then
-   * take the whole `timeoutMs` instead of a second, and each costs a little more. With the cluster
-   * secret, `transactionTotalMs` does not apply. Default: in a write thread if `timeoutMs` is given
-   * here, is above 10 s, and a thread is free.
+   * Runs the transaction in one of the leader's write threads, and waits for one if all are busy.
+   * Each statement may then take the whole `timeoutMs` instead of a second, and costs a little
+   * more. For a client with the cluster secret, `transactionTotalMs` does not apply. Default: a
+   * write thread is used if these options set `timeoutMs` above 10 s and a thread is free.
    *
    * @example
-   * await db.transaction((tx) => tx.execute('DELETE FROM visit'), { long: true, timeoutMs: 600_000 })
+   * await db.transaction((tx) => tx.execute('DELETE FROM visit'), {
+   *   long: true,
+   *   timeoutMs: 600_000,
+   * })
    */
   readonly long?: boolean
   /**
    * Lets other writes and transactions run between the statements of this one. All stay strictly
-   * serializable: if they change a result that it has got, it fails with TRANSACTION_CONFLICT.
-   * `transaction()` then calls its function again, at most twice, so the function must have no
-   * other effects. `lastInsertRowid` is only reported for tables with an INTEGER PRIMARY KEY.
-   * Ignored with `long` and `readOnly`. Default: as in the options of `connect`, or false.
+   * serializable: if the others change a result that this transaction has received, it fails with
+   * TRANSACTION_CONFLICT. `transaction()` then calls its function again, at most twice, so the
+   * function must have no other side effects. `lastInsertRowid` is only reported for tables with an
+   * INTEGER PRIMARY KEY. Ignored with `long` and `readOnly`. Default:
+   * {@link ConnectOptions.concurrent}.
    *
    * @example
    * await db.transaction((tx) => transfer(tx, from, to, 100), { concurrent: true })
    */
   readonly concurrent?: boolean
-  /** Rolls back, with code ABORTED. */
+  /** Aborting this signal rolls the transaction back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode
-  /** For the rows of each statement. One that writes and exceeds it rolls the transaction back. */
+  /**
+   * The maximum size in bytes of the rows that each statement returns. If a statement that writes
+   * exceeds it, the transaction is rolled back.
+   */
   readonly rowsBytesMax?: number
 }
 
 export interface TransactionOptions extends BeginOptions {
-  /** How often the function may run again after its leader was lost and nothing was committed. Conflicts do not count. Default: 0. */
+  /**
+   * How often the function may run again after its leader was lost and nothing was committed.
+   * Conflicts do not count. Default: 0.
+   */
   readonly retries?: number
 }
 
 export interface CreateDatabaseOptions extends OperationOptions {
-  /** Succeeds if the database exists. */
+  /** If true, the call also succeeds if the database exists already. */
   readonly ifNotExists?: boolean
 }
 
 export interface CopyDatabaseOptions extends OperationOptions {
-  /** Succeeds, and copies nothing, if the new database exists. */
+  /**
+   * If true and a database with the new name exists already, the call succeeds and copies nothing.
+   */
   readonly ifNotExists?: boolean
 }
 
 export interface SizeLimitOptions extends OperationOptions {
-  /** Default: all databases that have no limit of their own. */
+  /** The database to limit. Default: all databases that have no limit of their own. */
   readonly database?: string
 }
 
 export interface DropDatabaseOptions extends OperationOptions {
-  /** Succeeds if the database does not exist. */
+  /** If true, the call also succeeds if the database does not exist. */
   readonly ifExists?: boolean
 }
 
 export interface ImportOptions extends OperationOptions {
-  /** Creates the database if it does not exist, and the import succeeds. Before cluster version 3, a failed import leaves it empty. Default: true. */
+  /**
+   * Whether a database that does not exist is created by a successful import. Before cluster
+   * version 3, a failed import leaves an empty database. Default: true.
+   */
   readonly create?: boolean
-  /** For how long the import may make no progress. Default: ten minutes. `signal` can limit its duration. */
+  /**
+   * The import fails if it makes no progress for this many milliseconds. Default: ten minutes. Use
+   * `signal` to limit its total duration.
+   */
   readonly timeoutMs?: number
-  /** Called a few times a second or more. If it throws, the import ends as by its signal. */
+  /**
+   * Called with the progress, at least a few times a second. If it throws, the import is aborted as
+   * if by `signal`.
+   */
   readonly onProgress?: ((progress: ImportProgress) => void) | undefined
 }
 
-/** A phase that is short may not be reported. After a change of the leader, they start again. */
+/**
+ * The progress of an import. A short phase may not be reported. After a change of the leader, the
+ * phases start again.
+ */
 export interface ImportProgress {
   readonly phase: 'uploading' | 'checking' | 'replicating'
+  /** The number of bytes that the current phase has processed. */
   readonly bytes: number
-  /** Undefined while a stream is uploaded. */
+  /** The size of the file. Undefined while a source of unknown size is uploaded. */
   readonly bytesTotal: number | undefined
 }
 
 export interface CloseOptions {
-  /** How long pending calls, transactions and streams may take before they are aborted. Default: 0 ms. */
+  /**
+   * How long pending calls, transactions and streams may take before they are aborted. Default: 0
+   * ms.
+   */
   readonly drainMs?: number
 }

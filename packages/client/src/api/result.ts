@@ -10,35 +10,42 @@ export type Row = Record<string, SqlValue>
 export type ColumnTypes = readonly (string | null)[]
 
 export interface ColumnDescription {
-  /** Its name in the result. */
+  /** The name of the column in the result. */
   readonly name: string
-  /** As in {@link ColumnTypes}. */
+  /** The declared type of the column. See {@link ColumnTypes}. */
   readonly type: string | null
-  /** The table that it is taken from, also through views and subqueries; null for an expression. */
+  /**
+   * The table that the column comes from, even through views and subqueries; null for an
+   * expression.
+   */
   readonly table: string | null
-  /** Its name in that table. */
+  /** The name of the column in `table`; null for an expression. */
   readonly column: string | null
 }
 
+/** The result of `describe`: what a statement returns, and which parameters it takes. */
 export interface StatementDescription {
-  /** Empty if the statement returns no rows. */
+  /** The columns of the result; empty if the statement returns no rows. */
   readonly columns: readonly ColumnDescription[]
-  /** The name of each parameter by position, with its prefix, such as `:id`; null for a plain `?`. */
+  /**
+   * The name of each parameter by position, with its prefix, such as `:id`; null for a plain `?`.
+   */
   readonly parameters: readonly (string | null)[]
-  /** Whether `query()` can run it. */
+  /** Whether the statement only reads, so that `query()` can run it. */
   readonly readOnly: boolean
   /**
-   * With the option `tables`: those whose rows the result of a query depends on, also through views
-   * and virtual tables. Null if any commit may change it, and for a statement that writes.
+   * The tables whose rows the result of the query depends on, including those behind views and
+   * virtual tables. Null if any commit may change the result, and for a statement that writes.
+   * Present only with the option `tables`.
    */
   readonly tables?: readonly string[] | null
 }
 
 /** The rows of a query: an array with additional properties, which are not enumerable. */
 export type Rows<T = Row> = T[] & {
-  /** In the order of the statement, including duplicates. */
+  /** The column names in the order of the statement, including duplicates. */
   readonly columns: readonly string[]
-  /** With the option `columnTypes`. */
+  /** The declared types of the columns. Present only with the option `columnTypes`. */
   readonly columnTypes?: ColumnTypes
   /**
    * The rows reflect exactly the commits up to this log position, so `commits({ after: position })`
@@ -53,13 +60,19 @@ export type Rows<T = Row> = T[] & {
 export interface ExecuteResult<T = Row> {
   /** Rows that this statement inserted, changed or deleted, as `sqlite3_changes()` counts them. */
   readonly changes: number
-  /** A bigint above 2^53-1; undefined if the statement inserted nothing, or a row with the rowid 0. */
+  /**
+   * The rowid of the last inserted row, as a bigint if it is above 2^53-1. Undefined if the
+   * statement inserted nothing, or a row with the rowid 0.
+   */
   readonly lastInsertRowid: number | bigint | undefined
   /** The rows of a RETURNING clause. */
   readonly rows: T[]
   /** The columns of `rows`. */
   readonly columns: readonly string[]
-  /** With the option `columnTypes`, if there are columns. */
+  /**
+   * The declared types of `columns`. Present only with the option `columnTypes`, and if there are
+   * columns.
+   */
   readonly columnTypes?: ColumnTypes
   /** The log position of the write. A `session` read with this position sees it. */
   readonly position: LogPosition
@@ -74,12 +87,13 @@ export interface ExecuteManyResult {
   readonly position: LogPosition | undefined
 }
 
+/** What has happened to a write, as `Client.outcomeOf` and `OutcomeUnknownError.ask` report it. */
 export type WriteOutcome =
-  /** `results` is undefined if they were too large to be kept. */
+  /** The write was committed. `results` is undefined if they were too large to be kept. */
   | { readonly kind: 'executed'; readonly results: readonly ExecuteResult[] | undefined }
-  /** It was executed, failed, and changed nothing. */
+  /** The write ran, failed with `error`, and changed nothing. */
   | { readonly kind: 'failed'; readonly error: Error }
-  /** It was not executed, and never will be. */
+  /** The write was not executed, and never will be. */
   | { readonly kind: 'not-executed' }
 
 /** Identifies a write in any process. An OUTCOME_UNKNOWN error has it in its `details`. */

@@ -2,10 +2,14 @@ import type { SqlParameter, SqlParameters } from '@quorumlite/wire'
 
 export interface SqlStatement {
   readonly sql: string
-  /** An array by position, or an object by name. Names can be given without `:`, `@` or `$`. */
+  /**
+   * The parameters: an array by position, or an object by name. Names can be given without `:`, `@`
+   * or `$`.
+   */
   readonly params?: SqlParameters
 }
 
+/** SQL text, or a statement with its parameters, such as the result of the {@link sql} template. */
 export type StatementInput = string | SqlStatement
 
 /** The parameters of each run of a statement: all arrays, or all objects with the same names. */

@@ -4,9 +4,9 @@ import type { Row } from './result.ts'
 
 /** What a stream of rows reports with its first rows. */
 export interface StreamHead {
-  /** In the order of the statement, including duplicates. */
+  /** The column names in the order of the statement, including duplicates. */
   readonly columns: readonly string[]
-  /** With the option `columnTypes`. */
+  /** The declared types of the columns. Present only with the option `columnTypes`. */
   readonly columnTypes?: ColumnTypes
   /** All rows reflect exactly the commits up to this log position. */
   readonly position: LogPosition
@@ -15,9 +15,9 @@ export interface StreamHead {
 }
 
 /**
- * The rows of a query, of one snapshot, in bounded memory on both sides. The query is sent when the
- * first rows or the head are requested. The node stops reading when the caller does, and ends a
- * snapshot that is open for a minute (SNAPSHOT_TOO_OLD).
+ * The rows of a query, read from one snapshot with bounded memory in client and node. The query is
+ * sent when the first rows or the head are requested. The node pauses when the caller stops
+ * reading, and ends a snapshot that has been open for a minute (SNAPSHOT_TOO_OLD).
  *
  * A stream can be read once, either row by row or in batches. Leaving the loop cancels the query on
  * the node.
@@ -29,9 +29,24 @@ export interface StreamHead {
  * }
  */
 export interface RowStream<T = Row> extends AsyncIterable<T, undefined>, AsyncDisposable {
-  /** Waits for the first rows, without consuming them. */
+  /**
+   * Returns the columns and the log position. It waits for the first rows, but does not consume
+   * them.
+   *
+   * @throws StreamError
+   * @example
+   * const { columns } = await stream.head()
+   */
   head(): Promise<StreamHead>
-  /** Rows in arrays of up to about a thousand, as they are received. It takes less time than row by row. No array is empty. */
+  /**
+   * Yields the rows in non-empty arrays of up to about a thousand, as they arrive. This is faster
+   * than reading row by row.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if the stream was read before; StreamError while it is
+   * read
+   * @example
+   * for await (const rows of db.stream('select * from event').batches()) await sendAll(rows)
+   */
   batches(): AsyncIterable<T[], undefined>
   /** Cancels the query, also on the node. Idempotent. */
   close(): Promise<void>
@@ -56,14 +71,21 @@ export interface ExportHead {
  * for await (const chunk of db.export()) await file.writeFile(chunk)
  */
 export interface ExportStream extends AsyncIterable<Uint8Array, undefined>, AsyncDisposable {
-  /** Waits for the first bytes, without consuming them. */
+  /**
+   * Returns the size and the log position of the file. It waits for the first bytes, but does not
+   * consume them.
+   *
+   * @throws StreamError
+   * @example
+   * const { bytesTotal } = await stream.head()
+   */
   head(): Promise<ExportHead>
   /** Cancels the export, also on the node. Idempotent. */
   close(): Promise<void>
 }
 
 export interface StreamErrorDetails extends ErrorDetails {
-  /** Rows of a query, or bytes of an export, that the caller has received before. */
+  /** How many rows of a query, or bytes of an export, the caller received before the error. */
   readonly delivered: number
 }
 
@@ -76,7 +98,7 @@ export interface StreamErrorDetails extends ErrorDetails {
  * try {
  *   for await (const row of db.stream('select * from event')) await send(row)
  * } catch (error) {
- *   if (error instanceof StreamError) console.error(`failed after ${error.delivered} rows`, error.cause)
+ *   if (error instanceof StreamError) console.error(`failed after ${error.delivered} rows`)
  *   throw error
  * }
  */

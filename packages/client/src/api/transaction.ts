@@ -15,8 +15,8 @@ import type { RowSource, StatementInput } from './statement.ts'
  */
 export interface Transaction {
   /**
-   * The log position that this transaction reads from. One that writes gets it with its first
-   * statement, and a concurrent one also sees later commits.
+   * The log position that this transaction reads from. A transaction that can write gets it with
+   * its first statement. A concurrent transaction also sees later commits.
    */
   readonly position: LogPosition
 
@@ -39,7 +39,15 @@ export interface Transaction {
     options?: RowOptions,
   ): Promise<ExecuteResult<T>>
 
-  /** As `executeMany` of a database. If a row fails, none is kept, and the transaction stays open. */
+  /**
+   * Executes one INSERT, UPDATE or DELETE for each row of parameters, like `executeMany` of a
+   * database. If a row fails, the changes of all rows are undone, and the transaction stays open.
+   *
+   * @throws QuorumliteError the error of the failed row, with `details.rowIndex`; INVALID_ARGUMENT
+   * for an iterator or a stream that an earlier call has read
+   * @example
+   * await tx.executeMany('insert into account values (?, ?)', [[1, 100], [2, 0]])
+   */
   executeMany(
     sql: string,
     rows: RowSource,
@@ -53,9 +61,10 @@ export interface Transaction {
     options: RowOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
   /**
-   * As {@link Transaction.execute}, but returns only the rows. They include the changes that this
+   * Like {@link Transaction.execute}, but returns only the rows. They include the changes that this
    * transaction has made so far.
    *
+   * @throws QuorumliteError the error of the statement, such as SQL_ERROR; RESULT_TOO_LARGE
    * @example
    * const [account] = await tx.query('select balance from account where id = ?', [1])
    */
@@ -65,7 +74,14 @@ export interface Transaction {
     options?: RowOptions,
   ): Promise<Rows<T>>
 
-  /** As `describe` of a database. It sees the changes that this transaction has made to the schema. */
+  /**
+   * Compiles one statement without running it, like `describe` of a database. It sees the changes
+   * that this transaction has made to the schema.
+   *
+   * @throws QuorumliteError SQL_ERROR if the statement does not compile
+   * @example
+   * const { columns } = await tx.describe('select * from account')
+   */
   describe(sql: string): Promise<StatementDescription>
 
   /**
@@ -75,22 +91,33 @@ export interface Transaction {
    * SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with {@link Transaction.execute}.
    *
    * @example
-   * await tx.transaction((tx) => redeem(tx, coupon)).catch(() => tx.execute('insert into note values (?)', ['no coupon']))
+   * await tx
+   *   .transaction((nested) => redeem(nested, coupon))
+   *   .catch(() => tx.execute('insert into note values (?)', ['no coupon']))
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T>
 
   /**
-   * Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns.
+   * Ends the transaction and discards its changes. `transaction()` still resolves with the value
+   * that its function returns.
    *
-   * @throws QuorumliteError TRANSACTION_LOST if the leader was lost, so that what the transaction has read may be outdated or not committed. It is rolled back also then.
+   * @throws QuorumliteError TRANSACTION_LOST if the leader was lost, in which case the rows that
+   * the transaction has read may be outdated or uncommitted. The transaction is rolled back then
+   * too.
+   * @example
+   * await db.transaction(async (tx) => {
+   *   const { changes } = await tx.execute('delete from account where balance = 0')
+   *   if (changes > 100) await tx.rollback()
+   * })
    */
   rollback(): Promise<void>
 }
 
 /**
- * A transaction that the caller ends. Prefer `transaction()`, which cannot leave it open: an open
- * transaction blocks other writers until its time is over. Other writes of this client to the
- * database are sent when it ends. If its time is over first, they fail with NOT_EXECUTED.
+ * A transaction from `begin()`, which the caller must commit or roll back. Prefer `transaction()`,
+ * which cannot be left open: an open transaction blocks other writers until it times out. This
+ * client holds back its other writes to the database until the transaction ends. If the transaction
+ * times out first, they fail with NOT_EXECUTED.
  *
  * @example
  * await using tx = await db.begin()
@@ -98,12 +125,21 @@ export interface Transaction {
  * await tx.commit() // without it the transaction is rolled back here
  */
 export interface OpenTransaction extends Transaction, AsyncDisposable {
-  /** Why the transaction has ended, for example because its leader was lost; undefined while it is open. */
+  /**
+   * Why the transaction has ended, for example because its leader was lost; undefined while it is
+   * open.
+   */
   readonly ended: QuorumliteError | undefined
 
   /**
-   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_CONFLICT, TRANSACTION_TIMEOUT: nothing was committed;
-   *   OUTCOME_UNKNOWN, as for any write, if the outcome could not be found out
+   * Commits the transaction after its pending statements have completed.
+   *
+   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_CONFLICT or TRANSACTION_TIMEOUT if
+   * nothing was committed; OUTCOME_UNKNOWN, as for any write, if the outcome could not be found out
+   * @example
+   * await using tx = await db.begin()
+   * await tx.execute('delete from cart')
+   * await tx.commit()
    */
   commit(): Promise<void>
 }

@@ -7,7 +7,10 @@ import {
 import type { OperationOptions } from './options.ts'
 import type { WriteHandle, WriteOutcome } from './result.ts'
 
-/** `executed`: exactly once, and durable. `not-executed`: it changed nothing and never will. */
+/**
+ * What is known about a write. `executed`: it was executed exactly once, and is durable.
+ * `not-executed`: it changed nothing and never will. `unknown`: either is possible.
+ */
 export type KnownOutcome = 'executed' | 'not-executed' | 'unknown'
 
 export interface WriteErrorDetails extends ErrorDetails {
@@ -15,9 +18,16 @@ export interface WriteErrorDetails extends ErrorDetails {
 }
 
 /**
- * A write that failed for another reason than its statement: NOT_EXECUTED, ABORTED, CLOSED,
- * OUTCOME_UNKNOWN, or a result that was not kept or cannot be decoded. `outcome` states whether it
- * was executed.
+ * The error of a write that failed for a reason other than its statement: NOT_EXECUTED, ABORTED,
+ * CLOSED, OUTCOME_UNKNOWN, or a result that was not kept or cannot be decoded. `outcome` states
+ * whether the write was executed.
+ *
+ * @example
+ * try {
+ *   await db.execute('delete from cart', [], { signal })
+ * } catch (error) {
+ *   if (!(error instanceof WriteError) || error.outcome !== 'executed') throw error
+ * }
  */
 export class WriteError extends QuorumliteError {
   declare readonly details: WriteErrorDetails
@@ -58,7 +68,13 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
  * }
  */
 export class OutcomeUnknownError extends WriteError {
-  /** Asks for the outcome again. @throws QuorumliteError TIMEOUT; SESSION_EXPIRED if the cluster has deleted it */
+  /**
+   * Asks the cluster again for the outcome of the write. Without `timeoutMs`, it waits until the
+   * outcome is known or the client is closed.
+   *
+   * @throws QuorumliteError TIMEOUT, ABORTED, CLOSED; SESSION_EXPIRED or NUMBER_TOO_OLD if the
+   * cluster has deleted the outcome
+   */
   readonly ask: (options?: OperationOptions) => Promise<WriteOutcome>
 
   constructor(

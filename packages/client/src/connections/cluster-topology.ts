@@ -3,9 +3,9 @@ import { withoutPeer, withPeer } from '@quorumlite/transport'
 import { type Member, type NodeStatus, type QuorumliteError, type Timeline } from '@quorumlite/wire'
 import { AVOID_READER_MS, SUSPICION_MS } from '../limits.ts'
 
-/** A node, or an address that was configured and may belong to one. */
+/** Something that the client can dial: a member, or a configured address that may belong to one. */
 export interface Target {
-  /** For error messages. */
+  /** Names the target in error messages. */
   readonly name: string
   /** Undefined for a configured address that is not known to be a member's. */
   readonly nodeId: number | undefined
@@ -18,12 +18,18 @@ export interface MemberTarget extends Target {
 
 /** What this client knows about the cluster: members, their addresses, and the leader. */
 export class ClusterTopology {
-  /** The latest one that a node has named in a handshake. Nodes of earlier ones are rejected. */
+  /**
+   * The latest timeline that a node has named in a handshake. Nodes of earlier timelines are
+   * rejected.
+   */
   timeline: Timeline
   readonly #clock: Clock
   readonly #seeds: readonly string[]
   #members = new Map<number, Member>()
-  /** The applied index of the status that `#members` is from. Older lists are ignored: they may contain removed nodes. */
+  /**
+   * The applied index of the status that `#members` came from. Member lists with a lower index are
+   * ignored, because they may contain removed nodes.
+   */
   #membersIndex = 0
   #timelineId: Uint8Array = new Uint8Array(0)
   #clusterId: Uint8Array = new Uint8Array(0)
@@ -31,7 +37,10 @@ export class ClusterTopology {
   #term = 0
   #voters: readonly number[] = []
   #leaderReportedMs: number | undefined
-  /** Leaders that could not be reached, with the time until which reports that they lead are ignored. */
+  /**
+   * Leaders that could not be reached, with the time until which reports that they lead are
+   * ignored.
+   */
   readonly #unreachable = new Map<number, number>()
   /** Nodes that could not answer a read, with the time until which reads prefer others. */
   readonly #avoidedReaders = new Map<number, number>()
@@ -41,7 +50,10 @@ export class ClusterTopology {
     this.#clock = clock
   }
 
-  /** Empty before the first handshake. After it, nodes of other clusters are rejected. */
+  /**
+   * The id of the cluster; empty before the first handshake. Once it is set, nodes of other
+   * clusters are rejected.
+   */
   get clusterId(): Uint8Array {
     return this.#clusterId
   }
@@ -58,7 +70,7 @@ export class ClusterTopology {
     return this.members.filter(({ spare }) => spare).map(({ nodeId }) => nodeId)
   }
 
-  /** When a node reported last that there is a leader; undefined before the first such report. */
+  /** The last time at which a node reported a leader; undefined before the first such report. */
   get leaderReportedMs(): number | undefined {
     return this.#leaderReportedMs
   }
@@ -87,7 +99,10 @@ export class ClusterTopology {
     this.#members = new Map(status.members.map((member) => [member.nodeId, member]))
   }
 
-  /** Whether a node's report that `leaderId` leads in `term` is recent, and that leader was not just unreachable. */
+  /**
+   * Whether to believe a node's report that `leaderId` leads in `term`: the term must be current,
+   * and that leader must not have been unreachable a moment ago.
+   */
   isCredible(leaderId: number, term: number): boolean {
     if (leaderId === 0 || term < this.#term) return false
     return (this.#unreachable.get(leaderId) ?? 0) <= this.#clock.nowMs()
@@ -120,13 +135,17 @@ export class ClusterTopology {
   }
 
   markUnreachable(nodeId: number): void {
-    // Deleted first, so that the last entry is the latest.
+    // The entry is deleted first so that it moves to the end of the map, where `unreachableLeader`
+    // looks for the latest one.
     this.#unreachable.delete(nodeId)
     this.#unreachable.set(nodeId, this.#clock.nowMs() + SUSPICION_MS)
     this.clearLeader(nodeId)
   }
 
-  /** The leader that was unreachable last, for as long as reports about it are ignored; 0 if there is none. */
+  /**
+   * The id of the leader that was most recently unreachable, while reports that it leads are still
+   * ignored; otherwise 0.
+   */
   get unreachableLeader(): number {
     const nodeId = [...this.#unreachable.keys()].at(-1) ?? 0
     return (this.#unreachable.get(nodeId) ?? 0) > this.#clock.nowMs() ? nodeId : 0
@@ -152,14 +171,14 @@ export class ClusterTopology {
     return this.#members.has(nodeId)
   }
 
-  /** Without addresses if the node is not a known member. */
+  /** Returns the target for a node. It has no addresses if the node is not a known member. */
   target(nodeId: number): MemberTarget {
     const member = this.#members.get(nodeId)
     const addresses = member?.addresses.map((address) => withPeer(address, member.peerId)) ?? []
     return { name: `node ${nodeId}`, nodeId, addresses }
   }
 
-  /** All members, and the configured addresses that are none of theirs. */
+  /** Returns all members, plus the configured addresses that belong to no known member. */
   targets(): Target[] {
     const targets: Target[] = [...this.#members.keys()].map((nodeId) => this.target(nodeId))
     const known = new Set(targets.flatMap(({ addresses }) => addresses.map(withoutPeer)))

@@ -46,12 +46,18 @@ export interface ConnectionPoolOptions {
   readonly onClosed?: (() => void) | undefined
 }
 
-/** The connections of a client: at most one direct connection to each node, and one that another node forwards. */
+/**
+ * Opens and keeps the connections of a client. For each node it has at most one direct connection,
+ * and at most one relayed connection, which another member forwards.
+ */
 export class ConnectionPool {
   readonly errors: TargetErrors
   readonly #options: ConnectionPoolOptions
   readonly #connections = new Map<number, NodeConnection>()
-  /** Used while there is no direct connection. Kept beside one, because transactions may be open on them. */
+  /**
+   * The relayed connections by node id. One is used while its node has no direct connection. It
+   * stays open beside a direct one, because transactions may be open on it.
+   */
   readonly #relayed = new Map<number, NodeConnection>()
   /** All open connections, also those that `renew` has replaced. */
   readonly #channels = new Map<NodeConnection, Channel>()
@@ -69,7 +75,10 @@ export class ConnectionPool {
     return [...this.#connections.values()]
   }
 
-  /** The targets of the topology, and connected nodes that it lacks: all members that it knows may have been replaced. */
+  /**
+   * Returns the targets of the topology, plus connected nodes that the topology does not list.
+   * Those matter when all the members that it lists have been replaced.
+   */
   targets(): Target[] {
     const { topology } = this.#options
     const unknown = this.open.filter(({ nodeId }) => !topology.isMember(nodeId))
@@ -118,7 +127,7 @@ export class ConnectionPool {
   }
 
   /**
-   * As `connect`, but gives up after a short time, so that a machine that is down does not delay
+   * Like `connect`, but gives up after a short time, so that a machine that is down does not delay
    * the attempt at the next node.
    */
   async connectQuickly(target: Target, deadline: Deadline): Promise<NodeConnection> {
@@ -132,7 +141,7 @@ export class ConnectionPool {
   }
 
   /**
-   * As `connect`, but if that fails or takes long, connects through one of the other members.
+   * Like `connect`, but if that fails or takes long, connects through one of the other members.
    *
    * @throws the error of the direct connection
    */
@@ -147,7 +156,10 @@ export class ConnectionPool {
     }
   }
 
-  /** The connection to a member through one of the others. `get` returns it while there is no direct one. */
+  /**
+   * Returns a connection to a member that another member relays, and opens it if necessary. `get`
+   * returns this connection while there is no direct one.
+   */
   async relay(nodeId: number): Promise<NodeConnection> {
     const dial = (): Promise<NodeConnection> => this.#dialThroughAny(nodeId)
     return this.#relayed.get(nodeId) ?? this.#once(`node ${nodeId}`, dial)
@@ -161,8 +173,9 @@ export class ConnectionPool {
   }
 
   /**
-   * During a rotation of the secret, replaces connections that would end with the old one. They
-   * stay open, because transactions and results may be using them.
+   * During a rotation of the cluster secret, replaces the connections that would be closed when the
+   * old secret is retired. The old connections stay open, because transactions and results may be
+   * using them.
    */
   async renew(): Promise<void> {
     const credential = await this.#options.credential()
@@ -171,7 +184,8 @@ export class ConnectionPool {
     const replace = async (old: NodeConnection): Promise<void> => {
       if (!secrets.isOutdated(this.#channels.get(old)!)) return
       const channel = await this.#openChannel(old.address, CLIENT_PROTOCOL)
-      // The node may not have the new secret yet.
+      // The old connection is replaced only if the new one uses the new secret, which the node may
+      // not have yet.
       await this.#add(
         channel,
         old.address,
@@ -196,8 +210,9 @@ export class ConnectionPool {
         return await this.#dialOnce(address)
       } catch (error) {
         lastError = error
-        // Members may have swapped their addresses. The one that answers here now can report the
-        // new ones. After a restore, it is a node of another cluster.
+        // Another node answers at this address, perhaps because members have swapped their
+        // addresses. Connect to it anyway, since it can report the new addresses. After a restore
+        // it belongs to another cluster, and its refusal is the better error.
         if (nodeId !== undefined && (error as QuorumliteError).code === 'WRONG_PEER') {
           const refusal = await this.#dialOnce(withoutPeer(address)).catch(
             (cause: unknown) => cause,
@@ -212,7 +227,8 @@ export class ConnectionPool {
   #dialOnce(address: string): Promise<NodeConnection> {
     return this.#once(address, async () => {
       const { transport } = this.#options
-      // With a peer id, a name stands for one node, and the transport tries its addresses.
+      // A host name without a peer id may stand for several nodes, so it is resolved here. With a
+      // peer id it stands for one node, and the transport tries its addresses.
       if (transport.resolve && hasHostName(address) && !hasPeer(address))
         return this.#dialAny(await transport.resolve(address))
       const channel = await this.#openChannel(address, CLIENT_PROTOCOL)
@@ -220,7 +236,10 @@ export class ConnectionPool {
     })
   }
 
-  /** The addresses of a name may belong to different nodes. The order is random, so that clients spread over them. */
+  /**
+   * Connects to one of the addresses of a host name, which may belong to different nodes. They are
+   * tried in random order, so that clients spread over the nodes.
+   */
   async #dialAny(addresses: readonly string[]): Promise<NodeConnection> {
     const { clock, random } = this.#options
     const dial = (address: string): Promise<NodeConnection> => this.#dialOnce(address)
@@ -239,7 +258,10 @@ export class ConnectionPool {
     return dialing
   }
 
-  /** Asks all connected members at once, so that one that hangs delays nothing. Only the first connection is kept. */
+  /**
+   * Opens a relayed connection to a node. It asks all connected members at once, so that a member
+   * that hangs causes no delay. Only the first connection is kept.
+   */
   async #dialThroughAny(nodeId: number): Promise<NodeConnection> {
     const { topology, clock } = this.#options
     const member = topology.members.find((each) => each.nodeId === nodeId)
@@ -331,7 +353,10 @@ export class ConnectionPool {
     return { remote, version }
   }
 
-  /** After a recovery, gives up the connections to the old timeline, whose nodes may still answer. */
+  /**
+   * Moves the client to the timeline of `remote` if a recovery has begun a later one. It aborts the
+   * connections to the old timeline, whose nodes may still answer.
+   */
   #followTimeline(channel: Channel, remote: HandshakeResult['remote'], version: number): void {
     const { topology } = this.#options
     if (remote.timeline === topology.timeline) return

@@ -2,10 +2,17 @@ import { type InitiateOptions, loadToken, openSecretRing } from '@quorumlite/tra
 import { OptionError } from '@quorumlite/wire'
 import type { ConnectOptions } from '../api/options.ts'
 
-/** Called before each handshake, because a file may have a new content. If it cannot be read, the last one is used. */
+/**
+ * Returns the credential for a handshake. It is called before each one, because the file of the
+ * secret or token may have changed. If the file cannot be read, the last credential is used.
+ */
 export type CredentialSource = () => Promise<InitiateOptions['credential']>
 
-/** @throws QuorumliteError INVALID_ARGUMENT unless exactly one of the two is given, and is valid */
+/**
+ * Loads the secret or the token.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT unless exactly one of the two is given, and is valid
+ */
 export async function openCredentialSource({
   secret,
   token,

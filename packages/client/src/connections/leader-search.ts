@@ -25,7 +25,10 @@ export interface LeaderSearchOptions {
   readonly lifetime: Deadline
 }
 
-/** Finds the leader: first the node that was reported as leader last, then whichever node any member reports. */
+/**
+ * Finds the leader. It first tries the node that was last reported as leader, and then asks all
+ * members who leads.
+ */
 export class LeaderSearch {
   readonly #topology: ClusterTopology
   readonly #pool: ConnectionPool
@@ -88,7 +91,9 @@ export class LeaderSearch {
     }
   }
 
-  /** The first answer that leads to the leader wins. */
+  /**
+   * Asks all nodes at once who leads. The first answer that yields a connection to the leader wins.
+   */
   async #askAllNodes(): Promise<NodeConnection> {
     const request: StatusRequest = {
       withoutDatabases: true,
@@ -132,7 +137,8 @@ export class LeaderSearch {
       topology.setLeader(connection.nodeId)
       return connection
     }
-    // The node has waited for a successor, and still follows the leader that this client cannot reach.
+    // The node has waited for a new leader, but still follows the one that this client cannot
+    // reach. So that leader is probably running, and only this client is cut off from it.
     const isCutOff =
       leaderId !== 0 &&
       leaderId === topology.unreachableLeader &&
@@ -144,7 +150,8 @@ export class LeaderSearch {
     if (isCutOff) return this.#leaderThroughRelay(leaderId)
     try {
       const leader = await this.#pool.connectOrRelay(topology.target(leaderId))
-      // Another report may have changed this while the connection was opened.
+      // The report is checked again, because another one may have outdated it while the connection
+      // was opened.
       if (topology.isCredible(leaderId, term)) topology.setLeader(leaderId)
       return leader
     } catch (cause) {
@@ -164,7 +171,11 @@ export class LeaderSearch {
     )
   }
 
-  /** A silent leader may only be busy. Its connection is given up early only if another node reports a successor, or reaches it. */
+  /**
+   * Handles a leader that is late with its answer to a probe. It may only be busy, so its
+   * connection is aborted early only if another node reports a new leader, or can still reach this
+   * one.
+   */
   #onSilent(silent: NodeConnection): void {
     if (silent.nodeId !== this.#topology.leader?.nodeId) return
     for (const { nodeId } of this.#topology.members) {
@@ -175,7 +186,10 @@ export class LeaderSearch {
     this.#bypass(silent).catch(() => undefined)
   }
 
-  /** A leader that completes a handshake through another member is not busy: the way to it is broken. */
+  /**
+   * Tries to reach a silent leader through another member. If it answers there, it is not busy: the
+   * direct connection is broken, and is aborted.
+   */
   async #bypass(silent: NodeConnection): Promise<void> {
     await this.#lifetime.sleep(RELAY_SILENT_AFTER_MS)
     if (!silent.isSilent) return

@@ -11,15 +11,15 @@ export interface MajorityWatchOptions {
   readonly clock: Clock
   /** Ends when the client starts to close. */
   readonly operations: Deadline
-  /** Calls wait until their own time limit. */
+  /** If true, calls are not ended early, and wait until their own time limit. */
   readonly waitForMajority: boolean
 }
 
 /** Consecutive searches for a leader that found no majority. */
 interface Outage {
-  /** When the first of them began. */
+  /** When the first of these searches began. */
   readonly sinceMs: number
-  /** When the last one ended. */
+  /** When the last of these searches ended. */
   lastMs: number
 }
 
@@ -38,7 +38,10 @@ export class MajorityWatch {
     this.#calls = this.#createScope()
   }
 
-  /** The parent of the deadlines of calls that need a majority. Ends with NO_LEADER, and is replaced by a new one then. */
+  /**
+   * The parent of the deadlines of all calls that need a majority. When the majority is down, it
+   * ends with NO_LEADER and is replaced by a new one.
+   */
   get calls(): Deadline {
     return this.#calls
   }
@@ -48,8 +51,8 @@ export class MajorityWatch {
   }
 
   /**
-   * Called after a search that began at `startedMs`. One search alone proves nothing: this process
-   * may have been paused meanwhile.
+   * Records that a search for the leader, which began at `startedMs`, has failed. One failed search
+   * never ends the calls, because this process may have been paused during it.
    */
   onSearchFailed(startedMs: number): void {
     const error = this.#options.waitForMajority ? undefined : this.#majorityIsDown(startedMs)
@@ -71,7 +74,10 @@ export class MajorityWatch {
     ended.end(error)
   }
 
-  /** Counts only voters to which a connection has failed: others may be slow. */
+  /**
+   * Returns a NO_LEADER error if a majority of the voters is down. A voter counts as down only if
+   * connecting to it has failed, because the others may just be slow.
+   */
   #majorityIsDown(startedMs: number): QuorumliteError | undefined {
     const { topology, pool } = this.#options
     const { voters, leaderReportedMs } = topology

@@ -38,8 +38,8 @@ export class MemberRefresh {
     this.#lifetime.sleep(SPARE_CONNECTIONS_DELAY_MS).then(openSpareConnections, () => undefined)
     let succeeded = true
     while (!this.#lifetime.reason) {
-      // With a single known member, usually of a cluster that is being set up, its loss would leave
-      // no node to ask.
+      // If only one member is known, usually while a cluster is being set up, the list is refreshed
+      // more often: losing that member would leave no node to ask.
       const isLone = this.#topology.targets().length < 2
       const pauseMs = isLone || !succeeded ? LONE_MEMBER_REFRESH_MS : MEMBERS_REFRESH_MS
       try {
@@ -54,7 +54,10 @@ export class MemberRefresh {
     }
   }
 
-  /** Returns false if no node answers. Requests report that error themselves. */
+  /**
+   * Updates the list of members from one node. Returns false if no node answers; it does not throw,
+   * because the application's requests report that error themselves.
+   */
   async refresh(): Promise<boolean> {
     try {
       const leaderId = this.#topology.leader?.nodeId ?? 0
@@ -75,7 +78,10 @@ export class MemberRefresh {
     }
   }
 
-  /** Clients that use the leader will need the next one. With open connections they find it without a handshake. */
+  /**
+   * Connects to the other members if this client is connected to the leader. After a failover it
+   * can then find the next leader without a handshake.
+   */
   async #openSpareConnections(): Promise<void> {
     const { leader } = this.#topology
     if (!leader || !this.#pool.get(leader.nodeId)) return

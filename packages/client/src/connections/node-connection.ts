@@ -45,7 +45,7 @@ export interface NodeConnectionOptions {
   readonly channel: Channel
   readonly nodeId: number
   readonly address: string
-  /** The version that the handshake has negotiated. */
+  /** The protocol version that the handshake has negotiated. */
   readonly protocol: number
   readonly clock: Clock
   /** Called when the node is late with its answer to a probe. */
@@ -57,7 +57,7 @@ export interface RequestOptions {
   readonly onSent?: ((requestId: number) => void) | undefined
   /** Called with an answer that arrives after the deadline. */
   readonly onLate?: (body: ClientResponseBody) => void
-  /** The time limit that the node is given. Default: what the deadline leaves. */
+  /** The time limit that is sent to the node. Default: the remaining time of the deadline. */
   readonly timeoutMs?: number
 }
 
@@ -68,11 +68,11 @@ export type AnswerOf<Kind extends AnswerKind> = ClientResponseBodies[Kind]
 /** Is called with each chunk of an answer. Returns undefined until the answer is complete. */
 export type AnswerReader<Answer> = (chunk: ClientResponseBody) => Answer | undefined
 
-/** The result of a write as the log has it. */
+/** The result of a write as it is recorded in the log. */
 export interface RecordedOutcome {
   readonly position: LogPosition
   readonly result: RecordedResult
-  /** Why the leader has recorded it as not executed, if it said so. */
+  /** The reason why the leader recorded the write as not executed, if it gave one. */
   readonly refusal?: QuorumliteError | undefined
 }
 
@@ -83,7 +83,7 @@ interface PendingRequest {
   /** Stops listening to the deadline. */
   readonly unsubscribe: () => void
   readonly isLimited: boolean
-  /** Set from the first part of a large result on. */
+  /** The parts of a large result that have arrived so far. Set when the first part arrives. */
   parts?: ResultParts
 }
 
@@ -102,18 +102,22 @@ export class NodeConnection {
 
   readonly #coalescer = new WriteCoalescer()
   #isFlushScheduled = false
-  /** The most requests that were pending at once since there were none, and in the time before that. */
+  /**
+   * The highest number of pending requests in the current busy period, and in the previous one. A
+   * busy period ends when no request is pending. `#coalesce` uses the previous peak to recognize a
+   * client with a single caller.
+   */
   #peakCount = 0
   #lastPeakCount = 0
 
-  /** Pending requests of the kinds in `LIMITED_KINDS`. */
+  /** The number of pending requests whose kind is in `LIMITED_KINDS`. */
   #limitedCount = 0
   /** The channel's send buffer is full. */
   #isCongested = false
   #capacityWaiters: (() => void)[] = []
 
   readonly #silence: SilenceTimer
-  /** One for each transaction that holds a writer. */
+  /** The unreleased holds of `keepAlive`, one for each open transaction that can write. */
   readonly #keptAlive = new Set<Disposable>()
   #keepAliveTimer: Timer | undefined
 
@@ -160,8 +164,8 @@ export class NodeConnection {
   }
 
   /**
-   * As `request`, for an answer in chunks. An error that `read` throws ends the request. If its
-   * code is MALFORMED, it closes the connection as well.
+   * Like `request`, but for an answer in chunks. An error that `read` throws ends the request. If
+   * its code is MALFORMED, it closes the connection as well.
    */
   requestStream<Answer>(
     body: ClientRequestBody,
@@ -173,7 +177,10 @@ export class NodeConnection {
     return this.#request(body, deadline, read, options)
   }
 
-  /** Sends a write, a COMMIT, or a question for the outcome of one. */
+  /**
+   * Sends a write, a COMMIT, or a request for the outcome of either, and resolves with the recorded
+   * outcome.
+   */
   requestOutcome(
     body: ClientRequestBody,
     deadline: Deadline,
@@ -187,7 +194,10 @@ export class NodeConnection {
     if (this.isOpen) this.#enqueue({ id: this.#nextId++, timeoutMs: 0, body })
   }
 
-  /** Shows the node that this client runs, until the result is disposed. */
+  /**
+   * Sends probes at intervals until the returned object is disposed, so that the node knows that
+   * this client is still running.
+   */
   keepAlive(): Disposable {
     const hold = { [Symbol.dispose]: (): void => void this.#keptAlive.delete(hold) }
     this.#keptAlive.add(hold)
@@ -296,14 +306,21 @@ export class NodeConnection {
     }
   }
 
-  /** Requests are sent in the order of the calls. */
+  /**
+   * Sends a request, or holds it to be coalesced with other writes. Either way, requests are sent
+   * in the order of the calls.
+   */
   #enqueue(request: OutgoingRequest): void {
     if (this.#coalesce(request)) return
     this.#sendCoalesced()
     if (!this.#coalesce(request)) this.#sendNow(request)
   }
 
-  /** Keeps a write until the end of this tick. The writes of a single caller are sent at once: no others would join them. */
+  /**
+   * Holds a write until the end of this tick, so that later writes can join it, and returns whether
+   * it did. If the client seems to have a single caller, no other write would join, so the write is
+   * not held.
+   */
   #coalesce(request: OutgoingRequest): boolean {
     const isSingle = this.#pending.size === 0 && this.#lastPeakCount < 2
     if (isSingle || !this.#coalescer.add(request)) return false
@@ -402,7 +419,10 @@ function noAnswer(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', `the node sent nothing for ${silentMs} ms`)
 }
 
-/** Decodes the result on arrival: if it is malformed, the connection is closed, and the write sent again. */
+/**
+ * Decodes the answer to a write. This happens on arrival, so that a malformed result closes the
+ * connection and the write is sent again.
+ */
 export function readOutcome(answer: ClientResponseBody): RecordedOutcome {
   const { position, result } = expectAnswer(answer, 'writeResult')
   return { position, result: decodeRecordedResult(result) }
@@ -418,7 +438,10 @@ function lateAnswer(onLate: (body: ClientResponseBody) => void): PendingRequest 
 
 function ignore(): void {}
 
-/** Kinds that wait while too many are pending. All others complete or cancel such requests, and must never wait for them. */
+/**
+ * The kinds of requests that wait while too many of them are pending. The other kinds complete or
+ * cancel such requests, so they must never wait for them.
+ */
 const LIMITED_KINDS: ReadonlySet<ClientRequestBody['kind']> = new Set([
   'write',
   'query',
@@ -427,7 +450,11 @@ const LIMITED_KINDS: ReadonlySet<ClientRequestBody['kind']> = new Set([
   'begin',
 ])
 
-/** @throws QuorumliteError MALFORMED for an answer of another kind */
+/**
+ * Returns the value of an answer.
+ *
+ * @throws QuorumliteError MALFORMED if the answer is not of the given kind
+ */
 export function expectAnswer<Kind extends AnswerKind>(
   body: ClientResponseBody,
   kind: Kind,

@@ -12,7 +12,10 @@ export class PositionTracker {
   #latest: LogPosition | undefined
   /** The term of the node that has reported `#latest`; Infinity if it has named none. */
   #term = Infinity
-  /** Until a call has failed with it. */
+  /**
+   * The TIMELINE_CHANGED error about possibly lost writes. It is kept until one call has failed
+   * with it.
+   */
   #loss: QuorumliteError | undefined
 
   get latest(): LogPosition | undefined {
@@ -34,20 +37,29 @@ export class PositionTracker {
     })
   }
 
-  /** Returns an error once after a recovery that may have lost what this client has seen. */
+  /**
+   * Returns a TIMELINE_CHANGED error if a recovery may have lost writes that this client has seen.
+   * It returns each such error only once.
+   */
   takeLoss(): QuorumliteError | undefined {
     const loss = this.#loss
     this.#loss = undefined
     return loss
   }
 
-  /** Forgets the latest position if it is from before the recovery that has begun `current`. */
+  /**
+   * Forgets the latest position if it belongs to a timeline other than `current`, which means that
+   * it is from before a recovery.
+   */
   forgetBefore(current: Timeline): void {
     if (current === undefined || !this.#latest) return
     if (Buffer.from(this.#latest.timelineId).toString('hex') !== current) this.#latest = undefined
   }
 
-  /** Records a position. Returns a copy, because decoded positions refer to the bytes of their frame. */
+  /**
+   * Records a position. Returns a copy, because decoded positions refer to the bytes of their
+   * frame.
+   */
   observe(position: LogPosition): LogPosition {
     const { group, timelineId, index, term = Infinity } = position
     const latest = this.#latest
@@ -60,15 +72,20 @@ export class PositionTracker {
       }
       return observed
     }
-    // Another timeline exists only after a disaster recovery, which the nodes that answer now have
-    // been through.
+    // This is the first position, or one of a new timeline. Timelines change only in a disaster
+    // recovery, and the nodes that answer now have been through it, so their position is the later
+    // one.
     this.#latest = { group, timelineId: timelineId.slice(), index }
     this.#term = term
     return this.#latest
   }
 }
 
-/** After its commit index, a log may have entries that a leader of a later term has replaced. */
+/**
+ * Whether the log from which the cluster was recovered (`fork`) certainly contains the entry that
+ * this client has seen. The terms are compared because, after its commit index, that log may have
+ * entries that a leader of a later term has replaced.
+ */
 function isContained(index: number, term: number, fork: TimelineFork): boolean {
   return index <= fork.commitIndex || (index <= fork.index && term <= fork.term)
 }

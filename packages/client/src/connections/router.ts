@@ -40,7 +40,7 @@ export class Router {
     this.#random = random
   }
 
-  /** Why nodes cannot be used at the moment; undefined if there are no errors. */
+  /** The latest connection errors of all nodes, combined into one; undefined if there are none. */
   get connectionErrors(): QuorumliteError | undefined {
     return this.#pool.errors.summary
   }
@@ -84,7 +84,10 @@ export class Router {
     return this.#pool.open.find(({ nodeId }) => !topology.isAvoidedReader(nodeId))
   }
 
-  /** A connection for a read. Spares, nodes that have `failed` and avoided ones are used only if no other node answers. */
+  /**
+   * Returns a connection for a read. Spares, the nodes in `failed`, and nodes that have recently
+   * failed another read are used only if no other node answers.
+   */
   async reader(
     readFrom: ReadFrom | undefined,
     failed: ReadonlySet<number>,
@@ -95,7 +98,7 @@ export class Router {
     const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
     const topology = this.#topology
     if (ownId !== undefined && !failed.has(ownId) && !topology.isAvoidedReader(ownId)) {
-      // Other nodes answer if this one has failed, hangs or was removed.
+      // If the node in this process has failed, hangs or was removed, another node is used.
       const own = await this.#pool
         .connectQuickly(topology.target(ownId), deadline)
         .catch(() => undefined)
@@ -113,7 +116,10 @@ export class Router {
     return connection ?? this.any(avoid, deadline)
   }
 
-  /** Asks the leader, because other nodes may not know of a promotion yet. False if it does not answer. */
+  /**
+   * Whether a member is a spare, which has no data. This asks the leader, because other nodes may
+   * not know of a promotion yet. Returns false if the leader does not answer.
+   */
   async isSpare(nodeId: number, deadline: Deadline): Promise<boolean> {
     const { leader } = this.#topology
     if (!leader) return false
@@ -125,20 +131,31 @@ export class Router {
     }
   }
 
-  /** A node has refused a read because of its own state, or has lost it. */
+  /**
+   * Makes reads prefer other nodes for a while. Called when a node has refused a read because of
+   * its own state, or its connection was lost during the read.
+   */
   avoidReader({ nodeId }: NodeConnection, readFrom: ReadFrom | undefined): void {
     this.#topology.avoidReader(nodeId)
-    // A leader that stands still has a successor soon, and reads would not be told.
+    // A stalled leader is soon replaced, but the answers to reads would not name its successor.
+    // Forgetting the leader makes the next read search for it.
     if (readFrom === 'leader') this.#topology.clearLeader(nodeId)
   }
 
-  /** Reads without a known leader use this node from now on, because others have failed. */
+  /**
+   * Makes this node the first choice for reads that do not go to the leader. Called when it has
+   * answered a read that failed on other nodes.
+   */
   preferReader(connection: NodeConnection): void {
     this.#pool.moveToFront(connection)
     this.#topology.trustReader(connection.nodeId)
   }
 
-  /** The connection to one member, in a single attempt. @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE */
+  /**
+   * The connection to one member, in a single attempt.
+   *
+   * @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE
+   */
   async node(nodeId: number, deadline: Deadline): Promise<NodeConnection> {
     const connection = this.#pool.get(nodeId)
     if (connection) return connection
@@ -156,7 +173,7 @@ export class Router {
       let permanent: Error | undefined
       for (const target of all.toSorted((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))) {
         this.#throwIfEnded(deadline)
-        // An attempt that has taken too long goes on, and may have succeeded meanwhile.
+        // An earlier attempt that took too long keeps running, and may have connected by now.
         const late = this.#pool.open.find(({ nodeId }) => !avoid.has(nodeId))
         if (late) return late
         try {
@@ -173,8 +190,8 @@ export class Router {
   }
 
   /**
-   * Runs `attempt` on the leader, again and again until it succeeds or fails for another reason
-   * than the state of the cluster.
+   * Runs `attempt` on the leader's connection. It retries until the attempt succeeds, the deadline
+   * ends, or the attempt fails for a reason other than the state of the cluster.
    */
   async withLeader<T>(
     deadline: Deadline,
@@ -195,7 +212,10 @@ export class Router {
     }
   }
 
-  /** Sends a request that may be executed more than once to the leader, until it is answered. */
+  /**
+   * Sends a request to the leader, and repeats it until it is answered. It must be safe to execute
+   * the request more than once.
+   */
   requestLeader<Kind extends AnswerKind>(
     body: ClientRequestBody,
     expected: Kind,
@@ -212,13 +232,19 @@ export class Router {
     return requestStatus(connection, this.#topology, deadline, request)
   }
 
-  /** Learns the members, and the leader from this node's report alone: asking the others takes a connection to each. */
+  /**
+   * Learns the members and the leader from one node. It trusts that node's report, because asking
+   * the others would take a connection to each.
+   */
   async discover(connection: NodeConnection, deadline: Deadline): Promise<void> {
     const { leaderId, term } = await this.status(connection, deadline)
     if (this.#topology.isCredible(leaderId, term)) this.#topology.setLeader(leaderId)
   }
 
-  /** Updates the topology after a failed request. Returns whether the request may succeed when it is sent again. */
+  /**
+   * Updates the topology after a failed request. Returns whether the request may succeed when it is
+   * sent again.
+   */
   noteFailure({ nodeId }: NodeConnection, error: unknown): boolean {
     if (!(error instanceof QuorumliteError)) return false
     if (error.code === 'NOT_LEADER') {
@@ -226,7 +252,8 @@ export class Router {
       return true
     }
     if (error.code === 'NO_LEADER') {
-      // Nodes that have not noticed it yet may still report this one as the leader.
+      // The node is marked because others, which have not noticed that it no longer leads, may
+      // still report it as the leader.
       this.#topology.markUnreachable(nodeId)
       this.#searchInBackground()
       return true
@@ -237,14 +264,18 @@ export class Router {
       return true
     }
     if (OUT_OF_SERVICE_CODES.has(error.code)) this.#topology.markUnreachable(nodeId)
-    // An operator has to free disk space: the caller learns of that at once.
+    // DISK_LOW lasts until an operator frees disk space, so the caller gets the error at once.
     if (error.code === 'DISK_LOW') return false
-    // No other node has the page.
+    // In a cluster of one member, no other node has an intact copy of the damaged page.
     if (error.code === 'STORAGE_DAMAGED' && this.#topology.members.length === 1) return false
     return error.retryable || NODE_STATE_CODES.has(error.code)
   }
 
-  /** Waits before attempt `attempt`. @throws the deadline's reason if it ends first, with `cause` as its cause */
+  /**
+   * Waits for the backoff before retry number `attempt`.
+   *
+   * @throws the deadline's reason if it ends first, with `cause` as its cause
+   */
   async pause(attempt: number, deadline: Deadline, cause?: unknown): Promise<void> {
     this.#searchInBackground()
     try {
@@ -255,18 +286,24 @@ export class Router {
     }
   }
 
-  /** Reads use any node, but only a search finds out that the cluster has no majority. */
+  /**
+   * Starts a search for the leader if none is known. Reads do not need the leader, but only a
+   * search detects that the cluster has no majority.
+   */
   #searchInBackground(): void {
     if (!this.#topology.leader) this.#search.find().catch(() => undefined)
   }
 
-  /** Collects the connection errors only after the deadline has ended, because this runs for every request. */
+  /**
+   * Throws if the deadline has ended. The connection errors are collected only then, because this
+   * runs for every request.
+   */
   #throwIfEnded(deadline: Deadline): void {
     if (deadline.reason) deadline.throwIfEnded(this.connectionErrors)
   }
 }
 
-/** After these the node does not serve requests for a while. */
+/** A node that answers with one of these codes does not serve requests for a while. */
 const OUT_OF_SERVICE_CODES: ReadonlySet<ErrorCode> = new Set([
   'NODE_FAILED',
   'DIVERGED',
@@ -274,7 +311,10 @@ const OUT_OF_SERVICE_CODES: ReadonlySet<ErrorCode> = new Set([
   'REMOVED',
 ])
 
-/** Not marked as retryable, but caused by the state of one node, not by the request. */
+/**
+ * These codes are not marked as retryable, but the state of one node causes them, not the request.
+ * Another attempt may therefore succeed.
+ */
 const NODE_STATE_CODES: ReadonlySet<ErrorCode> = new Set([
   'ABORTED',
   'CLOSED',

@@ -14,7 +14,9 @@ export class TargetErrors {
     return this.#errors.has(name)
   }
 
-  /** Whether the last attempt has failed without a sign that the node runs. */
+  /**
+   * Whether the last attempt to use the target failed without any sign that the node is running.
+   */
   isDown({ name }: Target): boolean {
     const error = this.#errors.get(name)
     return error !== undefined && !(error instanceof UnfinishedHandshakeError)
@@ -28,17 +30,23 @@ export class TargetErrors {
     this.#errors.delete(name)
   }
 
-  /** One that waiting does not solve, such as AUTHENTICATION_FAILED. */
+  /** An error that waiting does not solve, such as AUTHENTICATION_FAILED, if any target has one. */
   get permanent(): Error | undefined {
     return [...this.#errors.values()].find(isPermanent) ?? this.endOfTimeline
   }
 
-  /** The refusal of a node of another timeline. Its hint is better than that for an outage. */
+  /**
+   * The WRONG_TIMELINE error of a node that is on another timeline, if there is one. Its hint is
+   * more useful than the general hint for an outage.
+   */
   get otherTimeline(): QuorumliteError | undefined {
     return [...this.#errors.values()].find(isOtherTimeline) as QuorumliteError | undefined
   }
 
-  /** Set if the machines of all known members are on another timeline, so that waiting does not help. */
+  /**
+   * A permanent error if the machines of all known members are on another timeline, in which case
+   * waiting does not help. Otherwise undefined.
+   */
   get endOfTimeline(): QuorumliteError | undefined {
     const topology = this.#topology
     const errors = topology.members.map(({ nodeId }) =>
@@ -53,7 +61,10 @@ export class TargetErrors {
     })
   }
 
-  /** All errors in one: the cause of an operation that did not finish in time. Undefined if there are none. */
+  /**
+   * The errors of all targets combined into one, which serves as the cause when an operation times
+   * out. Undefined if there are none.
+   */
   get summary(): QuorumliteError | undefined {
     const lines: string[] = []
     for (const { name, addresses } of this.#topology.targets()) {
@@ -75,8 +86,8 @@ export class TargetErrors {
 }
 
 /**
- * A node has accepted a stream, and one end has given up on the handshake. So the node runs, but it
- * or this process is overloaded. If it is stopping, the next dial shows that.
+ * A node accepted a stream, but one side gave up on the handshake. So the node is running, and
+ * either it or this process is overloaded. If the node is stopping, the next dial shows that.
  */
 export class UnfinishedHandshakeError extends QuorumliteError {
   constructor(cause: QuorumliteError) {
@@ -101,7 +112,10 @@ export function isOtherTimeline(error: unknown): boolean {
   return error instanceof QuorumliteError && error.code === 'WRONG_TIMELINE'
 }
 
-/** To callers, CLOSED means that their client is closed. A node that closes a stream is stopping, and may return. */
+/**
+ * Turns a node's CLOSED error into UNAVAILABLE. To callers, CLOSED means that their own client is
+ * closed, whereas a node that closes a stream is stopping and may return.
+ */
 export function closedAsUnavailable(cause: unknown): unknown {
   if (!(cause instanceof QuorumliteError) || cause.code !== 'CLOSED') return cause
   return new QuorumliteError('UNAVAILABLE', cause.message, { cause })

@@ -15,7 +15,11 @@ class UploadIds {
     this.#semaphore = new Semaphore(count)
   }
 
-  /** Reserves an id while `use` runs; waits for a free one. @throws the deadline's reason if it ends before that */
+  /**
+   * Reserves an id while `use` runs; waits for a free one.
+   *
+   * @throws the deadline's reason if it ends before that
+   */
   run<T>(use: (id: number) => Promise<T>, deadline: Deadline): Promise<T> {
     return this.#semaphore.run(async () => {
       const id = this.#free.pop()!
@@ -28,7 +32,10 @@ class UploadIds {
   }
 }
 
-/** Limits the uploads on one connection: those of writes (batches, imports), and those of statements in transactions. */
+/**
+ * Limits the concurrent uploads on one connection. Writes (batches and imports) and statements of
+ * transactions (`steps`) have separate limits.
+ */
 export class UploadSlots {
   readonly writes: UploadIds = new UploadIds(1, WRITE_UPLOADS_MAX)
   readonly steps: UploadIds = new UploadIds(1 + WRITE_UPLOADS_MAX, STEP_UPLOADS_MAX)

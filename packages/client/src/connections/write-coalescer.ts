@@ -8,7 +8,10 @@ import {
   COALESCED_WRITES_MAX,
 } from '@quorumlite/wire'
 
-/** Larger writes are sent in a request of their own, so that others do not wait for their transmission. */
+/**
+ * Larger writes are sent in a request of their own, so that others do not wait for their
+ * transmission.
+ */
 const COALESCED_WRITE_BYTES_MAX = 16 * 1024
 
 export interface OutgoingRequest {
@@ -28,7 +31,10 @@ export class WriteCoalescer {
   #last: RequestKey | undefined
   #writes: EncodedWrites[] = []
   #bytes = 0
-  /** The longest of their timeouts, after which the leader ends a long write. */
+  /**
+   * The longest timeout of the pending writes. The joined request gets it, since the leader
+   * interrupts a long write at that time.
+   */
   #timeoutMs = 0
 
   /** Returns false if this request cannot be joined with the pending ones. */
@@ -60,8 +66,8 @@ export class WriteCoalescer {
     this.#writes = []
     this.#bytes = 0
     if (writes.length === 1) return first
-    // The low watermark of the last write is the highest. It is below all of them, since none is
-    // completed.
+    // The request takes the low watermark of the last write, which is the highest. That is valid
+    // for all the joined writes, since none of them has completed.
     const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
     const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
     const body = { kind: 'write', value: { request, operation } } as const

@@ -1,3 +1,5 @@
+// Converts the encoded results that nodes send into the rows and result objects of the public API.
+
 import { isUint8Array } from 'node:util/types'
 import {
   decodeCell,
@@ -24,14 +26,16 @@ import type {
 import type { ResultMeter } from '../gateway-hooks.ts'
 
 export interface RowFormat {
-  /** Rows as arrays of values instead of objects. */
+  /** Whether rows are arrays of values instead of objects. */
   readonly values: boolean
   readonly integers: IntegerMode
   /** Is asked before the results of a write or a transaction are decoded. */
   readonly meter?: ResultMeter | undefined
 }
 
-/** Decodes rows to objects, or to arrays of values. The result does not refer to the encoded bytes. */
+/**
+ * Decodes rows to objects, or to arrays of values. The result does not refer to the encoded bytes.
+ */
 export function formatRows(
   { cells, rowCount }: { readonly cells: Uint8Array; readonly rowCount: number },
   columns: readonly string[],
@@ -42,7 +46,10 @@ export function formatRows(
   return values ? rows : rows.map((row) => toRow(columns, row))
 }
 
-/** Adds columns, their types, position and node id to the array, as properties that are not enumerable. */
+/**
+ * Adds columns, their types, position and node id to the array, as properties that are not
+ * enumerable.
+ */
 export function toRows<T>(
   rows: T[],
   properties: {
@@ -52,8 +59,8 @@ export function toRows<T>(
     nodeId: number
   },
 ): Rows<T> {
-  // `defineProperties` takes twice as long, which is a tenth of the client's time for a short
-  // query.
+  // One call of `defineProperties` would take twice as long as these calls, which would cost a
+  // tenth of the client's time for a short query.
   Object.defineProperty(rows, 'columns', { value: properties.columns })
   if (properties.columnTypes) {
     Object.defineProperty(rows, 'columnTypes', { value: toColumnTypes(properties.columnTypes) })
@@ -102,7 +109,10 @@ export function toDescription(
   }
 }
 
-/** Large integers become bigints here, so that decoding an outcome never fails because of a value. */
+/**
+ * Converts a recorded result to the outcome that callers get. Large integers always become bigints
+ * here, so that decoding an outcome never fails because of a value.
+ */
 export function toWriteOutcome(result: RecordedResult, position: LogPosition): WriteOutcome {
   switch (result.kind) {
     case 'notExecuted':
@@ -146,7 +156,10 @@ export function toRow(columns: readonly string[], values: readonly SqlValue[]): 
   return row
 }
 
-/** An assignment to `__proto__` would change the object's prototype. */
+/**
+ * Adds a column to a row without an assignment, because assigning to `__proto__` would change the
+ * object's prototype.
+ */
 function define(row: Row, column: string, value: SqlValue): void {
   Object.defineProperty(row, column, {
     value,

@@ -12,7 +12,10 @@ import {
 import type { StatementInput } from '../api/statement.ts'
 import { checkCounters } from '../scripts/check-counters.ts'
 
-/** As `encodeStatement`, for a query. Its parameters are never uploaded, so that their size is limited. */
+/**
+ * Like `encodeStatement`, but for a query. The parameters of a query are never uploaded separately,
+ * so they must fit into its request.
+ */
 export function encodeQuery(
   input: StatementInput,
   params?: SqlParameters,
@@ -58,12 +61,16 @@ export function encodeStatement(
   return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
 }
 
-/** For a step or the first statement of a write. The node checks the limit, because it can still roll back. */
+/**
+ * Adds the size limit for returned rows to a statement of a transaction, or to the first statement
+ * of a write. The node checks the limit, because it can still roll back.
+ */
 export function withRowsLimit(
   { sql, parameters, columnTypes = false, describe = false }: Statement,
   bytesMax: number,
 ): Statement {
   const rowsBytesMax = Math.floor(Math.min(bytesMax, RESULT_BYTES_MAX))
-  // A spread would give each object a shape of its own, which took a sixth of the driver's time.
+  // The fields are listed because a spread would give each object its own hidden class in V8, which
+  // costs a sixth of the driver's time.
   return { sql, parameters, columnTypes, describe, rowsBytesMax }
 }

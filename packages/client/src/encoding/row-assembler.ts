@@ -34,7 +34,11 @@ export class RowAssembler {
     this.#meter = meter
   }
 
-  /** Returns true for the last chunk. @throws QuorumliteError RESULT_TOO_LARGE, INTEGER_OUT_OF_RANGE, MALFORMED */
+  /**
+   * Adds a chunk, and returns true if it is the last one.
+   *
+   * @throws QuorumliteError RESULT_TOO_LARGE, INTEGER_OUT_OF_RANGE, MALFORMED
+   */
   add(received: RowsChunk): boolean {
     this.#columns ??= received.columns
     this.#bytes += received.cells.length
@@ -77,7 +81,7 @@ export class RowAssembler {
   }
 }
 
-/** The chunks of one large row: full ones, and the last, which contains the end of the row. */
+/** The maximum total size of the chunks over which one large row is split. */
 const ROW_CHUNKS_BYTES_MAX = ROWS_CHUNK_BYTES + ROW_BYTES_MAX
 
 /** Joins chunks that end within a row. */
@@ -85,7 +89,11 @@ export class ChunkJoiner {
   #parts: Uint8Array[] = []
   #bytes = 0
 
-  /** Returns a chunk of complete rows; undefined while the current row is incomplete. @throws QuorumliteError MALFORMED */
+  /**
+   * Returns a chunk of complete rows; undefined while the current row is incomplete.
+   *
+   * @throws QuorumliteError MALFORMED
+   */
   add(chunk: RowsChunk): RowsChunk | undefined {
     if (!chunk.unfinished && this.#parts.length === 0) return chunk
     if (chunk.unfinished && chunk.last) throw malformed('the last chunk ends within a row')

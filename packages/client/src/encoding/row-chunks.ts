@@ -10,7 +10,7 @@ import { BULK_CHUNK_BYTES } from '../limits.ts'
 
 export interface RowChunk {
   readonly parameters: EncodedParameters
-  /** Indexes in the source: of the first row, and after the last one. */
+  /** The chunk has the rows of the source from index `start` up to, but not including, `end`. */
   readonly start: number
   readonly end: number
 }
@@ -24,7 +24,8 @@ export interface RowChunk {
 export async function* rowChunks(rows: RowSource, rowsMax: number): AsyncGenerator<RowChunk> {
   const encoder = new ChunkEncoder(rowsMax)
   const isObject = typeof rows === 'object' && rows !== null
-  // `for await` reads both kinds, but its promise for each row takes longer than the encoding.
+  // `for await` could read synchronous iterables too, but the promise that it creates for each row
+  // takes longer than encoding the row.
   if (isObject && Symbol.iterator in rows) {
     for (const row of rows) if (encoder.add(row)) yield* encoder.flush()
   } else if (isObject && Symbol.asyncIterator in rows) {
@@ -35,7 +36,7 @@ export async function* rowChunks(rows: RowSource, rowsMax: number): AsyncGenerat
   yield* encoder.flush()
 }
 
-/** The error of one row, with its index in the source. */
+/** Returns a copy of `error` that names the index of the failed row in the source. */
 export function rowError(error: QuorumliteError, rowIndex: number): QuorumliteError {
   const { code, message, retryable } = error
   const { statementIndex: _, ...details } = error.details
@@ -47,7 +48,9 @@ export function rowError(error: QuorumliteError, rowIndex: number): QuorumliteEr
 
 class ChunkEncoder {
   readonly #rowsMax: number
-  /** The names of the first row; empty if it is an array. */
+  /**
+   * The parameter names of the first row, which all rows must have; empty if that row is an array.
+   */
   #names: readonly string[] | undefined
   #rows: ParameterRows | undefined
   #start = 0
@@ -57,7 +60,7 @@ class ChunkEncoder {
     this.#rowsMax = rowsMax
   }
 
-  /** Returns whether the chunk is full. */
+  /** Encodes a row, and returns whether the chunk is now full. */
   add(row: SqlParameters): boolean {
     try {
       if (typeof row !== 'object' || row === null) {
@@ -88,7 +91,7 @@ function valuesOf(row: SqlParameters, names: readonly string[]): readonly SqlPar
   if (Array.isArray(row)) {
     if (names.length === 0) return row as SqlParameter[]
   } else if (Object.keys(row).length === names.length) {
-    // The encoder refuses the undefined value of a missing name.
+    // If the row lacks one of the names, that value is undefined, which the encoder refuses.
     return names.map((name) => (row as Record<string, SqlParameter>)[name]!)
   }
   throw new QuorumliteError('PARAMETER_COUNT', 'a row has other names than the first one')

@@ -30,17 +30,23 @@ export interface FeedContext {
   readonly topology: ClusterTopology
   /** Ends when the client begins to close. */
   readonly closing: Deadline
-  /** Checks the options. */
+  /** Validates the options of a stream, and returns its time limits. */
   readonly timeoutsOf: (options: ChunkedReadOptions) => StreamTimeouts
 }
 
 type Attempt = (connection: NodeConnection) => Promise<void>
 
-/** The node writes a checkpoint before it sends anything. */
+/**
+ * The default time limit for a stream of pages. It is long because the node writes a checkpoint
+ * before it sends anything.
+ */
 const PAGES_TIMEOUT_MS = 60_000
-/** After one node has lacked a position, how long those that do not answer are waited for. */
+/**
+ * After one node has answered POSITION_TOO_OLD, the client waits this long for the nodes that have
+ * not answered yet.
+ */
 const OTHER_NODES_MS = 3_000
-/** No other node would continue a stream after these. */
+/** After an error with one of these codes, a stream of commits does not move to another node. */
 const FINAL_CODES: ReadonlySet<ErrorCode> = new Set(['CANCELLED', 'MALFORMED', 'INTERNAL'])
 
 const SINCE_RULE = rule.where(
@@ -64,7 +70,8 @@ export function openCommitStream(
     const first = (): Promise<NodeConnection> => router.reader(readFrom, new Set(), scope)
     return tryFirst(reads, first, scope, askingAllNodes(context.topology, scope, attempt))
   }
-  // It never ends by itself, so a client that drains must not wait for it.
+  // A stream of commits never ends by itself, so it ends as soon as the client begins to close.
+  // Otherwise `close` would wait for it until `drainMs` is over.
   const openScope = (): Deadline => {
     const scope = timeouts.openScope()
     scope.endWith(context.closing)
@@ -131,7 +138,7 @@ function selectDatabases(
   return databases.length === 1 ? { database: databases[0]! } : { database: '', databases }
 }
 
-/** Tries one preferred node, and then all. */
+/** Tries the node that `connect` returns first, and then all nodes. */
 async function tryFirst(
   reads: ReadRequests,
   connect: () => Promise<NodeConnection>,
@@ -147,7 +154,11 @@ async function tryFirst(
   }
 }
 
-/** Nodes keep different parts of the log. So POSITION_TOO_OLD is retryable until all have answered. */
+/**
+ * Wraps `attempt` so that POSITION_TOO_OLD is retryable until all nodes have answered with it, or
+ * `OTHER_NODES_MS` has passed. Nodes keep different parts of the log, so another one may have the
+ * position.
+ */
 function askingAllNodes(topology: ClusterTopology, { clock }: Deadline, attempt: Attempt): Attempt {
   const lacking = new Set<number>()
   let untilMs = Infinity

@@ -16,17 +16,22 @@ export type CommitChunks = ChunkStream<CommitsChunk & { readonly last: false }>
 
 export interface CommitSource {
   readonly after: LogPosition | undefined
-  /** False: notices. */
+  /** True for events with pages, false for notices. */
   readonly pages: boolean
   /** Requests what follows this position from the first node that serves it. */
   readonly open: (after: LogPosition | undefined) => CommitChunks
-  /** Whether another node may continue after this error of one that has served the stream. */
+  /**
+   * Whether the stream may continue on another node after the serving node has failed with this
+   * error.
+   */
   readonly canMove: (error: unknown) => boolean
   readonly observe: (position: LogPosition) => LogPosition
   readonly onResume: (() => void) | undefined
 }
 
-/** In an encoded commit: see docs/formats.md. */
+/**
+ * The size of the header of an encoded commit, and the offsets of its fields. See docs/formats.md.
+ */
 const HEADER_BYTES = 32
 const FLAGS_AT = 1
 const FRAGMENTED_FLAG = 2
@@ -34,11 +39,14 @@ const PAGE_COUNT_AT = 4
 const LENGTH_AT = 12
 const CHECKSUM_AFTER_AT = 24
 
-/** Joins the answers of one node after another into one sequence of events. */
+/**
+ * Implements `Client.commits`. When the serving node fails, it requests the rest from another node,
+ * so that the reader sees one unbroken sequence of events.
+ */
 export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNotice> {
   termStart: TermStart | undefined
   readonly #source: CommitSource
-  /** All events up to here are delivered. */
+  /** The log position up to which all events have been delivered. */
   #after: LogPosition | undefined
   #chunks: CommitChunks
   #isRead = false
@@ -131,7 +139,10 @@ function tablesOf({ tables }: CommitRecord): string[] | null {
   return tables === undefined ? null : fromTableList(tables)
 }
 
-/** The header of a fragmented commit counts all its records and bytes already. */
+/**
+ * Joins the fragments of a commit into one encoded commit. The header already counts the records
+ * and bytes of all fragments, so only its flag has to be cleared.
+ */
 function joinCommit(head: Uint8Array, fragments: readonly Uint8Array[]): Uint8Array {
   const data = fragments.length > 0 ? Buffer.concat([head, ...fragments]) : head
   if (data.length < HEADER_BYTES || readUint32(data, LENGTH_AT) !== data.length)

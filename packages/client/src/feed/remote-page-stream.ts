@@ -14,6 +14,9 @@ import type { ChunkStream } from '../reads/chunk-stream.ts'
 
 const HASH_BYTES = 8
 
+/**
+ * Implements `Client.pages`: decodes the chunks of one node into a catalog and batches of pages.
+ */
 export class RemotePageStream implements PageStream {
   readonly #chunks: ChunkStream<PagesChunk>
   readonly #observe: (position: LogPosition) => LogPosition
@@ -88,7 +91,10 @@ export class RemotePageStream implements PageStream {
   }
 }
 
-/** `draftOf`: 0 if it is no draft. */
+/**
+ * Converts the replicated state of a database to its public form. `draftOf` is the id of a draft's
+ * target, or 0 if the database is not a draft.
+ */
 export function toStoredDatabase(state: DatabaseState, draftOf: number): StoredDatabase {
   const { id, name, sequence, pageCount, checksum, createdIndex, family, pagesMax } = state
   const content = { sequence, pageCount, checksum, createdIndex, family, pagesMax }

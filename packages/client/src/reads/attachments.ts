@@ -1,9 +1,13 @@
-// The option `attach`, as requests have it.
+// Validates the option `attach`, and converts it to the form that requests use.
 
 import { type Attachment, checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import type { AttachOptions } from '../api/options.ts'
 
-/** Undefined if there are none. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Returns the databases to attach; undefined if there are none.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function toAttachments({ attach }: AttachOptions): readonly Attachment[] | undefined {
   if (attach === undefined) return undefined
   const attachments = Object.entries(attach).map(([alias, database]) => ({ alias, database }))
@@ -11,7 +15,12 @@ export function toAttachments({ attach }: AttachOptions): readonly Attachment[] 
   return attachments.length > 0 ? attachments : undefined
 }
 
-/** Adapters give the same options to a transaction and to its statements. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Checks that a statement attaches only databases that its transaction attached at BEGIN. Repeating
+ * those is allowed, because adapters pass the same options to a transaction and to its statements.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function checkAttachedAtBegin(
   options: object,
   attached: readonly Attachment[] | undefined,

@@ -7,7 +7,7 @@ import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 
 export interface ChunkStreamOptions<Chunk> {
   readonly body: ClientRequestBody
-  /** Chunks that the node may send ahead of the reader; the same value as in `body`. */
+  /** How many chunks the node may send ahead of the reader. It must equal the window in `body`. */
   readonly window: number
   /** The time limit for each chunk. */
   readonly timeoutMs: number
@@ -18,7 +18,10 @@ export interface ChunkStreamOptions<Chunk> {
     scope: Deadline,
     attempt: (connection: NodeConnection) => Promise<void>,
   ) => Promise<void>
-  /** Creates a decoder for the answers of one node. It returns undefined for a part of an incomplete chunk. */
+  /**
+   * Creates a decoder for the answers of one node. It returns undefined for a part of an incomplete
+   * chunk.
+   */
   readonly createDecoder: () => (body: ClientResponseBody) => Chunk | undefined
   /** Counts the encoded chunks that are not consumed yet. */
   readonly meter?: ResultMeter | undefined
@@ -31,7 +34,7 @@ export interface ChunkStreamOptions<Chunk> {
  */
 export class ChunkStream<Chunk extends { readonly last: boolean }> {
   readonly #options: ChunkStreamOptions<Chunk>
-  /** Received, but not consumed. */
+  /** The chunks that have arrived and are not consumed yet. */
   readonly #received: Chunk[] = []
   /** What the meter counts for each chunk of `#received`, and at last for an incomplete one. */
   readonly #heldBytes: number[] = [0]
@@ -39,7 +42,7 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
   #consumedCount = 0
   #grantCredit: (chunks: number) => void = () => undefined
   #scope: Deadline | undefined
-  /** Resolves when a node has sent a first chunk, or none will. Never rejects. */
+  /** Resolves when a node has sent a first chunk, or when opening has failed. It never rejects. */
   #opening: Promise<void> | undefined
   #lastIsReceived = false
   #lastIsConsumed = false
@@ -55,7 +58,11 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     return this.#scope?.reason
   }
 
-  /** Returns the next chunk without consuming it; undefined after the last one. @throws QuorumliteError */
+  /**
+   * Returns the next chunk without consuming it; undefined after the last one.
+   *
+   * @throws QuorumliteError
+   */
   async peek(): Promise<Chunk | undefined> {
     if (this.#lastIsConsumed) return undefined
     this.#scope ??= this.#options.openScope()
@@ -65,7 +72,7 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
       // A stream that was ended by its reader or the client returns nothing more. After a lost
       // connection, received chunks come first.
       if (this.reason) {
-        // Its error says why no node has answered.
+        // Waiting for the opening yields a better error, which says why no node has answered.
         await this.#opening
         throw this.#end(this.#failure ?? this.reason)
       }
@@ -97,7 +104,10 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     this.#release()
   }
 
-  /** Grants credit for half a window at a time, which takes fewer messages and does not let the node run out of it. */
+  /**
+   * Grants credit for half a window at a time, which takes fewer messages and does not let the node
+   * run out of it.
+   */
   #countConsumed(): void {
     this.#consumedCount++
     if (this.#lastIsReceived || this.#consumedCount * 2 < this.#options.window) return
@@ -105,7 +115,10 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     this.#consumedCount = 0
   }
 
-  /** Other nodes are tried until one has sent a chunk. After that the stream cannot move to another node. */
+  /**
+   * Sends the request, and tries other nodes until one has sent a chunk. After that the stream
+   * cannot move to another node.
+   */
   async #open(scope: Deadline): Promise<void> {
     try {
       await this.#options.tryNodes(scope, (connection) => this.#openAt(connection, scope))
@@ -125,8 +138,8 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
         hasReceived = true
         resolve()
         if (!chunk) {
-          // Counts as consumed: without more credit the node might never send the rest of the
-          // chunk.
+          // A part of an incomplete chunk counts as consumed, because without more credit the node
+          // might never send the rest.
           this.#countConsumed()
           return undefined
         }
@@ -150,7 +163,10 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     })
   }
 
-  /** Unexpected errors are reported to the reader as well: thrown here, they would end the process. */
+  /**
+   * Stores an error for the reader. Unexpected errors are stored too, because throwing them here
+   * would end the process.
+   */
   #fail(error: unknown): void {
     this.#failure ??=
       error instanceof QuorumliteError

@@ -30,7 +30,7 @@ import { ChunkStream, type ChunkStreamOptions } from './chunk-stream.ts'
 export interface ReadRequirement {
   readonly consistency: 'linearizable' | 'session' | 'stale'
   readonly minimum: LogPosition | undefined
-  /** 0: any age. */
+  /** How stale the node's state may be for a `stale` read; 0 means no limit. */
   readonly stalenessMaxMs: number
 }
 
@@ -41,7 +41,10 @@ interface FailedAttempt {
   readonly error: unknown
 }
 
-/** Sends reads to a suitable node, and to another one if that fails. A read may be executed any number of times. */
+/**
+ * Sends reads to a suitable node, and to another one if that fails. A read may be executed any
+ * number of times.
+ */
 export class ReadRequests {
   readonly #router: Router
   readonly #positions: PositionTracker
@@ -61,7 +64,10 @@ export class ReadRequests {
     this.#topology = topology
   }
 
-  /** For reads that the application does not await: they leave `throwIfLost` to its next call. */
+  /**
+   * Returns a `ReadRequests` for reads that the application does not await. Its `throwIfLost` never
+   * throws, so that the application's own next call gets the TIMELINE_CHANGED error.
+   */
   inBackground(): ReadRequests {
     const reads = new ReadRequests(this.#router, this.#positions, this.#topology, this.#meter)
     reads.#reportsLoss = false
@@ -83,14 +89,15 @@ export class ReadRequests {
     format: QueryFormat,
     deadline: Deadline,
   ): Promise<Rows<Row>> {
-    // Without a window: all chunks are decoded on arrival, up to the size limit of the result.
+    // A window of 0 turns flow control off: all chunks are decoded on arrival, up to the size limit
+    // of the result.
     const value = this.#toQuery(database, statement, options, 0)
     const body: ClientRequestBody = { kind: 'query', value }
     const read = (connection: NodeConnection): Promise<Rows<Row>> =>
       this.#readRows(connection, body, format, deadline)
     const { readFrom } = options
-    // The usual case: an open connection, and no failure. `tryNodes` alone would take several times
-    // as long.
+    // This is the fast path for the usual case of an open connection and no failure. Going through
+    // `tryNodes` would take several times as long.
     const connection = this.#router.openReader(readFrom, deadline)
     if (!connection) return this.tryNodes(readFrom, deadline, read)
     this.throwIfLost()
@@ -137,7 +144,10 @@ export class ReadRequests {
     this.observe(position)
   }
 
-  /** @throws QuorumliteError TIMELINE_CHANGED, once after a recovery that may have lost what this client has seen */
+  /**
+   * @throws QuorumliteError TIMELINE_CHANGED, once after a recovery that may have lost what this
+   * client has seen
+   */
   throwIfLost(): void {
     const loss = this.#reportsLoss && this.#positions.takeLoss()
     if (loss) throw loss
@@ -151,7 +161,8 @@ export class ReadRequests {
 
   /**
    * Calls `read` with one connection after another, until it succeeds or fails for a reason that
-   * all nodes share. `failed` is an attempt that the caller has made.
+   * another node would not change. If the caller has already made an attempt, it passes that as
+   * `failed`.
    */
   async tryNodes<T>(
     readFrom: ReadFrom | undefined,
@@ -167,7 +178,8 @@ export class ReadRequests {
       const code = error instanceof QuorumliteError ? error.code : undefined
       if (code === 'UNAVAILABLE' || code === 'NODE_STALLED')
         this.#router.avoidReader(connection, readFrom)
-      // The end of a stall is not foreseeable, unlike that of a restart.
+      // A read for one specific node does not wait for a stall to end, because unlike a restart, a
+      // stall may last indefinitely.
       if (code === 'NODE_STALLED' && typeof readFrom === 'number') throw error
       if (!this.#canRetry(connection, error, isRepeated)) throw error
       lastError = error
@@ -202,7 +214,10 @@ export class ReadRequests {
     return attach ? { ...value, attach } : value
   }
 
-  /** A read waits for the node that it names while that restarts or catches up, but not for a promotion. */
+  /**
+   * Whether the node that `readFrom` names has refused the read because it is a spare. A read waits
+   * while its node restarts or catches up, but does not wait for a spare to be promoted.
+   */
   async #isRefusalOfSpare(
     readFrom: ReadFrom | undefined,
     error: unknown,
@@ -215,9 +230,11 @@ export class ReadRequests {
 
   #canRetry(connection: NodeConnection, error: unknown, isRepeated: boolean): boolean {
     const code = error instanceof QuorumliteError ? error.code : undefined
-    // The caller learns once that what it has seen may be lost. Later reads begin anew.
+    // The caller is told once that writes it has seen may be lost. Forgetting the old position lets
+    // later reads succeed.
     if (code === 'TIMELINE_CHANGED') this.#positions.forgetBefore(this.#topology.timeline)
-    // Another node may be more recent, but all have been tried.
+    // Another node may be more recent, so the read is retried until it comes back to a node that
+    // has refused it before.
     if (code === 'STALE') return !isRepeated
     return this.#router.noteFailure(connection, error) && !(code && SHARED_CODES.has(code))
   }
@@ -260,7 +277,10 @@ export class ReadRequests {
     })
   }
 
-  /** Waits if no node can be reached, also for one that was requested by its id: it may be restarting. */
+  /**
+   * Returns a connection for a read, and waits while no node can be reached. It also waits for a
+   * node that was requested by its id, which may be restarting.
+   */
   async #connect(
     readFrom: ReadFrom | undefined,
     avoid: ReadonlySet<number>,
@@ -282,5 +302,8 @@ export class ReadRequests {
 /** The position of a result from a node that has not reported one. */
 const START_OF_LOG: LogPosition = { group: 0, timelineId: new Uint8Array(0), index: 0 }
 
-/** Retryable by the caller, with a shorter read. Other nodes would most likely answer the same. */
+/**
+ * These codes are retryable for the caller, who can try a shorter read. The driver does not retry
+ * them, because other nodes would most likely give the same answer.
+ */
 const SHARED_CODES: ReadonlySet<ErrorCode> = new Set(['SNAPSHOT_TOO_OLD'])

@@ -1,3 +1,6 @@
+// The streams that `Database.stream` and `Database.export` return. They decode the chunks of a
+// `ChunkStream` into rows or bytes, and count what was delivered for their errors.
+
 import {
   type ExportChunk,
   malformed,
@@ -23,7 +26,7 @@ type ObservePosition = (position: LogPosition | undefined) => LogPosition
 abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
   protected readonly chunks: ChunkStream<Chunk>
   protected headOfStream: Head | undefined
-  /** Rows or bytes that the caller has received. */
+  /** The number of rows or bytes that the caller has received. */
   protected delivered = 0
   readonly #observe: ObservePosition
   readonly #unit: 'rows' | 'bytes'
@@ -66,7 +69,7 @@ abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
     return new StreamError(error, this.delivered, this.#unit)
   }
 
-  /** @throws QuorumliteError INVALID_ARGUMENT when it is called again */
+  /** Marks the stream as read. @throws QuorumliteError INVALID_ARGUMENT if it was read before */
   protected startReading(): void {
     if (this.#isRead) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
@@ -82,7 +85,7 @@ export class RemoteRowStream<T>
   readonly #format: RowFormat
   readonly #withStatement: (error: unknown) => unknown
   readonly #startSpan: () => CallSpan | undefined
-  /** From the first read to the end of the stream. */
+  /** The tracing span, which lasts from the first read to the end of the stream. */
   #span: CallSpan | undefined
 
   constructor(
@@ -202,7 +205,10 @@ export class RemoteExportStream
     return undefined
   }
 
-  /** SQLite would open a file with a gap, and return wrong rows. */
+  /**
+   * Checks that a chunk continues exactly where the last one ended. SQLite would open a file with
+   * missing bytes, and return wrong rows.
+   */
   #checkOffset({ offset, data, last, bytesTotal }: ExportChunk): void {
     const end = offset + data.length
     const isNext = offset === this.delivered && bytesTotal === this.headOfStream?.bytesTotal

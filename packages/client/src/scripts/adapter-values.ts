@@ -1,12 +1,14 @@
-// Values as better-sqlite3 binds and returns them. Applications that move from it to an adapter
-// have to compute and store the same.
+// Converts values to and from the forms in which better-sqlite3 binds and returns them. An
+// application that moves from better-sqlite3 to one of the adapters must compute and store the same
+// values as before.
 
 import { isUint8Array } from 'node:util/types'
 import { real, type SqlParameter } from '@quorumlite/wire'
 
 /**
- * Every number becomes a REAL, undefined becomes NULL, and any view of a buffer, such as a
- * Float32Array, a blob. The driver refuses the values that SQLite has no type for.
+ * Converts parameters as better-sqlite3 does: every number becomes a REAL, undefined becomes NULL,
+ * and any view of a buffer, such as a Float32Array, becomes a blob. Values that SQLite has no type
+ * for pass through, and the driver refuses them.
  */
 export function toDriverParameters(params: readonly unknown[]): SqlParameter[] {
   return params.map((value) => {
@@ -16,7 +18,10 @@ export function toDriverParameters(params: readonly unknown[]): SqlParameter[] {
   })
 }
 
-/** Changes the rows in place: blobs become Buffers, and with `roundsIntegers` bigints the nearest number. */
+/**
+ * Converts the rows in place: blobs become Buffers, and with `roundsIntegers` each bigint becomes
+ * the nearest number.
+ */
 export function fromDriverRows<T extends object>(rows: T[], roundsIntegers: boolean): T[] {
   for (const row of rows as Record<string | number, unknown>[]) {
     for (const key of Array.isArray(row) ? row.keys() : Object.keys(row)) {

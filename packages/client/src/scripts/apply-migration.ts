@@ -6,22 +6,30 @@ import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
 import { parseMigration, type ScriptPart } from './migration-script.ts'
 
 export interface Migration {
-  /** For example `001-create-accounts.sql`. */
+  /** The name of the migration, for example `001-create-accounts.sql`. */
   readonly name: string
   /** Statements, separated by semicolons. */
   readonly sql: string
 }
 
 export interface PendingMigration extends Migration {
-  /** Records the migration. It has to violate a constraint if the migration is recorded already. */
+  /**
+   * The statement that records the migration as applied. It must violate a constraint if the
+   * migration is recorded already.
+   */
   readonly insert: StatementInput
 }
 
 const SQLITE_CONSTRAINT = 19
-/** The settings with which a node begins a migration. */
+/**
+ * Restores the settings with which a node begins a migration. It runs between the migrations of one
+ * batch.
+ */
 const INITIAL_SETTINGS = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON;
   PRAGMA legacy_alter_table = OFF; PRAGMA recursive_triggers = OFF`
-/** Ends the batch, which would be refused if it ended with a setting. */
+/**
+ * This statement ends the batch, because a node refuses a batch that ends with a PRAGMA setting.
+ */
 const LAST_STATEMENT = 'SELECT 1'
 
 /**
@@ -47,7 +55,8 @@ export async function applyMigration(
   const call = { timeoutMs, ...(signal && { signal }) }
   const { name, sql } = pending[0]!
   let firstFailure: QuorumliteError | undefined
-  // Doubling keeps the work of all attempts proportional to that of the last one.
+  // Each attempt runs twice as many migrations, so that the work of all attempts stays proportional
+  // to that of the last one.
   for (let count = 1; ; count *= 2) {
     const group = pending.slice(0, count)
     const scripts = group.map((migration) => parseMigration(migration.sql, group.length))

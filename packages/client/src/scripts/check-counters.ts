@@ -1,22 +1,27 @@
-// On a connection of SQLite, last_insert_rowid() and changes() continue from the previous call.
-// Nodes share their connections, so both are 0 at the start of each request.
+// Refuses SQL whose last_insert_rowid() or changes() would silently be 0. On an ordinary SQLite
+// connection, these functions report on the previous call. Nodes share their connections among
+// clients, so both are 0 at the start of each request.
 
 import { firstTokens, QuorumliteError, type Statement } from '@quorumlite/wire'
 import { splitStatements } from './statement-splitter.ts'
 
-/** The functions, with the statements that set them. */
+/** The two SQL functions, each with the kinds of statements that set its value. */
 const COUNTERS: ReadonlyMap<string, readonly string[]> = new Map([
   ['last_insert_rowid', ['insert', 'replace']],
   ['changes', ['insert', 'replace', 'update', 'delete']],
 ])
 const MENTIONS_COUNTER = /last_insert_rowid|changes\s*\(/i
 const MENTIONS_WRITE = /\b(insert|replace|update|delete)\b/i
-/** A call in a trigger, a view or a default runs later. */
+/**
+ * Statements with these verbs do not call the functions that they mention: a call in a trigger, a
+ * view or a default value runs later.
+ */
 const CALLS_NOTHING: ReadonlySet<string> = new Set(['create', 'alter', 'explain'])
 
 /**
- * Refuses a request that asks for the effect of an earlier one. The driver cannot supply it: the
- * previous write of a handle may be that of a concurrent caller.
+ * Refuses a request that calls last_insert_rowid() or changes() before any of its own statements
+ * has set the value. The driver cannot supply the value of an earlier request, because the previous
+ * write of a handle may be that of a concurrent caller.
  *
  * @throws QuorumliteError STATEMENT_REFUSED
  */
@@ -33,7 +38,10 @@ export function checkCounters(statements: readonly Pick<Statement, 'sql'>[]): vo
   }
 }
 
-/** `checkCounters` for the statements of a transaction, in their order, until one may have changed rows. */
+/**
+ * Applies `checkCounters` to the statements of a transaction in order, until one of them may have
+ * changed rows.
+ */
 export class CounterCheck {
   #mayBeSet = false
 
@@ -44,7 +52,10 @@ export class CounterCheck {
   }
 }
 
-/** RETURNING is left out: it sees the row of its own statement. */
+/**
+ * Returns the first of the functions in `names` that the statement calls. A RETURNING clause is
+ * skipped, because calls there see the row of their own statement.
+ */
 function findCall(sql: string, names: ReadonlyMap<string, unknown>): string | undefined {
   const tokens = firstTokens(sql, Infinity).map(({ text }) => text.toLowerCase())
   if (tokens.includes('returning')) tokens.length = tokens.indexOf('returning')

@@ -1,6 +1,7 @@
-// Nodes share their connections among all clients, so a setting ends with its request there. The
-// driver remembers the settings of a handle and sends them along, so that they last as on a
-// connection of SQLite (docs/pragmas.md).
+// Makes PRAGMA settings last as they do on an ordinary SQLite connection (docs/pragmas.md). Nodes
+// share their connections among all clients, so on a node a setting ends with its request. The
+// driver therefore remembers the settings of each handle (a `Database` object or an adapter), and
+// sends them along with its requests.
 
 import { parsePragma, type Statement } from '@quorumlite/wire'
 import { endsTransaction, splitStatements } from './statement-splitter.ts'
@@ -12,7 +13,7 @@ const DEFAULTS: ReadonlyMap<string, boolean> = new Map([
   ['legacy_alter_table', false],
   ['recursive_triggers', false],
 ])
-/** Dumps set it, and it has no effect. */
+/** This pragma is accepted because SQL dumps set it, but it has no effect. */
 const IGNORED = 'writable_schema'
 
 const ON = /^(1|on|true|yes)$/
@@ -28,16 +29,23 @@ export interface SettingChange {
 export interface LastingSettings {
   /** The changes that outlast the request, in order. */
   readonly changes: readonly SettingChange[]
-  /** What else the request has. */
+  /**
+   * What the request contains besides the settings at its end: nothing, other pragmas, or other
+   * statements.
+   */
   readonly rest: 'nothing' | 'pragmas' | 'statements'
 }
 
 const NO_PRAGMAS: LastingSettings = { changes: [], rest: 'statements' }
 const NO_CHANGES: readonly SettingChange[] = []
 
-/** The key of a call's option with other settings than those of its database: those of an adapter. */
+/**
+ * The key of an internal call option, by which an adapter passes its own settings to be used
+ * instead of those of its database.
+ */
 export const HANDLE_SETTINGS: unique symbol = Symbol('settings')
 
+/** The PRAGMA settings that one handle has made. */
 export class HandleSettings {
   readonly #values = new Map<string, boolean>()
   readonly #inherited: HandleSettings | undefined
@@ -59,14 +67,21 @@ export class HandleSettings {
     for (const { name, on } of changes) this.#values.set(name, on)
   }
 
-  /** The changed settings for a transaction. As in SQLite, `defer_foreign_keys` ends with it. */
+  /**
+   * Returns the changed settings for a transaction that is about to run, and resets
+   * `defer_foreign_keys`, which in SQLite lasts for one transaction only.
+   */
   takeChanged(): readonly SettingChange[] {
     const { changed } = this
     if (changed.length > 0) this.#endTransaction()
     return changed
   }
 
-  /** A query that reads a changed setting is replaced by one with its value: readers have no settings. */
+  /**
+   * If the statement is a PRAGMA that reads a remembered setting, returns a SELECT of that value
+   * instead, because the read connections of nodes do not get the settings. Other statements are
+   * returned unchanged.
+   */
   toQuery(statement: Statement): Statement {
     if (this.#isUnused || !PRAGMA.test(statement.sql)) return statement
     const [only, other] = splitStatements(statement.sql)
@@ -92,7 +107,10 @@ export class HandleSettings {
   }
 }
 
-/** Undefined for any other statement, also for a value that the node has to refuse. */
+/**
+ * Parses a PRAGMA that sets one of the remembered settings. Returns undefined for any other
+ * statement, and for an invalid value, which the node has to refuse.
+ */
 export function parseSettingChange(sql: string): SettingChange | undefined {
   const { schema, name = '', value = '' } = parsePragma(sql) ?? {}
   const isSetting = schema === 'main' && (DEFAULTS.has(name) || name === IGNORED)
@@ -108,8 +126,9 @@ export function findLastingSettings(statements: readonly Statement[]): LastingSe
 }
 
 /**
- * The settings of a script last, as on a connection. An OFF of `foreign_keys` does not: each dump
- * begins with one, and all callers of a handle would lose their checks.
+ * Returns the settings that stay in force after a script, as they would on a connection.
+ * `foreign_keys = OFF` is an exception: every dump begins with it, and all callers that share the
+ * handle would lose their foreign key checks.
  */
 function findScriptSettings(script: string): SettingChange[] {
   const values = new Map<string, boolean>()
@@ -127,7 +146,7 @@ function findScriptSettings(script: string): SettingChange[] {
   return [...values].map(([name, on]) => ({ name, on }))
 }
 
-/** The pragmas that no other statement follows. */
+/** Finds the settings among the pragmas at the end of a request, after its last other statement. */
 function findTrailingPragmas(statements: readonly Statement[]): LastingSettings {
   const changes: SettingChange[] = []
   let rest: LastingSettings['rest'] = 'nothing'
@@ -143,15 +162,16 @@ function findTrailingPragmas(statements: readonly Statement[]): LastingSettings 
   return changes.length === 0 && rest === 'nothing' ? NO_PRAGMAS : { changes, rest }
 }
 
-/** A script that makes the changes; empty if there are none. */
+/** Returns a script of PRAGMA statements that makes the changes; empty if there are none. */
 export function toPragmas(changes: readonly SettingChange[]): string {
   return changes.map(({ name, on }) => `PRAGMA ${name} = ${Number(on)}`).join(';')
 }
 
 /**
- * What an adapter sends for `sql` in a transaction that began with the script `initialPragmas`.
- * SQLite ignores `PRAGMA foreign_keys` there, and a node does not. An OFF is sent and taken back,
- * so that it still keeps DROP TABLE from deleting child rows.
+ * Returns the SQL that an adapter sends for `sql` in a transaction that began with the script
+ * `initialPragmas`. SQLite ignores `PRAGMA foreign_keys` within a transaction, but a node does not,
+ * so the pragma is replaced by one that keeps the initial value. An OFF is still sent before that,
+ * because it keeps DROP TABLE from deleting child rows.
  */
 export function keepingForeignKeys(sql: string, initialPragmas: string): string {
   if (!PRAGMA.test(sql)) return sql

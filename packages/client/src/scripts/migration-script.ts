@@ -1,4 +1,5 @@
-// Turns the text of a migration, as it was written for another tool, into the statements of one batch.
+// Turns the text of a migration, as it was written for another tool, into the statements of one
+// batch.
 import {
   BATCH_STATEMENTS_MAX,
   firstTokens,
@@ -12,15 +13,21 @@ import { endsTransaction, splitStatements } from './statement-splitter.ts'
 /** One or several statements, and where they are in the script. */
 export interface ScriptPart {
   readonly sql: string
-  /** The offsets of the first words of the first and the last statement. */
+  /** The offsets in the script at which the first and the last statement of the part begin. */
   readonly first: number
   readonly last: number
 }
 
 export interface MigrationScript {
-  /** They fit into a batch, with the record of the migration. */
+  /**
+   * The statements, grouped into few enough parts to fit into one batch with the record of the
+   * migration.
+   */
   readonly parts: readonly ScriptPart[]
-  /** VACUUM cannot run in a transaction, so it is not among the parts. */
+  /**
+   * Whether the script has a VACUUM. That cannot run in a transaction, so it is not among the
+   * parts.
+   */
   readonly hasVacuum: boolean
 }
 
@@ -28,12 +35,21 @@ interface ScriptStatement extends ScriptPart {
   readonly verb: string
 }
 
-/** The rest of a batch is for the record, and for parts that their size has ended early. */
+/**
+ * The number of parts to aim for. The rest of the batch is reserved for the record of the
+ * migration, and for extra parts that result when a part reaches the size limit.
+ */
 const PARTS_MAX = BATCH_STATEMENTS_MAX - 512
-/** A statement may end with a comment. */
+/**
+ * Separates statements within a part. The newline is needed because a statement may end with a `--`
+ * comment.
+ */
 const SEPARATOR = '\n;'
 
-/** @param migrations how many share the batch */
+/**
+ * Splits a migration into the parts of a batch. `migrations` is the number of migrations that share
+ * the batch.
+ */
 export function parseMigration(script: string, migrations: number): MigrationScript {
   const statements: ScriptStatement[] = []
   let hasVacuum = false
@@ -43,7 +59,8 @@ export function parseMigration(script: string, migrations: number): MigrationScr
     end = offset + sql.length
     const first = offset + (firstTokens(sql, 1)[0]?.start ?? 0)
     if (verb === 'vacuum' && /^vacuum( main)?$/.test(firstWords(sql, 3))) hasVacuum = true
-    // The node has its own check. This one would fail for a mismatch that was there before.
+    // `PRAGMA foreign_key_check` is dropped, because the node does its own check. The pragma would
+    // fail for a foreign key mismatch that existed before the migration.
     else if (verb !== 'pragma' || parsePragma(sql)?.name !== 'foreign_key_check') {
       statements.push({ sql, verb, first, last: first })
     }
@@ -55,9 +72,10 @@ export function parseMigration(script: string, migrations: number): MigrationScr
 }
 
 /**
- * SQLite ignores `PRAGMA foreign_keys` after BEGIN, and a node does not. If the file has chosen a
- * value before its BEGIN, that one holds. Otherwise its runner may have had either, and the pragma
- * tells which.
+ * Removes the `PRAGMA foreign_keys` statements that SQLite would ignore because they follow BEGIN;
+ * a node would apply them. They are removed only if the file has set a value outside a transaction.
+ * Otherwise the file's original migration tool may have run with either value, and the pragma shows
+ * which one the author expected.
  */
 function withoutIgnoredPragmas(statements: readonly ScriptStatement[]): ScriptStatement[] {
   let isInBlock = false
@@ -72,9 +90,10 @@ function withoutIgnoredPragmas(statements: readonly ScriptStatement[]): ScriptSt
 }
 
 /**
- * Adds the BEGIN and COMMIT that a file leaves to its runner. It may use savepoints without BEGIN,
- * or leave the runner's transaction with COMMIT, and open another one at its end. Any other BEGIN
- * without COMMIT stays an error: the file may have been cut off.
+ * Adds the BEGIN and COMMIT statements that a file expects its migration tool to supply. Such a
+ * file may use savepoints without BEGIN, or may COMMIT the tool's transaction and open another one
+ * at its end. Any other BEGIN without COMMIT stays an error, because the file may have been cut
+ * off.
  */
 function completeBlocks(statements: readonly ScriptStatement[]): ScriptPart[] {
   const parts: ScriptPart[] = []
@@ -99,7 +118,10 @@ function completeBlocks(statements: readonly ScriptStatement[]): ScriptPart[] {
   return parts
 }
 
-/** Joins as few statements as possible, because an error names only the part that has failed. */
+/**
+ * Joins statements into about `partsMax` parts. Each part gets as few statements as possible,
+ * because an error names only the part that has failed.
+ */
 function pack(statements: readonly ScriptPart[], partsMax: number): ScriptPart[] {
   const countMax = Math.ceil(statements.length / partsMax)
   const parts: ScriptPart[] = []

@@ -1,5 +1,5 @@
-// What the adapters for Kysely, Drizzle and Prisma share. These tools have one method for reads and
-// writes.
+// The code that the adapters for Kysely, Drizzle and Prisma share. These tools use one method for
+// both reads and writes, so the adapter has to tell from the SQL which one it is.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
@@ -12,16 +12,16 @@ import { HANDLE_SETTINGS, keepingForeignKeys } from './handle-settings.ts'
 import { splitStatements } from './statement-splitter.ts'
 
 /**
- * Options for all statements of an adapter. Those of reads do not apply within transactions that
+ * Options for all statements of an adapter. The read options do not apply within transactions that
  * can write. `stale` reads use the node of this process, if there is one, unless `readFrom` is
  * given. Integers above 2^53-1 are rounded, as by better-sqlite3, unless `integers` is given here,
- * or is `mixed` or `bigint` for the client.
+ * or the client has set it to `mixed` or `bigint`.
  */
 export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'> &
   Pick<BeginOptions, 'concurrent'>
 
 export interface AdapterSettings {
-  /** For the calls of the driver. */
+  /** The options that the adapter passes to each call of the driver. */
   readonly options: AdapterOptions
   /** Whether bigints in results become numbers. */
   readonly roundsIntegers: boolean
@@ -34,7 +34,10 @@ export type RunResult<T> = Pick<
 
 const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])
 
-/** Sends a read as a query, and any other text as a write. The target is a database or a transaction. */
+/**
+ * Sends a read as a query, and any other text as a write. The target is a database or a
+ * transaction.
+ */
 export async function runStatement<T extends object>(
   target: Pick<Database, 'execute' | 'query'>,
   sql: string,
@@ -70,7 +73,12 @@ export function isRead(sql: string): boolean {
   return statements.length === 1 && READING_VERBS.has(statements[0]!.verb)
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT, for example for the result of `open()` or for a promise */
+/**
+ * Checks that an adapter was given a database.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT otherwise, for example for the result of `open()` or for
+ * a promise
+ */
 export function checkDatabase(database: Database): void {
   if (typeof database?.execute === 'function' && typeof database.batch === 'function') return
   throw new QuorumliteError('INVALID_ARGUMENT', 'the argument is not a database of quorumlite', {
@@ -78,7 +86,10 @@ export function checkDatabase(database: Database): void {
   })
 }
 
-/** Adds the defaults of `readFrom` and `integers`, and makes the adapter a handle with its own pragmas. */
+/**
+ * Completes an adapter's options with the defaults of `readFrom` and `integers`, and gives the
+ * adapter its own PRAGMA settings.
+ */
 export function toAdapterSettings(database: Database, given: AdapterOptions): AdapterSettings {
   const options = {
     ...(given.consistency === 'stale' && { readFrom: 'any' as const }),

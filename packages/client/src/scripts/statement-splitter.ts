@@ -1,15 +1,18 @@
 import { firstWords, tokenize, type SqlToken } from '@quorumlite/wire'
 
 export interface SplitStatement {
-  /** Without its semicolon and surrounding white space. */
+  /** The statement, without its semicolon and surrounding white space. */
   readonly text: string
-  /** The first word in lower case. For `with`, the word after the common table expressions: `select`, `insert` and others. */
+  /**
+   * The first word in lower case. For `with`, the word after the common table expressions:
+   * `select`, `insert` and others.
+   */
   readonly verb: string
 }
 
 /**
- * The position in a CREATE TRIGGER statement: none, in its body, after a semicolon in the body,
- * after the END that follows it.
+ * Where the splitter is within a CREATE TRIGGER statement: outside any trigger (`none`), in its
+ * `body`, after a `semicolon` in the body, or after an `end` that follows such a semicolon.
  */
 type TriggerState = 'none' | 'body' | 'semicolon' | 'end'
 
@@ -47,7 +50,10 @@ export class StatementSplitter {
     return this.#text
   }
 
-  /** Adds complete lines. Returns the statements that end in them. Text after `limit` statements is discarded. */
+  /**
+   * Adds complete lines. Returns the statements that end in them. Text after `limit` statements is
+   * discarded.
+   */
   push(lines: string, limit: number = Infinity): SplitStatement[] {
     const statements: SplitStatement[] = []
     const text = this.#unclosed + lines
@@ -66,7 +72,10 @@ export class StatementSplitter {
     return statements
   }
 
-  /** Returns the last statement, which needs no semicolon; `broken` if the input ends within a string, comment or trigger. */
+  /**
+   * Returns the last statement, which needs no semicolon; `broken` if the input ends within a
+   * string, comment or trigger.
+   */
   end(): SplitStatement | undefined | 'broken' {
     const isBroken = this.#unclosed !== '' || this.#isInTrigger
     const statement = this.#reset()
@@ -113,23 +122,28 @@ export class StatementSplitter {
   }
 }
 
-/** Splits a complete text, or returns its first `limit` statements. The last one needs no semicolon. */
+/**
+ * Splits a complete text, or returns its first `limit` statements. The last one needs no semicolon.
+ */
 export function splitStatements(text: string, limit: number = Infinity): SplitStatement[] {
   const splitter = new StatementSplitter()
   const statements = splitter.push(`${text}\n`, limit)
   const rest = splitter.pending.trim()
   const last = splitter.end()
-  // SQLite reports the error in an incomplete statement.
+  // An incomplete statement is passed on, so that SQLite reports its syntax error.
   if (last === 'broken') return [...statements, { text: rest, verb: '' }]
   return last ? [...statements, last] : statements
 }
 
-/** COMMIT, END, or a ROLLBACK that names no savepoint. */
+/** Whether the statement is COMMIT, END, or a ROLLBACK that names no savepoint. */
 export function endsTransaction(text: string, verb: string): boolean {
   if (verb !== 'rollback') return verb === 'commit' || verb === 'end'
   return !firstWords(text, 4).split(' ').includes('to')
 }
 
-/** `explain query plan create temp trigger` */
+/**
+ * The number of words in the longest way to begin a trigger: `explain query plan create temp
+ * trigger`.
+ */
 const TRIGGER_WORDS_MAX = 6
 const CREATE_TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger$/

@@ -4,7 +4,7 @@ import { Listeners, onAbort } from './listeners.ts'
 
 export interface DeadlineOptions {
   readonly clock: Clock
-  /** Absent or Infinity: no time limit. */
+  /** The time limit from now on. If it is absent or Infinity, there is none. */
   readonly timeoutMs?: number | undefined
   readonly signal?: AbortSignal | undefined
   /** When the parent ends, this deadline ends with the same reason. */
@@ -14,8 +14,9 @@ export interface DeadlineOptions {
 }
 
 /**
- * Ends when its time limit, its signal or its parent ends, whichever comes first. It must be
- * disposed after the operation, to remove its timer and its listeners.
+ * The time limit and cancellation of an operation. A deadline ends when its time is over, its
+ * signal is aborted or its parent ends, whichever comes first. It must be disposed after the
+ * operation, to remove its timer and its listeners.
  */
 export class Deadline implements Disposable {
   readonly clock: Clock
@@ -50,12 +51,12 @@ export class Deadline implements Disposable {
     }
   }
 
-  /** TIMEOUT, ABORTED or CLOSED after the deadline has ended; undefined before. */
+  /** Why the deadline has ended, for example TIMEOUT, ABORTED or CLOSED; undefined until then. */
   get reason(): QuorumliteError | undefined {
     return this.#reason
   }
 
-  /** Whether no child or listener is left. */
+  /** Whether the deadline has no child deadlines and no other listeners. */
   get isUnused(): boolean {
     return this.#listeners.isEmpty
   }
@@ -64,7 +65,7 @@ export class Deadline implements Disposable {
     return this.#listeners.whenEmpty()
   }
 
-  /** Not negative; Infinity without a time limit. */
+  /** The remaining time, which is never negative. It is Infinity without a time limit. */
   get remainingMs(): number {
     return Math.max(0, this.#atMs - this.clock.nowMs())
   }
@@ -74,7 +75,7 @@ export class Deadline implements Disposable {
     return toRequestTimeout(this.remainingMs)
   }
 
-  /** The time limit starts again, for an operation that has made progress. */
+  /** Restarts the time limit. An operation calls this when it has made progress. */
   renew(): void {
     if (this.#reason || !this.#timer) return
     this.#timer.cancel()
@@ -90,14 +91,20 @@ export class Deadline implements Disposable {
     for (const listener of listeners) listener()
   }
 
-  /** Makes this deadline end with another one as well, in addition to its parent. To be called at most once. */
+  /**
+   * Makes this deadline end with another one as well, in addition to its parent. To be called at
+   * most once.
+   */
   endWith(other: Deadline): void {
     const end = (): void => this.end(other.reason as QuorumliteError)
     if (other.reason) return end()
     this.#unsubscribeOther = other.onEnd(end)
   }
 
-  /** Calls `listener` when the deadline ends, but not if it has ended already. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when the deadline ends, but not if it has ended already. Returns a function
+   * that removes the listener.
+   */
   onEnd(listener: () => void): () => void {
     return this.#listeners.add(listener)
   }
@@ -127,7 +134,7 @@ export class Deadline implements Disposable {
     })
   }
 
-  /** @throws the reason if the deadline ends first */
+  /** Waits for `durationMs`. @throws the deadline's reason if it ends first */
   async sleep(durationMs: number): Promise<void> {
     this.throwIfEnded()
     let timer: Timer | undefined
@@ -167,13 +174,18 @@ function aborted(signal: AbortSignal): QuorumliteError {
   })
 }
 
-/** The same error with a cause, whose message is appended: it says why the operation did not finish in time. */
+/**
+ * Returns a copy of a deadline's `reason` with a cause, which says why the operation did not finish
+ * in time. The message of the cause is appended.
+ */
 export function withCause(reason: QuorumliteError, cause: unknown): QuorumliteError {
   if (!(cause instanceof Error) || cause === reason) return reason
-  // An inner step has added the cause already.
+  // If the cause is this same reason with a cause appended, a nested operation has done the work
+  // already.
   const isSameReason = cause instanceof QuorumliteError && cause.code === reason.code
   if (isSameReason && cause.message.startsWith(`${reason.message}: `)) return cause
-  // A longer timeout does not help while nodes are down.
+  // During an outage the error takes the hint of its cause, because a longer timeout does not help
+  // while nodes are down.
   const isOutage =
     cause instanceof QuorumliteError && (cause.code === 'NO_LEADER' || cause.code === 'UNAVAILABLE')
   return new QuorumliteError(reason.code, `${reason.message}: ${cause.message}`, {

@@ -1,12 +1,18 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 
 export interface SilenceStep {
-  /** Counted from the step before, so that a pause of this process never runs two steps at once. */
+  /**
+   * The delay after the previous step has run. Counting from there ensures that two steps never run
+   * at once after this process was paused.
+   */
   readonly afterMs: number
   readonly run: () => void
 }
 
-/** Runs steps one after the other for as long as an answer is expected and nothing arrives. */
+/**
+ * Escalates when a connection is silent: it runs a list of steps, each after its delay, for as long
+ * as an answer is expected and nothing arrives.
+ */
 export class SilenceTimer {
   readonly #clock: Clock
   readonly #isExpecting: () => boolean
@@ -26,7 +32,10 @@ export class SilenceTimer {
     return this.#next > 0
   }
 
-  /** Something has arrived. Usually sets no timer, because this runs for every frame. */
+  /**
+   * Starts again at the first step, because something has arrived. This runs for every frame, so it
+   * usually sets no timer.
+   */
   reset(): void {
     this.#sinceMs = this.#clock.nowMs()
     if (!this.isSilent) return
@@ -35,7 +44,10 @@ export class SilenceTimer {
     this.#schedule()
   }
 
-  /** An answer is expected, after a time in which none was. A silence that has begun continues. */
+  /**
+   * Starts the timer when an answer is expected after an idle time. If a step has run and nothing
+   * has arrived since, the sequence continues instead of starting again.
+   */
   start(): void {
     if (!this.isSilent) this.#sinceMs = this.#clock.nowMs()
     this.#schedule()

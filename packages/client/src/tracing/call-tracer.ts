@@ -16,14 +16,14 @@ const ERROR: SpanStatusCode.ERROR = 2
 export interface CallSpan {
   /** Records the code of the error. Its message is left out, because it can quote values. */
   fail(error: unknown): void
-  /** Idempotent. */
+  /** Ends the span. Further calls have no effect. */
   end(): void
 }
 
 /**
- * Creates the spans of calls to one database, as children of the active context, by
- * https://opentelemetry.io/docs/specs/semconv/database/database-spans/. Without a registered
- * provider, there are none.
+ * Creates the OpenTelemetry spans for calls to one database, as children of the active context. It
+ * follows https://opentelemetry.io/docs/specs/semconv/database/database-spans/. Without a
+ * registered tracer provider, it creates no spans.
  */
 export class CallTracer {
   readonly #database: string
@@ -36,7 +36,7 @@ export class CallTracer {
 
   startStatement(statement: StatementInput): CallSpan | undefined {
     if (!this.#findProvider()) return undefined
-    // The call may not have validated it yet.
+    // The statement may not have been validated yet, so it can be of any type.
     const sql: unknown = typeof statement === 'string' ? statement : statement?.sql
     const text = typeof sql === 'string' ? redactSql(sql) : ''
     const operation = /^[a-z]{1,12}\b/i.exec(text)?.[0].toUpperCase() ?? 'SQL'

@@ -5,7 +5,10 @@
  */
 const REGISTRY = Symbol.for('opentelemetry.js.api.1')
 
-/** The global TracerProvider or MeterProvider, if there is one. Untyped, so that declarations do not need the package either. */
+/**
+ * Returns the global TracerProvider or MeterProvider, if there is one. The result is untyped so
+ * that our type declarations do not need @opentelemetry/api either.
+ */
 export function findOpenTelemetryProvider(signal: 'trace' | 'metrics'): unknown {
   return (globalThis as { [REGISTRY]?: Record<string, unknown> })[REGISTRY]?.[signal]
 }

@@ -25,19 +25,22 @@ import type { Guardable, TransactionGuard } from './transaction-guard.ts'
 import { type Beginning, type LevelContext, TransactionLevel } from './transaction-level.ts'
 
 export interface BeginOutcome extends Beginning {
-  /** Set if the first statement was sent behind BEGIN. */
+  /** The pending result of the first statement, if that was sent together with BEGIN. */
   readonly first: Promise<Uint8Array> | undefined
 }
 
 export interface TransactionContext extends LevelContext {
-  /** Sends BEGIN, and right behind it the statement `first` if the node can take that. */
+  /**
+   * Sends BEGIN. If the node supports it, the statement `first` follows without waiting for the
+   * answer.
+   */
   readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<BeginOutcome>
   readonly observe: (position: LogPosition | undefined) => void
   readonly readOnly: boolean
   readonly concurrent: boolean
-  /** Whether it needs a majority to begin. */
+  /** Whether the transaction needs a majority of the voters to begin. */
   readonly needsMajority: boolean
-  /** For each statement, and for COMMIT. */
+  /** The time limit for BEGIN, for each statement, and for COMMIT. */
   readonly timeoutMs: number
   /** For how long the transaction may stay open. The node may have granted less. */
   readonly durationMs: number
@@ -56,10 +59,17 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   readonly #context: TransactionContext
   beginning: Beginning | undefined
   #beginError: QuorumliteError | undefined
-  /** Of its rollback. Resolves with an error if the node has not confirmed what it has seen. */
+  /**
+   * The result of the rollback that `#confirm` has sent. It resolves with an error if the node
+   * could not confirm that the transaction has read only current, committed data.
+   */
   #confirmation: Promise<QuorumliteError | undefined> | undefined
   #isRolledBack = false
-  /** Its leader may have been deposed. If it is concurrent, it may also have seen commits that are not replicated yet. */
+  /**
+   * Whether the reads of the transaction still have to be confirmed before the caller may rely on
+   * them. Its leader may have been deposed, and a concurrent transaction may also have seen commits
+   * that are not replicated yet.
+   */
   #isUnconfirmed = false
 
   constructor(context: TransactionContext) {
@@ -91,14 +101,17 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       this.#isRolledBack = true
       this.queue.end(closed('it was rolled back'))
       if (this.#isUnconfirmed) return this.confirm()
-      // The node rolls back the transactions of a lost connection.
+      // A lost connection is not an error here, because the node rolls back its transactions.
       await this.#sendRollback(false).catch((error: unknown) => {
         if (!(error instanceof ConnectionLostError)) throw error
       })
     })
   }
 
-  /** Rolls back after an error of its function. Returns the error for the caller. */
+  /**
+   * Rolls back after the transaction's function has thrown `error`. Returns the error for the
+   * caller.
+   */
   async fail(error: unknown): Promise<unknown> {
     if (this.#beginError) return callError(this.#beginError, this.#context, 'BEGIN')
     if (this.ended?.code === 'TRANSACTION_CONFLICT') return this.ended
@@ -110,13 +123,20 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return error
   }
 
-  /** For a transaction that has ended. @throws QuorumliteError TRANSACTION_LOST if what it has seen may be outdated or not committed */
+  /**
+   * Has the leader confirm the reads of a transaction that ended without a commit.
+   *
+   * @throws QuorumliteError TRANSACTION_LOST if what it has read may be outdated or not committed
+   */
   protected async confirm(): Promise<void> {
     const loss = this.#isUnconfirmed ? await this.#confirm() : undefined
     if (loss) throw loss
   }
 
-  /** The node has forgotten a transaction that was abandoned, and answers that it is lost. */
+  /**
+   * Sends, at most once, a rollback that asks the leader to confirm the reads. If the transaction
+   * was abandoned before, the node has forgotten it and answers that it is lost.
+   */
   #confirm(): Promise<QuorumliteError | undefined> {
     const toLoss = (error: unknown): QuorumliteError => {
       const isFinal =
@@ -135,7 +155,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     this.#context.observe(position)
   }
 
-  /** A transaction whose BEGIN fails has ended. */
+  /** Sends BEGIN. If that fails, the transaction ends with the same error. */
   async #begin(until: Deadline, first?: Uint8Array): Promise<BeginOutcome> {
     const { begin, readOnly, needsMajority, majority } = this.#context
     if (needsMajority) until.endWith(majority.calls)
@@ -170,7 +190,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     if (this.#context.readOnly) return this.abandon(closed('it was committed'))
     if (this.ended) throw await this.fail(this.ended)
     if (!this.beginning) return this.queue.end(closed('it was committed'))
-    // Its outcome follows in the log what it has seen.
+    // The reads need no separate confirmation now, because the outcome of COMMIT follows everything
+    // that the transaction has read in the log.
     this.#isUnconfirmed = false
     using deadline = this.#deadline()
     deadline.endWith(this.#context.majority.calls)
@@ -193,7 +214,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       await commits.runOnce(connection, send, deadline)
     } catch (error) {
       const { code, cause } = toQuorumliteError(error)
-      // After a timeout the error is final already.
+      // Only a NOT_EXECUTED with a cause is translated below. After a timeout, the error is already
+      // the right one for the caller.
       if (code !== 'NOT_EXECUTED' || deadline.reason || !(cause instanceof QuorumliteError)) {
         throw error
       }
@@ -202,7 +224,10 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     }
   }
 
-  /** On its connection the rollback arrives before any later request. */
+  /**
+   * Ends the transaction and sends a rollback without waiting for it. That is safe because the
+   * rollback arrives before any later request on the same connection.
+   */
   abandon(reason: QuorumliteError): void {
     if (this.ended) return
     this.queue.end(reason)
@@ -235,7 +260,10 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return result
   }
 
-  /** A statement that is refused with TOO_MANY_REQUESTS has changed nothing, or has ended the transaction. */
+  /**
+   * Sends one statement, or awaits `first` if it was sent with BEGIN. The statement is sent again
+   * after TOO_MANY_REQUESTS, which is safe: it has either changed nothing or ended the transaction.
+   */
   async #step(
     statement: Uint8Array,
     deadline: Deadline,
@@ -245,7 +273,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     try {
       if (first) return await first
     } catch (error) {
-      // With the first code, it has arrived before the node accepted BEGIN.
+      // NOT_EXECUTED means that the statement arrived before the node had accepted BEGIN, so it is
+      // sent again below.
       const { code } = toQuorumliteError(error)
       if (code !== 'NOT_EXECUTED' && code !== 'TOO_MANY_REQUESTS') throw error
     }
@@ -269,7 +298,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   ): Promise<Uint8Array> {
     const { readOnly } = this.#context
     const { connection } = this.beginning!
-    // Readers may not upload. They can send as much as with a query.
+    // A read-only transaction may not upload, so it sends as much inline as a query can.
     const inlineBytes = readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES
     if (statement.length <= inlineBytes) return execute(statement)
     const source = toRereadable(statement)
@@ -278,7 +307,9 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     )
   }
 
-  /** Ends the transaction if it cannot continue after this error. Returns the error for the caller. */
+  /**
+   * Ends the transaction if it cannot continue after this error. Returns the error for the caller.
+   */
   #onFailure(error: QuorumliteError, deadline: Deadline): QuorumliteError {
     if (deadline.reason) {
       this.abandon(lost(error))
@@ -298,7 +329,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 const WRITER_HINT =
   'The transaction was rolled back. Its statement may have waited for the writer: `quorumlite activity` shows who holds it.'
 
-/** The node has ended this transaction. */
+/** These codes mean that the node has ended this transaction. */
 const END_CODES: ReadonlySet<ErrorCode> = new Set([
   'CANCELLED',
   'TRANSACTION_CONFLICT',
@@ -323,7 +354,10 @@ function lost(cause: unknown): WriteError {
   return new WriteError('TRANSACTION_LOST', 'not-executed', message, { cause })
 }
 
-/** False for errors of the driver and the cluster, also if a tool has wrapped them. */
+/**
+ * Whether the error of a transaction's function may result from the data that it has read. False
+ * for errors of the driver and the cluster, even if a tool has wrapped them.
+ */
 function mayDependOnData(error: unknown): boolean {
   const own = error instanceof QuorumliteError ? error : error instanceof Error && error.cause
   if (!(own instanceof QuorumliteError)) return true

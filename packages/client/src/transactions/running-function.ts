@@ -5,9 +5,9 @@ let runningCount = 0
 let trackerCount = 0
 
 /**
- * The function of a transaction while it runs. It holds the writer of a database, or the statement
- * queue of an outer transaction. A call from within the function that waits for the same would
- * never end, so it has to be recognized.
+ * Marks the async context of a transaction's function while it runs. The function holds the writer
+ * of a database, or the statement queue of an outer transaction. A call from within the function
+ * that waits for the same resource would deadlock, so the driver uses this class to detect it.
  */
 export class RunningFunction implements Disposable {
   readonly #owner: object
@@ -16,17 +16,24 @@ export class RunningFunction implements Disposable {
   #outer = current.getStore()
   #isRunning = true
 
-  /** `owner` and `name` identify what the function holds. It can release that before it returns, by a rollback. */
+  /**
+   * `owner` and `name` identify the resource that the function holds. `hasReleased` tells whether
+   * the function has given it up early, by a rollback.
+   */
   constructor(owner: object, name: string = '', hasReleased: () => boolean = () => false) {
     this.#owner = owner
     this.#name = name
     this.#hasReleased = hasReleased
     runningCount++
-    // Transactions that each start the next one must not keep all earlier ones in memory.
+    // Finished outer functions are skipped. Otherwise a chain of transactions that each start the
+    // next one would keep all earlier ones in memory.
     while (this.#outer && !this.#outer.#isRunning) this.#outer = this.#outer.#outer
   }
 
-  /** Whether the current call comes from a running function that holds this. */
+  /**
+   * Whether the current call comes from a running function that holds the resource that `owner` and
+   * `name` identify.
+   */
   static holds(owner: object, name: string = ''): boolean {
     if (runningCount === 0) return false
     for (let each = current.getStore(); each; each = each.#outer) {
@@ -40,7 +47,10 @@ export class RunningFunction implements Disposable {
     return current.run(this, work)
   }
 
-  /** Makes the rest of the calling async function part of this one. See {@link trackAsyncContext}. */
+  /**
+   * Makes the rest of the calling async function count as part of this running function. See
+   * {@link trackAsyncContext}.
+   */
   enter(): void {
     current.enterWith(this)
   }
@@ -54,8 +64,9 @@ export class RunningFunction implements Disposable {
 }
 
 /**
- * Has to be in force when a function that later calls `enter` begins to wait. Before Node 24, a
- * function that waited while AsyncLocalStorage was disabled shares its context with unrelated ones.
+ * Keeps AsyncLocalStorage enabled until the result is disposed. This must be in force before a
+ * function that later calls `enter` begins to wait. Before Node 24, a function that waited while
+ * AsyncLocalStorage was disabled shares its context with unrelated functions.
  */
 export function trackAsyncContext(): Disposable {
   trackerCount++
@@ -71,7 +82,10 @@ export function trackAsyncContext(): Disposable {
   }
 }
 
-/** Before Node 24, an enabled AsyncLocalStorage slows down all promises of the process. */
+/**
+ * Disables the AsyncLocalStorage when nothing needs it, because before Node 24 it slows down all
+ * promises of the process.
+ */
 function disableIfUnused(): void {
   if (runningCount === 0 && trackerCount === 0) current.disable()
 }

@@ -20,7 +20,7 @@ export class StatementQueue {
     return this.#ended
   }
 
-  /** Statements that have not started fail with `reason`. */
+  /** Ends the transaction's queue. Statements that have not started fail with `reason`. */
   end(reason: QuorumliteError): void {
     this.#ended = reason
     for (const listener of this.#endListeners.splice(0)) listener()
@@ -44,7 +44,8 @@ export class StatementQueue {
       } catch (error) {
         const isLate = this.#isClosed
         this.#failures.push({ error, isIgnored: () => isLate || !observed.isObserved })
-        // Not earlier: an async stack trace ends at a promise that has two handlers.
+        // The promise is marked only now that it fails, because an async stack trace ends at a
+        // promise that has two handlers.
         observed.markHandled()
         throw error
       } finally {
@@ -57,7 +58,10 @@ export class StatementQueue {
     return observed
   }
 
-  /** Accepts no more statements, and waits for the others. Returns the first one that failed and was not awaited. */
+  /**
+   * Accepts no more statements, and waits for the others. Returns the first one that failed and was
+   * not awaited.
+   */
   async close(): Promise<FailedStatement | undefined> {
     this.#isClosed = true
     await this.#last
@@ -71,7 +75,7 @@ export function closed(reason: string): QuorumliteError {
   })
 }
 
-/** An unhandled one does not end the process. */
+/** Returns a rejected promise that does not end the process if nobody handles it. */
 function rejected(error: Error): Promise<never> {
   const promise = Promise.reject<never>(error)
   promise.catch(() => undefined)

@@ -1,6 +1,7 @@
-// A tool's transaction must not be committed in part when its function writes through the outer
-// object. Such a write waits for the transaction, which waits for the write. On the node it would
-// run as soon as the transaction has timed out, and be committed without the rest of the work.
+// Prevents a partial commit when the function of a transaction writes through the outer database
+// object instead of `tx`, which is an easy mistake with an ORM. Such a write waits for the
+// transaction, which waits for the write. If the write were sent, the node would run it as soon as
+// the transaction has timed out, and commit it without the rest of the work.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Transaction } from '../api/transaction.ts'
@@ -8,22 +9,26 @@ import { WriteError } from '../api/write-error.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { RunningFunction } from './running-function.ts'
 
-/** The driver's side of a transaction. */
+/** What a guard needs from the driver's transaction. */
 export interface Guardable extends Transaction {
   readonly ended: QuorumliteError | undefined
-  /** It has begun, and is not concurrent. */
+  /** Whether the transaction blocks other writers: it has begun, and is not concurrent. */
   readonly holdsWriter: boolean
   abandon(reason: QuorumliteError): void
-  /** Makes the client pass its other writes to the database through `guard`. Returns a function that ends this. */
+  /**
+   * Makes the client pass its other writes to the database through `guard`. Returns a function that
+   * ends this.
+   */
   addGuard(guard: TransactionGuard): () => void
 }
 
 /**
- * Keeps the other writes of a client from outlasting one transaction of an adapter or of `begin()`:
- * - A write from the async context of its function fails at once, and rolls the transaction back.
+ * Guards one transaction of an adapter or of `begin()` against other writes of the same client:
+ * - A write from the async context of the transaction's function fails at once, and rolls the
+ *   transaction back.
  * - Any other write may come from that function too, because not all tools pass their context on.
- *   While the transaction holds the writer, it is not sent until `release` shows that the function
- *   does not wait for it.
+ *   While the transaction holds the writer, such a write is held back until `release` shows that
+ *   the function is not waiting for it.
  */
 export class TransactionGuard {
   readonly #function = new RunningFunction(this)
@@ -51,19 +56,27 @@ export class TransactionGuard {
     return this.#function.call(work)
   }
 
-  /** For a tool that calls the function itself. Needs `trackAsyncContext`. */
+  /**
+   * Marks the rest of the calling async function as the transaction's function. It replaces `call`
+   * for tools that call that function themselves, and needs `trackAsyncContext`.
+   */
   enter(): void {
     this.#function.enter()
   }
 
-  /** Begins to guard a transaction that can write. An object that only wraps one is not guarded. */
+  /**
+   * Begins to guard a transaction that can write. A wrapper around the driver's transaction is not
+   * guarded.
+   */
   watch(transaction: Transaction): void {
     if (!('addGuard' in transaction)) return
     this.#transaction = transaction as Guardable
     this.#remove = this.#transaction.addGuard(this)
   }
 
-  /** The function has returned or thrown: the waiting writes are sent. */
+  /**
+   * Lets the waiting writes be sent. Called when the transaction's function has returned or thrown.
+   */
   release(): void {
     this.#function[Symbol.dispose]()
     this.#remove?.()
@@ -71,19 +84,29 @@ export class TransactionGuard {
     this.#settle('released')
   }
 
-  /** The transaction has ended while its function still runs: the waiting writes fail, and later ones do not wait. */
+  /**
+   * Fails the waiting writes, and lets later ones pass without waiting. Called when the transaction
+   * has ended while its function still runs.
+   */
   expire(): void {
     this.#isExpired = true
     this.#settle('expired')
   }
 
-  /** The transaction has ended. Its owner knows that, unless the probe has found it out. */
+  /**
+   * Called when the transaction has ended. Usually its owner knows that, and the waiting writes are
+   * sent. If only `#probe` has found it out, the owner may still be waiting for them, so they fail.
+   */
   onEnded(): void {
     if (this.#isProbing) this.expire()
     this.release()
   }
 
-  /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function */
+  /**
+   * Refuses a write from within the transaction's function, and rolls the transaction back.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if the caller is that function
+   */
   checkOutside(database: string): void {
     if (!this.isCurrent) return
     const error = writeWithinTransaction(database)
@@ -101,7 +124,10 @@ export class TransactionGuard {
     if (end === 'expired') throw notSent('that transaction has timed out')
   }
 
-  /** A transaction that its owner never ends would delay writes forever, although the node has ended it. */
+  /**
+   * Sends a query to find out whether the node has ended the transaction. Otherwise a transaction
+   * that its owner never ends would delay this client's writes forever.
+   */
   #probe(): void {
     const transaction = this.#transaction
     if (!transaction || this.#isProbing) return

@@ -59,7 +59,11 @@ export interface LevelContext {
   readonly scope: Deadline
 }
 
-/** A transaction, or one that is nested in it. A nested one takes one place in the queue of the level around it. */
+/**
+ * The statement methods that a transaction and its nested transactions (savepoints) share. Each
+ * level has its own statement queue, and a whole nested transaction takes one place in the queue of
+ * the level around it.
+ */
 export abstract class TransactionLevel implements Transaction {
   protected readonly queue: StatementQueue = new StatementQueue()
   readonly #context: LevelContext
@@ -74,12 +78,18 @@ export abstract class TransactionLevel implements Transaction {
     return this.beginning?.position ?? this.#context.position
   }
 
-  /** The script that has applied the settings of the handle; empty if it had changed none. */
+  /**
+   * The script that has applied the PRAGMA settings of the handle at the start of the transaction;
+   * empty if the handle had changed none.
+   */
   get initialPragmas(): string {
     return this.#context.pragmas
   }
 
-  /** Undefined until BEGIN is answered, which may be sent with the first statement. */
+  /**
+   * The node's answer to BEGIN, with its connection. Undefined until it arrives; BEGIN may be
+   * delayed until the first statement.
+   */
   abstract readonly beginning: Beginning | undefined
   /** Sends BEGIN unless that was done. */
   abstract begin(): Promise<Beginning>
@@ -212,7 +222,10 @@ export abstract class TransactionLevel implements Transaction {
   }
 }
 
-/** All levels can use one name, because SQLite takes the innermost savepoint that has it. */
+/**
+ * The name of the savepoints of nested transactions. All levels can share it, because SQLite uses
+ * the innermost savepoint with a given name.
+ */
 const SAVEPOINT = 'quorumlite_nested'
 
 class NestedTransaction extends TransactionLevel {
@@ -286,7 +299,10 @@ class NestedTransaction extends TransactionLevel {
 
 const usedSources = new WeakSet<RowSource>()
 
-/** When the function of a transaction runs again, an iterator or a stream from outside of it would be empty. */
+/**
+ * Refuses an iterator or a stream that `executeMany` has read before. When the function of a
+ * transaction runs again, a source from outside the function would silently be empty.
+ */
 function checkUnused(rows: RowSource): void {
   if (typeof rows !== 'object' || rows === null || !('next' in rows || 'pipe' in rows)) return
   if (!usedSources.has(rows)) return void usedSources.add(rows)

@@ -33,9 +33,12 @@ import { RunningFunction } from './running-function.ts'
 import type { Beginning } from './transaction-level.ts'
 import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
 
-/** No node grants more. */
+/** No node lets a transaction stay open for longer than a day. */
 const DAY_MS = 24 * 3_600_000
-/** After so many conflicts a function runs with the writer held, so that it cannot starve. */
+/**
+ * After this many conflicts, the function of a concurrent transaction runs as an ordinary
+ * transaction that holds the writer, so that it cannot starve.
+ */
 const CONFLICTS_MAX = 2
 
 type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
@@ -43,7 +46,10 @@ type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
 export interface TransactionRunnerOptions {
   readonly router: Router
   readonly reads: ReadRequests
-  /** Not the sessions of other writes: those may wait for this transaction, and would then delay its COMMIT. */
+  /**
+   * The sessions for COMMITs. They are separate from those of other writes, which may be waiting
+   * for this transaction and would then delay its COMMIT.
+   */
   readonly commitSessions: WriteSessions
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
@@ -58,23 +64,29 @@ export interface TransactionDefaults {
   readonly concurrent: boolean
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
-  /** The script that applies the settings of the handle; empty if it has changed none. */
+  /**
+   * The script that applies the PRAGMA settings of the handle; empty if the handle has changed
+   * none.
+   */
   readonly pragmas: string
 }
 
-/** Opens interactive transactions, and runs those that are functions. */
+/** Implements `Database.begin` and `Database.transaction`, including the retries of the latter. */
 export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
-  /** By mode and database, while BEGINs are not answered. */
+  /**
+   * The semaphores that limit unanswered BEGINs, keyed by mode (concurrent or not) and database.
+   * Idle ones are removed.
+   */
   readonly #begins = new Map<string, Semaphore>()
-  /** By database, while it has guarded transactions. */
+  /** The guards of open transactions, by database name. */
   readonly #guards = new Map<string, Set<TransactionGuard>>()
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
   }
 
-  /** For read-only transactions that use other `reads`. */
+  /** Returns a runner whose read-only transactions use the given `reads`. */
   withReads(reads: ReadRequests): TransactionRunner {
     return new TransactionRunner({ ...this.#options, reads })
   }
@@ -100,7 +112,7 @@ export class TransactionRunner {
     }
   }
 
-  /** The transaction disposes `scope` when it ends. */
+  /** Opens a transaction for `Database.begin`. The transaction disposes `scope` when it ends. */
   async begin(
     database: string,
     options: BeginOptions,
@@ -110,7 +122,8 @@ export class TransactionRunner {
     let tx: ExplicitTransaction | undefined
     try {
       tx = new ExplicitTransaction(this.#contextOf(database, options, defaults, scope))
-      // Its caller relies on holding the writer.
+      // BEGIN is sent now and not with the first statement, because the caller of `begin()` relies
+      // on holding the writer.
       if (!defaults.concurrent) await beginNow(tx, defaults)
       if (defaults.pragmas) await tx.execute(defaults.pragmas)
       return tx
@@ -121,14 +134,20 @@ export class TransactionRunner {
     }
   }
 
-  /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function of a transaction that holds the writer of `database` */
+  /**
+   * @throws QuorumliteError INVALID_ARGUMENT if the caller is the function of a transaction that
+   * holds the writer of `database`
+   */
   checkOutsideTransaction(database: string): void {
     const guards = this.#guards.get(database)
     if (guards) for (const guard of guards) guard.checkOutside(database)
     if (RunningFunction.holds(this, database)) throw writeWithinTransaction(database)
   }
 
-  /** Resolves when the guarded transactions let a write pass. Undefined if there are none. */
+  /**
+   * Returns a promise that resolves when the guarded transactions of the database let a write pass,
+   * or undefined if none of them delays writes.
+   */
   admit(database: string, deadline: Deadline): Promise<unknown> | undefined {
     const guards = this.#guards.get(database)
     const delaying = guards && [...guards].filter((guard) => guard.delaysWrites)
@@ -164,7 +183,8 @@ export class TransactionRunner {
     scope: Deadline,
   ): Promise<T> {
     const tx = new InteractiveTransaction(this.#contextOf(database, options, defaults, scope))
-    // Other transactions begin with their first statement.
+    // A read-only transaction takes its snapshot now. The others send BEGIN with their first
+    // statement.
     if (options.readOnly) await beginNow(tx, defaults)
     try {
       if (defaults.pragmas) await tx.execute(defaults.pragmas)
@@ -230,10 +250,11 @@ export class TransactionRunner {
     if (readOnly) return reads.tryNodes(readFrom, deadline, send)
     const admitted = this.admit(database, deadline)
     if (admitted) await admitted
-    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
-    // other writers.
+    // The session for COMMIT is opened before BEGIN, so that COMMIT need not wait for one while the
+    // transaction blocks other writers.
     await commitSessions.prepare(deadline)
-    // Concurrent ones are answered at once, so they do not queue behind those that wait for the writer.
+    // BEGINs of concurrent transactions are answered at once, so they have their own semaphore and
+    // do not queue behind BEGINs that wait for the writer.
     const key = `${concurrent} ${database}`
     const begins =
       this.#begins.get(key) ??
@@ -247,8 +268,9 @@ export class TransactionRunner {
   }
 
   /**
-   * BEGIN and a statement behind it commit nothing, so both can be sent again. If the answer arrives
-   * after the deadline, the transaction is rolled back.
+   * Sends BEGIN, and if possible the first statement right behind it. Neither commits anything, so
+   * both can be sent again. If the answer arrives after the deadline, the transaction is rolled
+   * back.
    */
   async #sendBegin(
     connection: NodeConnection,
@@ -266,7 +288,7 @@ export class TransactionRunner {
           return
         const step = { transaction: 0, beginRequest, statement }
         first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
-        // It fails whenever BEGIN does.
+        // The statement fails whenever BEGIN does, and nobody awaits it then.
         first.catch(() => undefined)
       },
       onLate: (late) => {
@@ -287,7 +309,10 @@ async function beginNow(tx: InteractiveTransaction, defaults: TransactionDefault
   }
 }
 
-/** The default of a client gives way to a call that asks for a write thread. */
+/**
+ * Whether a transaction runs as a concurrent one. The client's default does not apply to a call
+ * whose raised `timeoutMs` asks for a write thread.
+ */
 export function isConcurrent(options: BeginOptions, byDefault: boolean): boolean {
   if (options.readOnly || options.long) return false
   return options.concurrent ?? (byDefault && !asksForThread(options))
@@ -308,7 +333,7 @@ function durationOf(
   }
 }
 
-/** An async function, because `work` may throw before it returns a promise. */
+/** Calls `work`, and turns a synchronous exception into a rejection. */
 async function callWork<T>(work: (tx: Transaction) => Promise<T>, tx: Transaction): Promise<T> {
   return work(tx)
 }
@@ -347,7 +372,10 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     scope.onEnd(abandon)
   }
 
-  /** Repeated calls share one COMMIT, and its error: the outcome may be unknown, although the transaction has ended here. */
+  /**
+   * Commits the transaction. Repeated calls share one COMMIT and its error, because the outcome may
+   * be unknown even though the transaction has ended in the driver.
+   */
   override async commit(): Promise<void> {
     this.#guard?.release()
     if (!this.#committing || this.#isCommitted) {
@@ -369,12 +397,16 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A loss is the error that leaves the block already.
+    // A lost transaction is not rolled back again: its error is already leaving the `using` block,
+    // and a second error would hide it.
     if (!this.ended || this.ended.code === 'TRANSACTION_ROLLED_BACK') await this.rollback()
     this.#scope[Symbol.dispose]()
   }
 
-  /** The caller may be waiting for another write of the client, which must not be committed without this transaction. */
+  /**
+   * Sends BEGIN and starts the guard. The caller may be waiting for another write of this client,
+   * which must not be committed without this transaction.
+   */
   override async begin(): Promise<Beginning> {
     if (this.beginning || !this.#guard) return super.begin()
     const beginning = await super.begin()
@@ -393,7 +425,11 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     return beginning
   }
 
-  /** Whether the caller may take what it has read for true, although the transaction has ended. Otherwise it knows of the failure, which a second error would hide. */
+  /**
+   * Whether the caller may still rely on what the ended transaction has read, so that `rollback`
+   * has to confirm it. In the other cases the caller knows of the failure, and a second error would
+   * hide it.
+   */
   #mayActOnReads({ code }: QuorumliteError): boolean {
     if (code === 'TRANSACTION_ROLLED_BACK') return true
     return this.#context.concurrent && code !== 'INVALID_ARGUMENT'

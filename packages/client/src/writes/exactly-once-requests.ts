@@ -55,20 +55,23 @@ export class ExactlyOnceRequests {
     this.#positions = positions
   }
 
-  /** Executes an operation on the leader. @throws as `run` */
+  /** Executes an operation on the leader exactly once. It throws the same errors as `run`. */
   write(operation: WriteOperation, deadline: Deadline, database?: string): Promise<ExecutedWrite> {
     return this.run(
       (connection, request, until, onSent) =>
         connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
       deadline,
       database,
-      // The application does not await it, and would miss the error.
+      // The application does not await the storing of a cursor, so it would miss a TIMELINE_CHANGED
+      // error that was reported here.
       operation.kind !== 'storeCursor',
     )
   }
 
   /**
-   * Calls `send` for each attempt. `database`: the one whose writer it needs.
+   * Executes a write exactly once, and calls `send` for each attempt. `database` names the database
+   * whose writer the write needs. With `reportsLoss`, the write may fail with the client's pending
+   * TIMELINE_CHANGED error before it is sent.
    *
    * @throws the error of the write itself; WriteError if the deadline ended
    */
@@ -92,8 +95,8 @@ export class ExactlyOnceRequests {
   }
 
   /**
-   * For a request that only one connection can carry, such as a COMMIT. If that connection is lost,
-   * the outcome is looked up.
+   * Sends a request that only one connection can carry, such as a COMMIT, without retries. If that
+   * connection is lost, the outcome is looked up.
    *
    * @throws WriteError NOT_EXECUTED if it certainly was not executed; otherwise as `run`
    */
@@ -130,14 +133,17 @@ export class ExactlyOnceRequests {
     }
   }
 
-  /** Returns undefined if the session had expired before the first attempt: the write needs a number of another session. */
+  /**
+   * Sends a write until its outcome is known. Returns undefined if the session had expired before
+   * any attempt could be executed; the write then needs a sequence number of another session.
+   */
   async #sendUntilAnswered(
     number: SequenceNumber,
     send: SendWrite,
     deadline: Deadline,
     reportsLoss: boolean,
   ): Promise<RecordedOutcome | undefined> {
-    /** An attempt was executed, or may still be. */
+    /** Whether an earlier attempt may have been executed, or may still be. */
     let mayExecute = false
     let lastError: QuorumliteError | undefined
     for (let attempt = 0; ; attempt++) {
@@ -147,7 +153,8 @@ export class ExactlyOnceRequests {
         const cause = lastError ?? causeOf(connection)
         return this.#stop(number, deadline, mayExecute, cause, connection)
       }
-      // A write that may have been executed has to report its own outcome.
+      // A write that may have been executed has to report its own outcome, so it must not fail with
+      // the client's pending TIMELINE_CHANGED error.
       const loss = mayExecute || !reportsLoss ? undefined : this.#positions.takeLoss()
       if (loss) {
         number.release()
@@ -242,7 +249,8 @@ export class ExactlyOnceRequests {
     if (deadline.reason) return this.#outcomes.resolveEnded(number, deadline.reason, error)
     const outcome = await this.#outcomes.resolve(number, deadline, error)
     if (outcome.result.kind !== 'notExecuted') return outcome
-    // NOT_EXECUTED would make the transaction run again.
+    // ENGINE_FAILED is passed on unchanged. As NOT_EXECUTED it would make the transaction run
+    // again, and could crash the SQL engine again.
     throw error.code === 'ENGINE_FAILED' ? error : notExecuted(error)
   }
 
@@ -253,8 +261,8 @@ export class ExactlyOnceRequests {
 }
 
 /**
- * Whether this answer means that the attempt was not executed and will not be. NOT_LEADER does not
- * mean that: a leader that loses its role also answers requests with it whose log entries may still
+ * Whether this error means that the attempt was not executed and will not be. NOT_LEADER does not
+ * mean that: a leader that loses its role also returns it for requests whose log entries may still
  * be committed.
  */
 function isRejected(error: QuorumliteError): boolean {
@@ -275,7 +283,8 @@ const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
   'CLOSED',
   'REMOVED',
   'INTERNAL',
-  // Asking for the outcome records it, so that no late copy reaches the engine of the next leader.
+  // ENGINE_FAILED counts as uncertain so that the client asks for the outcome. That records the
+  // write as not executed, so no delayed copy of it reaches the SQL engine of the next leader.
   'ENGINE_FAILED',
   'DISK_FULL',
   'STORAGE_DAMAGED',
@@ -305,14 +314,21 @@ function causeOf(error: QuorumliteError): QuorumliteError {
   return error.cause instanceof QuorumliteError ? error.cause : error
 }
 
-/** @throws errors that are not ours: they come from the caller's data source, before anything was sent */
+/**
+ * Returns the error of an attempt if it is a QuorumliteError. Any other error comes from the
+ * caller's data source, before the write was sent, so this releases the sequence number and
+ * rethrows it.
+ */
 function toSendError(error: unknown, number: SequenceNumber): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   number.release()
   throw error
 }
 
-/** An earlier attempt may have been executed: an error of the caller's data source must not hide that. */
+/**
+ * Like `toSendError`, but when an earlier attempt may have been executed. An error of the caller's
+ * data source is wrapped instead of thrown, so that the outcome is still looked up.
+ */
 function toResendError(error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const why = error instanceof Error ? error.message : String(error)

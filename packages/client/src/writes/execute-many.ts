@@ -43,7 +43,7 @@ export async function executeMany(
   return total
 }
 
-/** The chunks of each commit. */
+/** Groups the rows into commits, and yields the chunks of each commit. */
 async function* commitsOf(
   rows: RowSource,
   { commit = 'all', chunkRows = BULK_CHUNK_ROWS, signal }: ExecuteManyOptions,
@@ -66,7 +66,10 @@ async function* commitsOf(
   if (all.length > 0) yield all
 }
 
-/** The leader counts rows within their chunk. */
+/**
+ * Converts the row index in an error to an index in the caller's source. The leader counts rows
+ * from the start of their chunk.
+ */
 function locate(error: unknown, chunks: readonly RowChunk[]): unknown {
   if (!(error instanceof QuorumliteError)) return error
   const { statementIndex = 0, rowIndex } = error.details

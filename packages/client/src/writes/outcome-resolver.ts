@@ -34,7 +34,10 @@ export class OutcomeResolver {
   readonly #clock: Clock
   readonly #lifetime: Deadline
   readonly #graceMs: number
-  /** Requested or received outcomes. They are kept, because the cluster may forget an outcome that the client has received. */
+  /**
+   * The pending or completed lookups of outcomes. Completed ones are kept, because the cluster may
+   * forget an outcome once the client has received it.
+   */
   readonly #outcomes = new WeakMap<SequenceNumber, Promise<RecordedOutcome>>()
 
   constructor(options: OutcomeResolverOptions) {
@@ -46,7 +49,11 @@ export class OutcomeResolver {
     this.#graceMs = options.graceMs
   }
 
-  /** Waits until the deadline, then for the grace period. @throws OutcomeUnknownError */
+  /**
+   * Looks up the outcome of a write. It waits until the deadline, and then for the grace period.
+   *
+   * @throws OutcomeUnknownError
+   */
   async resolve(
     sequenceNumber: SequenceNumber,
     deadline: Deadline,
@@ -61,8 +68,8 @@ export class OutcomeResolver {
   }
 
   /**
-   * For a write whose deadline has ended for `reason`. After a timeout, a late result is returned
-   * as if it had been in time.
+   * Looks up the outcome of a write whose deadline has ended for `reason`. After a timeout, a late
+   * result is returned as if it had been in time.
    *
    * @throws WriteError with the outcome; OutcomeUnknownError
    */
@@ -84,7 +91,10 @@ export class OutcomeResolver {
     return this.#observe(await this.#ask(() => key, deadline))
   }
 
-  /** The error for a write whose outcome could not be found out. It can ask again later. */
+  /**
+   * Creates the error for a write whose outcome could not be found out. Its `ask` method repeats
+   * the lookup.
+   */
   unknown(sequenceNumber: SequenceNumber, code: UnknownCode, cause: unknown): OutcomeUnknownError {
     const { session, number } = sequenceNumber
     const handle = { session, sequenceNumber: number }
@@ -118,12 +128,15 @@ export class OutcomeResolver {
     }
   }
 
-  /** Asks until the outcome is known or the client is closed, also after all callers have stopped waiting. */
+  /**
+   * Asks until the outcome is known or the client is closed, also after all callers have stopped
+   * waiting.
+   */
   #request(sequenceNumber: SequenceNumber): Promise<RecordedOutcome> {
     let outcome = this.#outcomes.get(sequenceNumber)
     if (!outcome) {
       outcome = this.#requestOnce(sequenceNumber)
-      // Callers handle the rejection. Without any it must not end the process.
+      // Callers handle the rejection. If none is waiting, it must not end the process.
       outcome.catch(() => undefined)
       this.#outcomes.set(sequenceNumber, outcome)
     }
@@ -158,8 +171,8 @@ export class OutcomeResolver {
         return { ...(await connection.requestOutcome(body, attemptDeadline)), refusal }
       } catch (error) {
         deadline.throwIfEnded(error)
-        // Any other error ends the copy of the write that was still running. The next attempt
-        // records an outcome.
+        // Only a deleted outcome is final. Any other error ends the copy of the write that was
+        // still running, so the next attempt records an outcome.
         if (FORGOTTEN_CODES.has((error as QuorumliteError).code)) throw error
         if ((error as QuorumliteError).code === 'NOT_EXECUTED') refusal = error as QuorumliteError
         this.#router.noteFailure(connection, error)
@@ -175,13 +188,19 @@ export class OutcomeResolver {
 
 type UnknownCode = 'OUTCOME_UNKNOWN' | 'ABORTED' | 'CLOSED'
 
-/** Why a deadline ends if neither the caller nor the client ends it. NO_LEADER: see `MajorityWatch`. */
+/**
+ * The codes with which a deadline ends if neither the caller nor the closing client ends it.
+ * NO_LEADER comes from `MajorityWatch`.
+ */
 const TIME_LIMIT_CODES: ReadonlySet<ErrorCode> = new Set(['TIMEOUT', 'NO_LEADER'])
 
-/** Without a majority, no node can report the outcome. */
+/**
+ * Shorter grace periods, by the reason why the deadline ended. NO_LEADER gets none, because without
+ * a majority no node can report the outcome.
+ */
 const GRACE_MS_MAX: Partial<Record<ErrorCode, number>> = { CLOSED: CLOSE_OUTCOMES_MS, NO_LEADER: 0 }
 
-/** The cluster has deleted the result. */
+/** These codes mean that the cluster has deleted the result of the write. */
 const FORGOTTEN_CODES: ReadonlySet<ErrorCode> = new Set(['SESSION_EXPIRED', 'NUMBER_TOO_OLD'])
 
 const TOO_SLOW_HINT =

@@ -27,7 +27,8 @@ export function toSendBatch(
   remembersSettings: boolean,
 ): SendWrite {
   if (settings.length === 0 && !remembersSettings) return toSend(encodeWrite(batch))
-  // Only `foreign_keys` is on at first.
+  // `foreign_keys` is the only setting that is on by default, so a setting that was changed to off
+  // must be that one.
   const foreignKeysOff = batch.foreignKeysOff || settings.some(({ on }) => !on)
   const settingsOn = settings.filter(({ on }) => on).map(({ name }) => name)
   const send = toSend(encodeWrite({ ...batch, foreignKeysOff, settingsOn, remembersSettings }))
@@ -46,7 +47,10 @@ function toSend(write: EncodedWrites): SendWrite {
     connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent)
 }
 
-/** Uploads the batch in chunks first, so that other requests on the connection do not wait for all of it. */
+/**
+ * Uploads the batch in chunks first, so that other requests on the connection do not wait for all
+ * of it.
+ */
 function toSendUploaded(write: EncodedWrites): SendWrite {
   const encoded = encodeBatch(write)
   if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {

@@ -6,7 +6,10 @@ import { IMPORT_UPLOADS_MAX } from '../limits.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
 import { toRereadable, withUpload } from './upload.ts'
 
-/** Returns a function that uploads a file and imports it. Its deadline starts again with each progress. */
+/**
+ * Returns a function that uploads a file and imports it. The deadline of the import restarts
+ * whenever it makes progress.
+ */
 export function toSendImport(
   database: string,
   content: ImportSource,
@@ -23,7 +26,8 @@ export function toSendImport(
       try {
         onProgress?.(progress)
       } catch (cause) {
-        // As after a signal, the error states the outcome.
+        // Ending the deadline aborts the import as a signal would, so the caller's error states
+        // whether it was executed.
         deadline.end(new QuorumliteError('ABORTED', 'onProgress has thrown', { cause }))
       }
     }

@@ -1,3 +1,6 @@
+// Sends data that is too large for one request (a batch, a statement or a database file) to a node
+// in chunks. The request that follows refers to the data by the id of its upload.
+
 import { isUint8Array } from 'node:util/types'
 import { QuorumliteError, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
 import type { ImportFile, ImportSource } from '../api/client.ts'
@@ -15,7 +18,10 @@ export interface UploadOptions {
   readonly purpose: keyof UploadSlots
   readonly source: RereadableSource
   readonly deadline: Deadline
-  /** Set for a database file. `onStored` gets the bytes that the node has acknowledged so far. */
+  /**
+   * Set if the upload is a database file. `onStored` is called with the number of bytes that the
+   * node has acknowledged so far.
+   */
   readonly file?: { readonly database: string; onStored(bytes: number): void }
 }
 
@@ -35,15 +41,18 @@ export function withUpload<T>(
       await deadline.race(sendChunks(options, id))
       return await use(id)
     } catch (error) {
-      // An upload that starts again frees what the node has of it. Its space for uploads is shared
-      // by all clients.
+      // An empty chunk at offset 0 restarts the upload, which frees the bytes that the node has
+      // stored. The node's space for uploads is shared by all clients.
       connection.send({ kind: 'importChunk', value: { upload: id, offset: 0, data: NO_BYTES } })
       throw error
     }
   }, deadline)
 }
 
-/** The node acknowledges each chunk. Only a few are in flight, which bounds the memory on both sides. */
+/**
+ * Sends the source in chunks, each of which the node acknowledges. Only a few are in flight, which
+ * bounds the memory on both sides.
+ */
 async function sendChunks(
   { connection, source, deadline, file }: UploadOptions,
   id: number,
@@ -87,12 +96,16 @@ function requireLargeFiles({ protocol, nodeId }: NodeConnection, bytes: number):
 
 /** Bytes that can be read from the beginning any number of times, by one reader at a time. */
 export interface RereadableSource {
-  /** In bytes, if it is known. */
+  /** The size in bytes, if it is known. */
   readonly size?: number
   open(): AsyncIterable<Uint8Array>
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Wraps a source so that its upload can start again.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT for an unsupported kind of source
+ */
 export function toRereadable(source: ImportSource): RereadableSource {
   if (typeof source === 'function') return { open: source }
   if (isUint8Array(source)) return { size: source.length, open: () => once(source) }
@@ -110,7 +123,7 @@ function isFile(source: ImportSource): source is ImportFile {
   return typeof (source as Partial<ImportFile> | undefined)?.stream === 'function'
 }
 
-/** Keeps the bytes of an iterable that can be read only once, while they are few. */
+/** Makes a one-time iterable rereadable by keeping its bytes, up to `UPLOAD_KEPT_BYTES_MAX`. */
 class BufferedSource implements RereadableSource {
   readonly #rest: AsyncIterator<Uint8Array>
   readonly #chunks: Uint8Array[] = []
@@ -132,7 +145,7 @@ class BufferedSource implements RereadableSource {
       if (done) return
       this.#bytes += value.length
       if (this.#bytes > UPLOAD_KEPT_BYTES_MAX) this.#chunks.length = 0
-      // A copy, because many sources use one buffer for all of their chunks.
+      // The chunk is copied because many sources reuse one buffer for all of their chunks.
       else this.#chunks.push(new Uint8Array(value))
       yield value
     }
@@ -143,7 +156,10 @@ async function* once(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   yield bytes
 }
 
-/** Splits chunks that are larger than `UPLOAD_CHUNK_BYTES`. An empty source results in one empty chunk. */
+/**
+ * Splits chunks that are larger than `UPLOAD_CHUNK_BYTES`. An empty source results in one empty
+ * chunk.
+ */
 async function* splitChunks(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let isEmpty = true
   for await (const chunk of chunks) {

@@ -18,10 +18,16 @@ class Session {
   /** When the last request was sent that has certainly renewed the session. */
   renewedAtMs: number
   renewalTimer: Timer | undefined
-  /** An error with an unknown outcome was thrown since the last write: the caller may ask for that outcome later. */
+  /**
+   * Whether an error with an unknown outcome was thrown since the last write. The caller may ask
+   * for that outcome later, so renewals do not raise the low watermark.
+   */
   hasUnknownOutcome = false
   #nextNumber = 1
-  /** In ascending order, because sequence numbers are added in that order. */
+  /**
+   * The sequence numbers that are not released yet. They are added, and therefore iterated, in
+   * ascending order.
+   */
   readonly #incomplete = new Set<number>()
 
   constructor(id: number, ttlMs: number, renewedAtMs: number) {
@@ -30,7 +36,10 @@ class Session {
     this.renewedAtMs = renewedAtMs
   }
 
-  /** The lowest sequence number whose result has not been received. The cluster forgets the results below it. */
+  /**
+   * The lowest sequence number whose result has not been received. The cluster forgets the results
+   * below it.
+   */
   get lowWatermark(): number {
     for (const lowest of this.#incomplete) return lowest
     return this.#nextNumber
@@ -52,7 +61,7 @@ class Session {
     return number
   }
 
-  /** Returns false if it was released before. */
+  /** Marks a sequence number as complete. Returns false if it was released before. */
   release(number: number): boolean {
     return this.#incomplete.delete(number)
   }
@@ -74,13 +83,19 @@ export class SequenceNumber {
     return this.#session.id
   }
 
-  /** Must be created for each attempt: the low watermark rises while a write is retried. */
+  /**
+   * Returns the key that a request carries. Call this for each attempt, because the low watermark
+   * rises while a write is retried.
+   */
   key(): RequestKey {
     const { id, lowWatermark } = this.#session
     return { session: id, sequenceNumber: this.number, lowWatermark }
   }
 
-  /** To be called when the result was received, or the write was never sent: the low watermark may pass this number. */
+  /**
+   * Lets the session's low watermark pass this number. Call this when the result has been received,
+   * or if the write was never sent.
+   */
   release(): void {
     this.#onRelease(this.#session.release(this.number))
   }
@@ -102,24 +117,25 @@ export interface WriteSessionsOptions {
   readonly clock: Clock
   /** Ends when the client is closed. */
   readonly lifetime: Deadline
-  /** For one attempt to open a session. */
+  /** The time limit for one attempt to open a session. */
   readonly timeoutMs: number
 }
 
 /**
- * Assigns sequence numbers to writes. The first write opens a session, which is renewed, and
- * replaced after it has expired. A second one is opened while the window of the first is full: a
- * slow write (its database is busy, or it is a large import) must not delay the ones after it.
+ * Assigns sequence numbers to writes, by which the cluster executes each write only once. The first
+ * write opens a session, which is renewed, and replaced if it expires. A session may have only a
+ * limited range of numbers outstanding. When one slow write (to a busy database, or a large import)
+ * fills that range, a second session is opened, so that later writes are not delayed.
  */
 export class WriteSessions {
   readonly #router: Router
   readonly #clock: Clock
   readonly #lifetime: Deadline
   readonly #timeoutMs: number
-  /** By database. No set is empty. */
+  /** The writes that wait for a sequence number, by database. Empty sets are removed. */
   readonly #waiters = new Map<string, Set<Waiter>>()
   readonly #sessions = new Set<Session>()
-  /** Sequence numbers of all sessions that are not released, by database. */
+  /** How many sequence numbers are not released yet, by database, over all sessions. */
   readonly #unreleased = new Tally<string>()
   #isOpening = false
   /** Why the leader did not open the session that is being requested. */
@@ -130,18 +146,23 @@ export class WriteSessions {
     this.#clock = clock
     this.#lifetime = lifetime
     this.#timeoutMs = timeoutMs
-    // A session may still be opened while `close` runs.
+    // Sessions are removed again at the very end, because one may still be opened while `close`
+    // runs.
     lifetime.onEnd(() => this.#removeAll())
   }
 
-  /** The next sequence number, unless it takes waiting. */
+  /** Returns the next sequence number, or undefined if the write has to wait for one. */
   acquireNow(deadline: Deadline, database: string = ''): SequenceNumber | undefined {
     if (deadline.reason || this.#waiters.has(database) || this.#isFull(database)) return undefined
     const session = this.#findUsable()
     return session && this.#createNumber(session, database)
   }
 
-  /** The next sequence number; first come, first served within a database. @throws the deadline's reason, with the cause of the delay */
+  /**
+   * Waits for the next sequence number. The writes of one database are served in order.
+   *
+   * @throws the deadline's reason, with the cause of the delay
+   */
   acquire(deadline: Deadline, database: string = ''): Promise<SequenceNumber> {
     return new Promise((resolve, reject) => {
       if (deadline.reason) return reject(deadline.reason)
@@ -221,7 +242,10 @@ export class WriteSessions {
     return undefined
   }
 
-  /** Databases take turns: one that was served is added again, and so visited again. */
+  /**
+   * Gives sequence numbers to waiting writes. Databases take turns: one that was served moves to
+   * the end of the map, where the loop visits it again.
+   */
   #serveWaiters(): void {
     for (const [database, waiters] of this.#waiters) {
       if (this.#unreleased.total >= WRITES_MAX) return
@@ -252,7 +276,10 @@ export class WriteSessions {
     })
   }
 
-  /** Never rejects. A permanent error rejects the waiters; after others they wait until their own deadlines. */
+  /**
+   * Opens a session for the waiting writes, and never rejects. A permanent error rejects those
+   * writes; after a timeout they keep waiting until their own deadlines.
+   */
   async #open(): Promise<void> {
     this.#isOpening = true
     try {
