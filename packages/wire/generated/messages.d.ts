@@ -13,7 +13,7 @@ export type OneOf<Values> = {
 }[keyof Values]
 
 export interface Grant {
-  /** A name, or `*` for all databases. */
+  /** The name of a database, or `*` for all databases. */
   readonly database: string
   /** "read", "write" or "admin". */
   readonly role: string
@@ -22,7 +22,7 @@ export interface Grant {
 export declare const Grant: MessageCodec<Grant>
 
 export interface PrincipalState {
-  /** Index of the entry that created it. */
+  /** The index of the log entry that created the principal. */
   readonly id: number
   readonly name: string
   readonly grants: readonly Grant[]
@@ -36,9 +36,9 @@ export interface TokenDescription {
   readonly principal: string
   /** Milliseconds since 1970, by the clock of the leader. */
   readonly createdAtMs: number
-  /** 0: never. */
+  /** When the token expires, in milliseconds since 1970; 0 means never. */
   readonly expiresAtMs: number
-  /** Of a join token: the peer id of the node that has redeemed it. */
+  /** For a join token: the peer id of the node that has redeemed it. */
   readonly claimedBy?: string | undefined
 }
 
@@ -49,12 +49,12 @@ export interface TokenState {
   readonly principal: string
   /** Milliseconds since 1970, by the clock of the leader. */
   readonly createdAtMs: number
-  /** 0: never. */
+  /** When the token expires, in milliseconds since 1970; 0 means never. */
   readonly expiresAtMs: number
-  /** The SCRAM verifier, 32 bytes each. Never sent to clients. */
+  /** The two keys of the SCRAM verifier (RFC 5802), 32 bytes each. */
   readonly storedKey: Uint8Array
   readonly serverKey: Uint8Array
-  /** Of a join token, whose principal is "(join)": the peer id of the node that has redeemed it. */
+  /** For a join token, whose principal is "(join)": the peer id of the node that has redeemed it. */
   readonly claimedBy?: string | undefined
 }
 
@@ -92,7 +92,7 @@ export interface RevokeGrant {
 
 export declare const RevokeGrant: MessageCodec<RevokeGrant>
 
-/** Also revokes its tokens. */
+/** Removes a principal, and revokes its tokens. */
 export interface RemovePrincipal {
   readonly principal: string
 }
@@ -105,7 +105,10 @@ export interface RevokeToken {
 
 export declare const RevokeToken: MessageCodec<RevokeToken>
 
-/** Binds a join token to a node, unless it is bound. Only in the log: clients cannot request it. */
+/**
+ * Binds a join token to the node that redeems it, unless it is bound already. This change appears
+ * only in the log; clients cannot request it.
+ */
 export interface ClaimToken {
   readonly id: string
   readonly peer: string
@@ -117,7 +120,7 @@ export interface TokenUsesRequest {}
 
 export declare const TokenUsesRequest: MessageCodec<TokenUsesRequest>
 
-/** When one node has last seen each token. Not replicated. */
+/** When each token was last used on one node. This is not replicated. */
 export interface TokenUses {
   readonly uses: readonly TokenUse[]
 }
@@ -149,17 +152,20 @@ export interface ActivityRequest {}
 export declare const ActivityRequest: MessageCodec<ActivityRequest>
 
 export interface ActivityList {
-  /** The oldest first. */
+  /** The records, the oldest first. */
   readonly records: readonly ActivityRecord[]
-  /** How many younger ones were left out. */
+  /** How many newer records were left out. */
   readonly omitted: number
 }
 
 export declare const ActivityList: MessageCodec<ActivityList>
 
-/** A client, or one of its transactions or requests. An empty text does not apply. */
+/**
+ * Describes a client, or one of its transactions or requests. Text fields that do not apply are
+ * empty.
+ */
 export interface ActivityRecord {
-  /** The id of the node and a dot, then a part that only that node reads. */
+  /** The id of the record: the id of the node, a dot, and a part that only that node interprets. */
   readonly id: string
   /** "client", "transaction", "write", "query", "import", "export", "pages" or "commits". */
   readonly kind: string
@@ -167,7 +173,7 @@ export interface ActivityRecord {
   readonly state: string
   /** "writer", "thread", "leader", "majority" or "client". */
   readonly waitsFor: string
-  /** The ids of other records. */
+  /** The ids of the records of what blocks this one, of its client, and of its transaction. */
   readonly blockedBy: string
   readonly client: string
   readonly transaction: string
@@ -176,9 +182,9 @@ export interface ActivityRecord {
   readonly tokenId: string
   readonly address: string
   readonly ageMs: number
-  /** As in a SlowStatement. */
+  /** The SQL text, redacted and shortened as in a SlowStatement. */
   readonly sql: string
-  /** Of a large commit that is being replicated. */
+  /** The progress of a large commit that is being replicated. */
   readonly pagesDone?: number | undefined
   readonly pagesTotal?: number | undefined
 }
@@ -198,42 +204,49 @@ export interface CancelOutcome {
 
 export declare const CancelOutcome: MessageCodec<CancelOutcome>
 
-/** A request. From protocol 4 on. */
+/** A request by which an archiver reports to a node. It exists from protocol 4 on. */
 export interface ArchiveReport {
-  /** Sent to all members, about once a second. */
+  /** The archiver sends its status to all members, about once a second. */
   readonly status?: ArchiveStatus | undefined
-  /** Sent by a node with the option `archive` to itself. */
+  /** A node with the option `archive` sends itself the result of checking the store. */
   readonly check?: ArchiveCheck | undefined
 }
 
 export declare const ArchiveReport: MessageCodec<ArchiveReport>
 
 export interface ArchiveStatus {
-  /** 'starting', 'bridging' or 'following'. A node reports 'silent' if no archiver has sent it anything for some seconds. */
+  /**
+   * 'starting', 'bridging' or 'following'. In the first two states, the latest commits can be
+   * restored only after the archiver's current round of database files. A node reports 'silent' if
+   * no archiver has sent it anything for some seconds.
+   */
   readonly state: string
-  /** The node in whose process the archiver runs; 0: it has a process of its own. */
+  /** The id of the node in whose process the archiver runs; 0 if it has a process of its own. */
   readonly nodeId: number
-  /** How long the oldest commit that cannot be restored has waited. The time of a silence counts. */
+  /**
+   * The age of the oldest commit that cannot be restored yet. It keeps growing while the archiver
+   * is silent.
+   */
   readonly lagMs: number
-  /** The option `every`. */
+  /** The interval that the archiver's option `every` sets. */
   readonly intervalMs: number
   /** The oldest and the newest state that can be restored. There may be gaps between them. */
   readonly from?: ArchiveMoment | undefined
   readonly to?: ArchiveMoment | undefined
-  /** What fails now; empty: nothing. */
+  /** The current failure of the archiver; empty if there is none. */
   readonly error: string
   /** The latest failure, also if it has ended, and its time in milliseconds since 1970. */
   readonly lastError: string
   readonly lastErrorAtMs: number
-  /** 'on', 'off', or 'refused' if the credentials cannot delete. */
+  /** Whether old objects are deleted: 'on', 'off', or 'refused' if the credentials cannot delete. */
   readonly retention: string
-  /** Commits that wait in the memory of the archiver. */
+  /** The size of the commits that wait in the memory of the archiver. */
   readonly pendingBytes: number
-  /** These three count from the start of the archiver. */
+  /** The written bytes, the failures and the gaps are counted from the start of the archiver. */
   readonly writtenBytes: number
   readonly failures: number
   readonly gaps: number
-  /** Set by the node: since it has received this. */
+  /** The time since the node received this status. The node sets it. */
   readonly ageMs: number
   /**
    * When the archiver began its last complete check of all objects that the latest state needs, in
@@ -254,7 +267,7 @@ export declare const ArchiveMoment: MessageCodec<ArchiveMoment>
 
 /** Whether a node could write to the store of its option `archive`. */
 export interface ArchiveCheck {
-  /** What it has left in the store; empty until the check has passed. */
+  /** The name under which the node has marked the store; empty until the check has passed. */
   readonly name: string
   /** Why the last attempt has failed. */
   readonly error: string
@@ -268,8 +281,9 @@ export interface LogPosition {
   readonly timelineId: Uint8Array
   readonly index: number
   /**
-   * Only in responses: the term of the node, in which the entry was committed at the latest. After a
-   * recovery, the driver needs it to tell whether the new timeline has the same entry.
+   * The term of the responding node; the entry was committed in this term or an earlier one. Only
+   * responses have it. After a recovery, the driver needs it to tell whether the new timeline has
+   * the same entry.
    */
   readonly term?: number | undefined
 }
@@ -277,7 +291,10 @@ export interface LogPosition {
 export declare const LogPosition: MessageCodec<LogPosition>
 
 export interface Parameters {
-  /** Cells (see value-codec.ts): u32 count, then the cells. Empty: no parameters. */
+  /**
+   * The values: a u32 count, then one cell for each (see value-codec.ts). Empty if there are no
+   * parameters.
+   */
   readonly cells: Uint8Array
   /**
    * When given, one name (with or without its prefix character) for each cell, in order; otherwise
@@ -293,19 +310,19 @@ export declare const Parameters: MessageCodec<Parameters>
 export interface Statement {
   readonly sql: string
   readonly parameters: Parameters
-  /** The result has `columnTypes`. Nodes ignore it before protocol 4. */
+  /** Asks for `columnTypes` in the result. Nodes ignore it before protocol 4. */
   readonly columnTypes?: boolean | undefined
   /**
-   * In a QueryRequest: the statement is compiled and does not run. The result is one blob, an
+   * In a QueryRequest, asks to compile the statement without running it. The result is one blob, an
    * encoded StatementDescription. From protocol 4 on.
    */
   readonly describe?: boolean | undefined
-  /** With `describe`: the description has `tables`. */
+  /** With `describe`, asks for `tables` in the description. */
   readonly describeTables?: boolean | undefined
   /**
-   * In a step, and in the first statement of a write: the request fails if the cells of all its
-   * results take more. 0: the driver takes only a result that fits into one frame. Nodes ignore it
-   * before protocol 4.
+   * The maximum size of the cells of all results of the request, which fails if they take more. It
+   * is set in a step of a transaction, and in the first statement of a write. 0 means that the
+   * driver accepts only a result that fits into one frame. Nodes ignore it before protocol 4.
    */
   readonly rowsBytesMax?: number | undefined
 }
@@ -314,16 +331,19 @@ export declare const Statement: MessageCodec<Statement>
 
 export interface StatementDescription {
   readonly columns: readonly ColumnDescription[]
-  /** By position, with their prefixes. Empty for a plain `?`. */
+  /** The names of the parameters by position, with their prefixes. Empty for a plain `?`. */
   readonly parameters: readonly string[]
   readonly readOnly: boolean
-  /** Those on which the result depends, as in a Commit. Absent: any. */
+  /**
+   * The tables on which the result depends, encoded as in a Commit. Absent if it may depend on any
+   * table.
+   */
   readonly tables?: string | undefined
 }
 
 export declare const StatementDescription: MessageCodec<StatementDescription>
 
-/** All but `name` are empty for an expression. */
+/** One column of a result. If the column is an expression, all fields but `name` are empty. */
 export interface ColumnDescription {
   readonly name: string
   readonly type: string
@@ -413,7 +433,7 @@ export declare const WriteRequest: MessageCodec<WriteRequest>
  */
 export interface CoalescedWrites {
   readonly database: string
-  /** At least 2. */
+  /** The number of writes, at least 2. */
   readonly count: number
   /**
    * An encoded ExecuteBatch without a database, with one statement for each write. A statement
@@ -441,15 +461,20 @@ export interface ExecuteBatch {
   /** Run with PRAGMA foreign_keys = OFF (for schema changes that need it). */
   readonly foreignKeysOff: boolean
   /**
-   * Run with the time limit of maintenance statements. Begin with foreign keys off, and check them
-   * before the commit. Before protocol 4, both need foreign_keys_off.
+   * Runs the batch as a migration: it gets the time limit of maintenance statements, begins with
+   * foreign keys off, and checks them before the commit. Before protocol 4, this needs
+   * `foreignKeysOff` as well.
    */
   readonly migration?: boolean | undefined
-  /** The settings of the caller's handle that are on, such as `recursiveTriggers`. From protocol 4 on. */
+  /**
+   * The PRAGMA settings that the caller's database handle has turned on, such as
+   * `recursiveTriggers`. From protocol 4 on.
+   */
   readonly settingsOn?: readonly string[] | undefined
   /**
-   * The driver remembers the settings at the end of the batch, so that they have an effect. Without
-   * this, and before protocol 4, they are refused.
+   * Says that the driver remembers the PRAGMA settings at the end of the batch for later requests.
+   * Without this, and before protocol 4, such settings are refused, because they would have no
+   * effect.
    */
   readonly remembersSettings?: boolean | undefined
 }
@@ -504,17 +529,20 @@ export interface ImportChunk {
   readonly offset: number
   readonly data: Uint8Array
   /**
-   * The upload is a file for this database: it goes to disk, and has any size. Nodes before protocol 4
-   * ignore this.
+   * If set, the upload is an SQLite file for this database. It is stored on disk and may have any
+   * size. Nodes ignore this before protocol 4.
    */
   readonly database?: string | undefined
 }
 
 export declare const ImportChunk: MessageCodec<ImportChunk>
 
-/** Precedes the result of an import whose chunks name their database, whenever it has advanced. */
+/**
+ * Reports the progress of an import before its result. It is sent only if the chunks of the upload
+ * named their database.
+ */
 export interface ImportProgress {
-  /** Otherwise the file is being checked. */
+  /** True while the file is being replicated, false while it is being checked. */
   readonly isReplicating: boolean
   readonly pagesDone: number
   readonly pagesTotal: number
@@ -536,7 +564,7 @@ export interface QueryRequest {
    * does not delay other requests of the stream. 0: no limit.
    */
   readonly window: number
-  /** From protocol 4 on. */
+  /** Other databases that the query may read. From protocol 4 on. */
   readonly attach?: readonly Attachment[] | undefined
 }
 
@@ -544,7 +572,7 @@ export declare const QueryRequest: MessageCodec<QueryRequest>
 
 /** Another database that a read sees, at the same log position. */
 export interface Attachment {
-  /** Its name in SQL. */
+  /** The schema name under which the SQL refers to the database. */
   readonly alias: string
   readonly database: string
 }
@@ -557,7 +585,7 @@ export interface ExportRequest {
   readonly consistency: number
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
-  /** As for a query, but at least 1. */
+  /** How many chunks the node may send before a GrantCreditRequest allows more; at least 1. */
   readonly window: number
 }
 
@@ -568,37 +596,46 @@ export interface BackupRequest {}
 
 export declare const BackupRequest: MessageCodec<BackupRequest>
 
-/** Follows the effects of applied entries. From protocol 4 on, like PagesRequest. */
+/**
+ * Opens an endless stream of what applied log entries have changed. From protocol 4 on, like
+ * PagesRequest.
+ */
 export interface CommitsRequest {
-  /** Absent: the position that a linearizable read would see. */
+  /**
+   * The stream begins after this position. If it is absent, the stream begins after the position
+   * that a linearizable read would see.
+   */
   readonly after?: LogPosition | undefined
-  /** Empty: all. */
+  /** Limits the stream to the database with this name; empty for all databases. */
   readonly database: string
-  /** Otherwise notices. */
+  /** True for records with the changed pages, false for notices without them. */
   readonly pages: boolean
-  /** As for an export. */
+  /** How many chunks the node may send before a GrantCreditRequest allows more; at least 1. */
   readonly window: number
-  /** Instead of `database`: several names. */
+  /** Limits the stream to several databases. It is used instead of `database`. */
   readonly databases?: readonly string[] | undefined
-  /** A progress follows all applied entries, also those that the stream leaves out. */
+  /** Asks for a progress chunk soon after every applied entry, even one that the stream leaves out. */
   readonly promptProgress?: boolean | undefined
 }
 
 export declare const CommitsRequest: MessageCodec<CommitsRequest>
 
-/** The catalog of a new checkpoint, and pages of it. */
+/** Requests the catalog (the list of databases) and the pages of a recent checkpoint. */
 export interface PagesRequest {
-  /** Empty: all. */
+  /** Limits the stream to the database with this name; empty for all databases. */
   readonly database: string
   readonly consistency: number
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
-  /** As for an export. */
+  /** How many chunks the node may send before a GrantCreditRequest allows more; at least 1. */
   readonly window: number
-  /** Ids, and for each the index after which its changed pages are sent. */
+  /**
+   * Two parallel lists: the ids of databases, and for each the log index after which its changed
+   * pages are sent.
+   */
   readonly databases: readonly number[]
   readonly since: readonly number[]
-  /** All pages of the other databases are sent, too. */
+  /** Whether all pages are sent of the databases that `databases` does not list. */
   readonly sendsUnlisted: boolean
 }
 
@@ -623,19 +660,23 @@ export interface BeginRequest {
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
   /**
-   * How long the transaction may stay open; 2^53-1: as long as the node allows. A client that
-   * states it sends a brief StatusRequest twice a second while the transaction holds the writer.
+   * How long the transaction may stay open; 2^53-1 means as long as the node allows. A client that
+   * sets this sends a StatusRequest as a keep-alive twice a second while the transaction holds the
+   * writer.
    */
   readonly durationMs: number
-  /** The caller has not asked for that duration: the node may grant less. */
+  /** Set if `durationMs` is only the driver's default. The node may then grant less. */
   readonly isDefaultDuration: boolean
-  /** It runs in a write thread, and waits for one. */
+  /** The transaction runs in a write thread, and waits for one if all are busy. */
   readonly long?: boolean | undefined
-  /** It runs in a write thread if one is free. */
+  /** The caller has raised the timeout, so the transaction runs in a write thread if one is free. */
   readonly hasRaisedTimeout?: boolean | undefined
-  /** It yields the writer between its statements. Ignored with `long`, and before protocol 4. */
+  /**
+   * The transaction releases the writer between its statements. Ignored with `long`, and before
+   * protocol 4.
+   */
   readonly concurrent?: boolean | undefined
-  /** Only with `readOnly`. From protocol 4 on. */
+  /** Other databases that the transaction may read. Only with `readOnly`. From protocol 4 on. */
   readonly attach?: readonly Attachment[] | undefined
 }
 
@@ -645,9 +686,12 @@ export interface StepRequest {
   readonly transaction: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
-  /** Instead of `statement`: one that was uploaded on this stream before. */
+  /** Instead of `statement`: the id of an upload on this stream that contains the statement. */
   readonly upload: number
-  /** Instead of `transaction`: the id of its BeginRequest, which need not be answered yet. From protocol 4 on. */
+  /**
+   * Instead of `transaction`: the request id of the transaction's BeginRequest, which need not be
+   * answered yet. From protocol 4 on.
+   */
   readonly beginRequest?: number | undefined
 }
 
@@ -663,8 +707,9 @@ export declare const CommitRequest: MessageCodec<CommitRequest>
 export interface RollbackRequest {
   readonly transaction: number
   /**
-   * For a write transaction: it is answered when everything that the transaction has seen is
-   * committed and was current, or fails with TRANSACTION_LOST. From protocol 4 on.
+   * Asks the leader to confirm the reads of a write transaction. It answers once everything that
+   * the transaction has read is committed and known to have been current, or fails with
+   * TRANSACTION_LOST. From protocol 4 on.
    */
   readonly confirms?: boolean | undefined
 }
@@ -694,7 +739,10 @@ export interface StatusRequest {
   readonly withoutDatabases: boolean
   /** A node without a known leader delays its response until there is one, or for this time. */
   readonly waitForLeaderMs: number
-  /** The client cannot reach this node: as a leader, it counts as unknown. 0: none. */
+  /**
+   * The id of a node that the client cannot reach, or 0. If that node is the leader, the response
+   * is delayed as if no leader were known.
+   */
   readonly unreachableLeaderId: number
 }
 
@@ -719,7 +767,7 @@ export interface JoinRequest {
 
 export declare const JoinRequest: MessageCodec<JoinRequest>
 
-/** Absent fields stay as they are. */
+/** Changes the policy by which the leader assigns roles. Absent fields keep their values. */
 export interface SetPolicyRequest {
   readonly voters?: number | undefined
   readonly standbys?: number | undefined
@@ -731,7 +779,7 @@ export declare const SetPolicyRequest: MessageCodec<SetPolicyRequest>
 export interface ChangeRoleRequest {
   readonly nodeId: number
   readonly role: number
-  /** As for `RemoveNodeRequest`. */
+  /** Changes the role even if the cluster then tolerates fewer failures while a voter is down. */
   readonly force: boolean
 }
 
@@ -739,7 +787,7 @@ export declare const ChangeRoleRequest: MessageCodec<ChangeRoleRequest>
 
 export interface RemoveNodeRequest {
   readonly nodeId: number
-  /** Also if the cluster then tolerates fewer failures while a voter is down. */
+  /** Removes the node even if the cluster then tolerates fewer failures while a voter is down. */
   readonly force: boolean
 }
 
@@ -812,8 +860,8 @@ export interface ClientResponseAlternatives {
   /** An encoded StatementResult. */
   readonly stepResult: Uint8Array
   /**
-   * The next bytes of a large result. After the last part follows a `writeResult` or `stepResult`
-   * whose own result is empty. From protocol 4 on.
+   * The next bytes of a large result. After the last part follows a `writeResult` or
+   * `stepResult` whose own result is empty. From protocol 4 on.
    */
   readonly resultPart: Uint8Array
   readonly databases: DatabaseList
@@ -838,7 +886,7 @@ export interface Failure {
   /** One of ERROR_CODES in errors.ts, or a code of a newer version. */
   readonly code: string
   readonly message: string
-  /** Empty: none. */
+  /** What a person can do about the error; empty if there is no hint. */
   readonly hint: string
   readonly retryable: boolean
   /**
@@ -888,7 +936,7 @@ export declare const WriteResult: MessageCodec<WriteResult>
 
 /** The stored results of coalesced writes. */
 export interface ResultList {
-  /** An encoded RecordedResult of each. */
+  /** One encoded RecordedResult for each write. */
   readonly results: readonly Uint8Array[]
 }
 
@@ -921,7 +969,7 @@ export interface StatementResult {
   readonly lastInsertRowid: Uint8Array
   readonly columns: readonly string[]
   readonly rowCount: number
-  /** Cells, row after row. */
+  /** The values as cells (see value-codec.ts), row after row. */
   readonly cells: Uint8Array
   /** If the statement asks for them: the declared type of each column, empty where there is none. */
   readonly columnTypes?: readonly string[] | undefined
@@ -933,14 +981,14 @@ export declare const StatementResult: MessageCodec<StatementResult>
 export interface Rows {
   readonly columns: readonly string[]
   readonly rowCount: number
-  /** Cells, row after row. */
+  /** The values as cells (see value-codec.ts), row after row. */
   readonly cells: Uint8Array
   readonly last: boolean
   readonly position?: LogPosition | undefined
   readonly nodeId: number
   /** The last row continues in the next chunk, whose `rowCount` includes the rows of this one. */
   readonly unfinished: boolean
-  /** As in a StatementResult. */
+  /** The declared type of each column, as in a StatementResult. */
   readonly columnTypes?: readonly string[] | undefined
 }
 
@@ -951,7 +999,7 @@ export interface ExportChunk {
   readonly offset: number
   readonly data: Uint8Array
   readonly last: boolean
-  /** Of the whole file. */
+  /** The size of the whole file. */
   readonly bytesTotal: number
   readonly position?: LogPosition | undefined
   readonly nodeId: number
@@ -959,14 +1007,14 @@ export interface ExportChunk {
 
 export declare const ExportChunk: MessageCodec<ExportChunk>
 
-/** The answer to a CommitsRequest has no last chunk. */
+/** One chunk of the answer to a CommitsRequest. The stream is endless, so no chunk is the last. */
 export interface CommitsChunk {
   readonly records: readonly CommitRecord[]
-  /** All effects up to here were sent. */
+  /** With this chunk, all records up to this position have been sent. */
   readonly position: LogPosition
-  /** The node has applied nothing more. Set about once a second. */
+  /** Says that the node has applied nothing after `position`. It is set about once a second. */
   readonly isProgress: boolean
-  /** Of the last entry that the node has applied. */
+  /** The time of the last entry that the node has applied, in milliseconds since 1970. */
   readonly timeMs: number
   /** The term of the last entry that the node has applied. From cluster version 4 on. */
   readonly termStart?: TermStart | undefined
@@ -974,7 +1022,7 @@ export interface CommitsChunk {
 
 export declare const CommitsChunk: MessageCodec<CommitsChunk>
 
-/** The chunks with the catalog precede those with pages. */
+/** One chunk of the answer to a PagesRequest. The chunks with the catalog precede those with pages. */
 export interface PagesChunk {
   /** The next bytes of an encoded ReplicatedState, without sessions and members. */
   readonly catalog: Uint8Array
@@ -998,7 +1046,7 @@ export declare const Begun: MessageCodec<Begun>
 export interface DatabaseList {
   readonly databases: readonly DatabaseState[]
   readonly position?: LogPosition | undefined
-  /** Of databases that have none of their own; never 0. */
+  /** The size limit in pages for databases that have none of their own; never 0. */
   readonly databasePagesMax: number
 }
 
@@ -1016,8 +1064,8 @@ export interface NodeStatus {
   readonly nodeId: number
   readonly peerId: string
   /**
-   * Of the cluster secrets that the node accepts, the oldest first. Empty for a node of protocol
-   * version 2.
+   * The fingerprints of the cluster secrets that the node accepts, the oldest first. Empty for a
+   * node of protocol version 2.
    */
   readonly secretFingerprints: readonly string[]
   readonly clusterId: Uint8Array
@@ -1032,7 +1080,7 @@ export interface NodeStatus {
   readonly lastIndex: number
   readonly confState: ConfState
   readonly members: readonly Member[]
-  /** At `appliedIndex`. */
+  /** The state of each database at `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
   /** On the leader: the progress of each peer. */
   readonly peers: readonly PeerStatus[]
@@ -1043,12 +1091,12 @@ export interface NodeStatus {
   readonly checkpointIndex: number
   /** Why the node has stopped; empty while it runs. */
   readonly failure: string
-  /** Set while the node is stalled: what stands still, and for how long. */
+  /** Set while the node is stalled. It says which part makes no progress, and for how long. */
   readonly stall?: string | undefined
   readonly storage: StorageStatus
   /** Set while the node receives a snapshot. */
   readonly receiving?: SnapshotProgress | undefined
-  /** The default size limit. */
+  /** The size limit in pages for databases that have none of their own. */
   readonly databasePagesMax: number
   readonly memory: MemoryStatus
   readonly integrity: IntegrityStatus
@@ -1056,14 +1104,23 @@ export interface NodeStatus {
   readonly voterTarget: number
   readonly roleSettings?: RoleSettings | undefined
   readonly roleChanges?: readonly RoleChange[] | undefined
-  /** How much is used of the limits that clients share. Empty with `withoutDatabases`. */
+  /**
+   * The current usage of the limits that clients share. Empty if the request had
+   * `withoutDatabases`.
+   */
   readonly limits: readonly LimitUsage[]
-  /** One text for each node with other data that this node has met, with the way out. */
+  /**
+   * One message for each node with conflicting data that this node has met. It also says how to
+   * resolve the conflict.
+   */
   readonly conflicts?: readonly string[] | undefined
-  /** The names of its SQL functions in JavaScript, and a hash of the file that exports them. */
+  /** The names of the node's SQL functions in JavaScript, and a hash of the file that exports them. */
   readonly functions?: readonly string[] | undefined
   readonly functionsDigest?: string | undefined
-  /** What an archiver has told this node last, and the check of its own option `archive`. */
+  /**
+   * The last status that an archiver has sent to this node, and the result of checking the store of
+   * the node's own option `archive`.
+   */
   readonly archive?: ArchiveStatus | undefined
   readonly archiveCheck?: ArchiveCheck | undefined
   /**
@@ -1077,7 +1134,7 @@ export declare const NodeStatus: MessageCodec<NodeStatus>
 
 /** Use of WebAssembly memory by all databases, and of memory by the process. */
 export interface MemoryStatus {
-  /** Allocated from the system. Never shrinks. */
+  /** The WebAssembly memory that is allocated from the system. It never shrinks. */
   readonly wasmBytes: number
   /** Maximum of `wasmBytes`. */
   readonly wasmLimitBytes: number
@@ -1089,13 +1146,16 @@ export interface MemoryStatus {
   readonly pinnedBytes: number
   /** Other use: connections, page tables, statements, caches. */
   readonly otherBytes: number
-  /** Free, or taken by pages that can be evicted; without a reserve. New databases need it. */
+  /** Memory that is free or holds evictable pages, minus a reserve. New databases need this memory. */
   readonly growthBytes: number
   /** Resident memory of the process; absent if it is not known. */
   readonly residentBytes?: number | undefined
   /** JavaScript heap of the replica. */
   readonly heapBytes?: number | undefined
-  /** Above this, pages are evicted. 0 in release 0.2, like the next three. */
+  /**
+   * When `pageBytes` exceeds this, pages are evicted. 0 in release 0.2, like the next three
+   * fields.
+   */
   readonly pageLimitBytes: number
   /** Part of `pageBytes` that no checkpoint contains. */
   readonly dirtyBytes: number
@@ -1116,7 +1176,7 @@ export interface IntegrityStatus {
   /** Pages that the scrubber has checked, including repetitions. */
   readonly memoryPagesScrubbed: number
   readonly diskPagesScrubbed: number
-  /** Absent if there was none. */
+  /** The most recent repair; absent if there was none. */
   readonly lastRepair?: LastRepair | undefined
 }
 
@@ -1136,17 +1196,17 @@ export declare const LastRepair: MessageCodec<LastRepair>
 
 /** Use of the disk since the start, and its free space. */
 export interface StorageStatus {
-  /** Completed ones. */
+  /** The number of completed checkpoints. */
   readonly checkpoints: number
   /** Pages written by checkpoints, and their bytes without the overhead of LevelDB. */
   readonly checkpointPages: number
   readonly checkpointBytes: number
-  /** How long the last one took. */
+  /** How long the last checkpoint took. */
   readonly lastCheckpointMs: number
   readonly checkpointRunning: boolean
   /** Log that a restart would replay. */
   readonly logBytesSinceCheckpoint: number
-  /** Absent if it is not known. */
+  /** The free disk space; absent if it is not known. */
   readonly diskFreeBytes?: number | undefined
   /** A leader with less free space accepts no writes. */
   readonly diskReserveBytes: number
@@ -1163,7 +1223,7 @@ export interface SnapshotProgress {
   readonly pagesTotal: number
   /** Transferred bytes. */
   readonly bytes: number
-  /** Since the transfer began. */
+  /** The time since the transfer began. */
   readonly elapsedMs: number
   /** How often the transfer was resumed. */
   readonly resumed: number
@@ -1172,22 +1232,25 @@ export interface SnapshotProgress {
 export declare const SnapshotProgress: MessageCodec<SnapshotProgress>
 
 export interface LimitUsage {
-  /** As in docs/limits.md. */
+  /** The name of the limit, as in docs/limits.md. */
   readonly name: string
-  /** In the unit of the limit. For a limit of each client or stream: by the one that uses most. */
+  /**
+   * The usage, in the unit of the limit. For a limit per client or per stream, it is the usage of
+   * the one that uses most.
+   */
   readonly used: number
   readonly max: number
 }
 
 export declare const LimitUsage: MessageCodec<LimitUsage>
 
-/** On the wire, 0 means 1. */
+/** The cluster versions of a node. On the wire, 0 stands for version 1. */
 export interface ClusterVersions {
-  /** At `appliedIndex`. */
+  /** The version of the cluster at the node's applied index. */
   readonly current: number
-  /** The highest one of the node's release. */
+  /** The highest version that the node's release supports. */
   readonly supported: number
-  /** The highest one that its limit `clusterVersionMax` allows. */
+  /** The highest version that the node's limit `clusterVersionMax` allows. */
   readonly accepted: number
 }
 
@@ -1212,33 +1275,33 @@ export declare const PeerStatus: MessageCodec<PeerStatus>
 export interface NodeDescription {
   /** 'waiting', 'ready', 'claiming' or 'member'. */
   readonly phase: string
-  /** Its node id is 0 before it is a member. */
+  /** The node that describes itself. Its node id is 0 until it is a member. */
   readonly self: Member
-  /** Hexadecimal; empty before it is a member. */
+  /** The id of the cluster in hexadecimal; empty until the node is a member. */
   readonly clusterId: string
-  /** Hexadecimal; absent on the first timeline of a cluster. */
+  /** The id of the timeline in hexadecimal; absent on the first timeline of a cluster. */
   readonly timeline?: string | undefined
   /** The first members of the cluster, if this node is one of them. */
   readonly founders: readonly Member[]
   /**
-   * Of a founder: the cluster version of the first checkpoint. Before it is a member: the highest
-   * one that it accepts. 0 means 1.
+   * For a founding member, the cluster version of the first checkpoint. For a node that is not a
+   * member yet, the highest cluster version that it accepts. 0 stands for version 1.
    */
   readonly foundingVersion: number
-  /** The recoveries that have led to its timeline, the oldest first. */
+  /** The recoveries that have led to the node's timeline, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
-  /** Absent before it is a member, and before protocol version 4. */
+  /** The state of the node's timeline. Absent until the node is a member, and before protocol 4. */
   readonly state?: TimelineState | undefined
 }
 
 export declare const NodeDescription: MessageCodec<NodeDescription>
 
-/** What decides which of two timelines continues. */
+/** The facts by which nodes of two timelines decide which timeline continues. */
 export interface TimelineState {
   /** 'starting', 'unused', 'alone' or 'shared'. */
   readonly stage: string
   readonly hasLeader: boolean
-  /** Of the last entry in the log of the node. */
+  /** The term and the index of the last entry in the node's log. */
   readonly term: number
   readonly index: number
 }
@@ -1248,25 +1311,35 @@ export declare const TimelineState: MessageCodec<TimelineState>
 /** What an applied entry has changed. A driver fails at a kind that it does not know. */
 export interface CommitRecord {
   /**
-   * With pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped', 'settings'; and
-   * 'fragment' for page records of the commit that follows. Without: 'created', 'changed', 'dropped'.
+   * In a stream with pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped',
+   * 'settings', or 'fragment' for page records of the commit that follows. In a stream of notices:
+   * 'created', 'changed' or 'dropped'.
    */
   readonly kind: string
   readonly index: number
   readonly timeMs: number
-  /** Of a commit or a notice. */
+  /** For a commit or a notice: the id of the database, and its number of commits. */
   readonly databaseId: number
   readonly sequence: number
-  /** Of a notice. */
+  /** For a notice: the name of the database. */
   readonly name: string
-  /** An encoded commit, or its header after fragments; page records; or page 1 of a new database. */
+  /**
+   * For 'commit', the encoded commit, or only its header if fragments came before. For 'fragment',
+   * page records. For 'created', page 1 of the new database.
+   */
   readonly data: Uint8Array
   readonly database?: DatabaseState | undefined
-  /** The target, if `database` is a draft. */
+  /** If `database` is a draft: the id of the database that will adopt it. */
   readonly draftOf: number
-  /** The source of a copy, the adopted draft, or the discarded ones. */
+  /**
+   * The id of the source for 'copied', of the draft for 'adopted', or of the drafts for
+   * 'discarded'.
+   */
   readonly others: readonly number[]
-  /** Of a notice 'changed': as in a Commit, for all commits that it stands for. */
+  /**
+   * For a notice 'changed': the tables written by all commits that the notice covers, encoded as in
+   * a Commit.
+   */
   readonly tables?: string | undefined
 }
 
@@ -1276,13 +1349,13 @@ export declare const CommitRecord: MessageCodec<CommitRecord>
 export interface PageRun {
   readonly database: number
   readonly pageNumbers: readonly number[]
-  /** 8 bytes for each page. */
+  /** The hash of each page, 8 bytes each. */
   readonly hashes: Uint8Array
-  /** 4096 bytes for each page. */
+  /** The content of each page, 4096 bytes each. */
   readonly data: Uint8Array
-  /** Pairs of a page number and a count. */
+  /** The ranges of pages that do not exist, as pairs of a first page number and a count. */
   readonly holes: readonly number[]
-  /** The last run of this database. */
+  /** Whether this is the last run of its database. */
   readonly last: boolean
 }
 
@@ -1290,11 +1363,11 @@ export declare const PageRun: MessageCodec<PageRun>
 
 /** What the change feed of a database captures, and for how long. */
 export interface CaptureSettings {
-  /** None: all. */
+  /** The tables to capture. An empty list means all tables. */
   readonly tables: readonly string[]
   readonly keepMs: number
   readonly keepBytes: number
-  /** Of one commit. */
+  /** The maximum size of the changes that are captured for one commit. */
   readonly bytesMax: number
 }
 
@@ -1322,8 +1395,9 @@ export interface TrimChangesRequest {
 export declare const TrimChangesRequest: MessageCodec<TrimChangesRequest>
 
 /**
- * Replaces the text that is stored under a name, if it is the expected one. An absent text stands
- * for none. `changes` of the result is 1 if it was replaced.
+ * Stores a cursor of the change feed by compare-and-swap: the text under `name` is replaced by
+ * `value` if it equals `expected`. An absent text means that none is stored. `changes` of the
+ * result is 1 if the text was replaced.
  */
 export interface StoreCursorRequest {
   readonly database: string
@@ -1349,7 +1423,7 @@ export interface Proof {
   readonly mac: Uint8Array
   /** Set if the initiator proves a token. `mac` is then the ClientProof of SCRAM. */
   readonly tokenId?: string | undefined
-  /** Of an initiator with several secrets: one for each further secret. */
+  /** If the initiator has several secrets: one more proof for each further secret. */
   readonly otherMacs?: readonly Uint8Array[] | undefined
   /** Set by a gateway: the IP address of the HTTP client whose token this is, or "unknown". */
   readonly forwardedFor?: string | undefined
@@ -1357,11 +1431,11 @@ export interface Proof {
 
 export declare const Proof: MessageCodec<Proof>
 
-/** Sent only to a side that has proven the secret. */
+/** Says who the sender is. It is sent only to a side that has proven the secret. */
 export interface Identity {
-  /** Empty for a client or a joining node. */
+  /** The id of the sender's cluster; empty for a client or a joining node. */
   readonly clusterId: Uint8Array
-  /** 0 for a client. */
+  /** The sender's node id; 0 for a client. */
   readonly nodeId: number
   /**
    * The highest cluster version that the node accepts. Absent for a client, and a node that knows
@@ -1369,9 +1443,9 @@ export interface Identity {
    */
   readonly clusterVersionMax?: number | undefined
   readonly storageId: string
-  /** Hexadecimal; absent on the first timeline of a cluster. */
+  /** The id of the timeline in hexadecimal; absent on the first timeline of a cluster. */
   readonly timeline?: string | undefined
-  /** Of a node: the recoveries that have led to its timeline, the oldest first. */
+  /** If the sender is a node: the recoveries that have led to its timeline, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
 }
 
@@ -1381,7 +1455,7 @@ export declare const Identity: MessageCodec<Identity>
 export interface TimelineFork {
   /** The timeline of that log. Hexadecimal; absent for the first timeline of a cluster. */
   readonly timeline?: string | undefined
-  /** Of its last entry. */
+  /** The term and the index of the last entry of that log. */
   readonly term: number
   readonly index: number
   /** Entries after this index may differ from those that were committed. */
@@ -1433,7 +1507,7 @@ export declare const HandshakeFrame: MessageCodec<HandshakeFrame>
 /** The only frame of each side of a node-keys stream after the handshake. */
 export interface KeyHistory {
   readonly nodeId: number
-  /** The oldest first. */
+  /** The rotations of the node's key, the oldest first. */
   readonly successions: readonly KeySuccession[]
 }
 
@@ -1441,7 +1515,7 @@ export declare const KeyHistory: MessageCodec<KeyHistory>
 
 /** One rotation of the key of a node. */
 export interface KeySuccession {
-  /** Peer ids. */
+  /** The peer ids of the old and the new key. */
   readonly from: string
   readonly to: string
   /** Ed25519 by the key `from` over "quorumlite key succession FROM TO", in base64url. */
@@ -1469,7 +1543,7 @@ export declare const MetricsRequest: MessageCodec<MetricsRequest>
 /** What one node has measured. */
 export interface NodeMetrics {
   readonly metrics: readonly Metric[]
-  /** At most 32, the most recent one first. */
+  /** At most 32 slow statements, the most recent one first. */
   readonly slowStatements: readonly SlowStatement[]
 }
 
@@ -1481,7 +1555,7 @@ export interface Metric {
   /** "counter", "gauge" or "histogram". Receivers skip metrics of other types. */
   readonly type: string
   readonly help: string
-  /** Of a histogram: the upper bounds of its buckets, ascending. Otherwise empty. */
+  /** For a histogram: the upper bounds of its buckets, ascending. Otherwise empty. */
   readonly bounds: readonly number[]
   /** Empty if the metric does not apply now, such as the lag of peers on a follower. */
   readonly samples: readonly MetricSample[]
@@ -1492,11 +1566,11 @@ export declare const Metric: MessageCodec<Metric>
 /** One time series of a metric. */
 export interface MetricSample {
   readonly labels: readonly MetricLabel[]
-  /** Of a histogram: the sum of its observations. */
+  /** The value of a counter or a gauge, or the sum of the observations of a histogram. */
   readonly value: number
   /**
-   * Of a histogram: the observations up to each of its `bounds`, and then the number of all.
-   * Otherwise empty.
+   * For a histogram: the cumulative count of observations up to each of its `bounds`, followed by
+   * the total count. Otherwise empty.
    */
   readonly buckets: readonly number[]
 }
@@ -1513,7 +1587,7 @@ export declare const MetricLabel: MessageCodec<MetricLabel>
 /** The slow runs of one statement on one node. */
 export interface SlowStatement {
   readonly database: string
-  /** Without comments, with `?` for each literal, and shortened to 2,000 characters. */
+  /** The SQL text without comments, with `?` for each literal, and shortened to 2,000 characters. */
   readonly sql: string
   /**
    * Lines of EXPLAIN QUERY PLAN, indented by depth. Empty if the statement has none, or it could
@@ -1521,7 +1595,7 @@ export interface SlowStatement {
    */
   readonly plan: readonly string[]
   readonly count: number
-  /** Time in SQLite, without waiting. */
+  /** The total and the longest time that the runs spent in SQLite, not counting waits. */
   readonly totalMs: number
   readonly maxMs: number
   /** The last run, in milliseconds since 1970 by the node's clock. */
@@ -1534,7 +1608,10 @@ export declare const SlowStatement: MessageCodec<SlowStatement>
 export interface RaftFrame {
   readonly group: number
   readonly messages: readonly RaftMessage[]
-  /** Set while the sender is stalled: for how long its disk, apply loop or SQL worker has stood still. */
+  /**
+   * Set while the sender is stalled: for how long its disk, apply loop or SQL worker has made no
+   * progress.
+   */
   readonly stalledMs?: number | undefined
   /** The sender streams notices to a client, and wants the commit index without delay. */
   readonly awaitsCommits?: boolean | undefined
@@ -1611,21 +1688,24 @@ export interface SnapshotOffer {
 export declare const SnapshotOffer: MessageCodec<SnapshotOffer>
 
 /**
- * The receiver requests the pages that it does not have. `ranges`: pages up to each position,
- * ascending, are at least as recent as its index.
+ * The receiver requests the pages that it does not have, by describing how recent its own pages
+ * are.
  */
 export interface SnapshotRequest {
   readonly group: number
   readonly from: number
-  /** Ascending. Pages up to each position are at least as recent as its index. */
+  /**
+   * Consecutive ranges of the receiver's pages, in ascending order. Each ends at a database and a
+   * page number, and its pages are at least as recent as its log index.
+   */
   readonly ranges: readonly SnapshotRange[]
-  /** Index of all pages after the last range; 0 if it is not known. */
+  /** The log index up to which all pages after the last range are current; 0 if it is not known. */
   readonly restIndex: number
-  /** Index of the newest page. An older snapshot is refused. */
+  /** The log index of the receiver's newest page. A snapshot that is older than this is refused. */
   readonly newestIndex: number
   /** Supported compressions, the preferred one first. */
   readonly codecs: readonly number[]
-  /** Pages to send regardless of their index. */
+  /** Damaged pages, which are to be sent regardless of their index. */
   readonly corrupt: readonly CorruptPages[]
   /** The receiver understands `SnapshotPages.shared`. */
   readonly sharesRanges: boolean
@@ -1663,13 +1743,13 @@ export interface SnapshotPages {
   readonly database: number
   readonly throughPgno: number
   readonly pageNumbers: readonly number[]
-  /** The page did not change after the entry with this index. */
+  /** For each page, the index of a log entry after which it has not changed. */
   readonly changedIndexes: readonly number[]
   /** Pages that do not exist in the snapshot. */
   readonly absent: readonly number[]
   /** Hashes of the pages, 8 bytes each. */
   readonly hashes: Uint8Array
-  /** 0: none, 1: deflate, 2: zstd. */
+  /** How `data` is compressed: 0 for not at all, 1 for deflate, 2 for zstd. */
   readonly codec: number
   /** The pages, 4096 bytes each, in the same order. */
   readonly data: Uint8Array
@@ -1683,16 +1763,16 @@ export declare const SnapshotPages: MessageCodec<SnapshotPages>
 
 export interface SharedRange {
   readonly pgno: number
-  /** May lie beyond the last page of the database. */
+  /** The last page of the range. It may lie beyond the last page of the database. */
   readonly throughPgno: number
-  /** The id of that database. */
+  /** The id of the earlier database that has the same pages. */
   readonly source: number
 }
 
 export declare const SharedRange: MessageCodec<SharedRange>
 
 export interface SnapshotEnd {
-  /** Pages that were sent. */
+  /** The number of pages that were sent. */
   readonly pagesSent: number
 }
 
@@ -1709,7 +1789,10 @@ export declare const SnapshotResponse: MessageCodec<SnapshotResponse>
 
 /** The data of a normal Raft entry. */
 export interface EntryPayload {
-  /** Milliseconds; never decreases along the log. Sessions expire by this clock. */
+  /**
+   * The log clock in milliseconds, which never decreases along the log. Sessions expire by this
+   * clock.
+   */
   readonly logClockMs: number
   /** Milliseconds since 1970, by the clock of the leader. From cluster version 3 on. */
   readonly timeMs?: number | undefined
@@ -1782,8 +1865,8 @@ export interface Commit {
    */
   readonly count: number
   /**
-   * The tables whose rows it may have changed; a NUL follows each name. Absent: it may have changed
-   * anything, also the schema. From cluster version 3 on.
+   * The tables whose rows the commit may have changed, each name followed by a NUL. Absent if it
+   * may have changed anything, including the schema. From cluster version 3 on.
    */
   readonly tables?: string | undefined
 }
@@ -1792,7 +1875,7 @@ export declare const Commit: MessageCodec<Commit>
 
 /** One SQLite commit that answers several requests. */
 export interface GroupCommit {
-  /** Has the result of the first request. */
+  /** The commit, with the result of the first request. */
   readonly commit: Commit
   /** The results of the other requests, in execution order. */
   readonly others: readonly RequestOutcome[]
@@ -1806,7 +1889,7 @@ export interface RequestOutcome {
   readonly request: RequestKey
   /** An encoded RecordedResult; for coalesced writes an encoded ResultList. */
   readonly result: Uint8Array
-  /** As in Commit. */
+  /** If > 0: the number of coalesced writes. */
   readonly count: number
 }
 
@@ -1821,7 +1904,7 @@ export interface Fragment {
   readonly term: number
   /** The same for all fragments of one commit, unique within the term. */
   readonly commitId: number
-  /** From 0. */
+  /** The position of this fragment within its commit, counted from 0. */
   readonly ordinal: number
   readonly pages: Uint8Array
 }
@@ -1829,29 +1912,36 @@ export interface Fragment {
 export declare const Fragment: MessageCodec<Fragment>
 
 /**
- * Creates a draft: a database without a name, in which a commit of any size is built. Commit entries
- * of session 0 fill it. The first entry of a later term drops it. From cluster version 3 on.
+ * Creates a draft: a database without a name, in which a commit of any size is built. Commit
+ * entries of session 0 fill it. The first entry of a later term drops it. From cluster version 3
+ * on.
  */
 export interface BeginDraft {
-  /** The database that will adopt it. */
+  /** The id of the database that will adopt the draft. */
   readonly target: number
-  /** As in Commit. */
+  /** The target's sequence number on which the draft is based, like `baseSequence` of a Commit. */
   readonly baseSequence: number
-  /** As in CreateDatabase. Both are empty if the draft begins as a copy of its target. */
+  /**
+   * The first page and the checksum, as in CreateDatabase. Both are empty if the draft begins as a
+   * copy of its target.
+   */
   readonly page1: Uint8Array
   readonly checksum: Uint8Array
 }
 
 export declare const BeginDraft: MessageCodec<BeginDraft>
 
-/** One commit that gives the target the content of the draft. It ends the draft, also if it is rejected. */
+/**
+ * One commit that gives the target the content of the draft. The draft ends even if this entry is
+ * rejected.
+ */
 export interface AdoptDraft {
   readonly draft: number
-  /** As in Commit. */
+  /** The request, its result and the base sequence number have the same meaning as in a Commit. */
   readonly request: RequestKey
   readonly result: Uint8Array
   readonly baseSequence: number
-  /** Of the complete draft: 8 bytes, little-endian. */
+  /** The checksum of the complete draft: 8 bytes, little-endian. */
   readonly checksum: Uint8Array
 }
 
@@ -1882,7 +1972,10 @@ export declare const EraseResults: MessageCodec<EraseResults>
 export interface OpenSession {
   /** How long the session outlives its last entry, by the log clock. */
   readonly ttlMs: number
-  /** The leader sets the other fields, and ignores those of a request. The peer id of the client. */
+  /**
+   * The peer id of the client. The leader sets this field and the following ones, and ignores their
+   * values in a request.
+   */
   readonly peer: string
   /** Ends the oldest session that has never written, if there is one. */
   readonly replacesUnused: boolean
@@ -1894,7 +1987,10 @@ export declare const OpenSession: MessageCodec<OpenSession>
 
 export interface KeepSessions {
   readonly sessions: readonly number[]
-  /** Low watermarks of the sessions, in the same order. May be shorter. */
+  /**
+   * The low watermarks of the sessions, in the same order. This list may be shorter than
+   * `sessions`.
+   */
   readonly lowWatermarks: readonly number[]
 }
 
@@ -1920,9 +2016,9 @@ export interface CreateDatabase {
   /** Checksum of the database with only this page: 8 bytes, little-endian. */
   readonly checksum: Uint8Array
   readonly request: RequestKey
-  /** An existing database of that name is a success that changes nothing. */
+  /** If a database of that name exists, the request succeeds and changes nothing. */
   readonly ifNotExists: boolean
-  /** From cluster version 3 on: see DatabaseState. */
+  /** Creates a provisional database (see DatabaseState). From cluster version 3 on. */
   readonly provisional?: boolean | undefined
 }
 
@@ -1931,7 +2027,7 @@ export declare const CreateDatabase: MessageCodec<CreateDatabase>
 export interface DropDatabase {
   readonly name: string
   readonly request: RequestKey
-  /** No database of that name is a success that changes nothing. */
+  /** If no database of that name exists, the request succeeds and changes nothing. */
   readonly ifExists: boolean
 }
 
@@ -1942,7 +2038,7 @@ export interface CopyDatabase {
   readonly source: string
   readonly name: string
   readonly request: RequestKey
-  /** An existing database of that name is a success that changes nothing. */
+  /** If a database of that name exists, the request succeeds and changes nothing. */
   readonly ifNotExists: boolean
 }
 
@@ -1953,9 +2049,9 @@ export declare const CopyDatabase: MessageCodec<CopyDatabase>
  * still exceed it.
  */
 export interface SetSizeLimit {
-  /** Empty: sets the default for all databases. */
+  /** The name of the database; empty to set the default for all databases. */
   readonly database: string
-  /** 0: removes the limit. */
+  /** The limit in pages; 0 removes it. */
   readonly pagesMax: number
   readonly request: RequestKey
 }
@@ -1974,24 +2070,27 @@ export interface Member {
   readonly nodeId: number
   /** libp2p peer id: the hash of the node's public key. */
   readonly peerId: string
-  /** Id of the data directory. A key that was restored with an empty directory does not match. */
+  /**
+   * The id of the node's data directory. A node that returns with its old key but an empty
+   * directory has another id, and does not match.
+   */
   readonly storageId: string
   readonly addresses: readonly string[]
   readonly name: string
   /** The policy never makes the node a voter. Read it with `fixedRoleOf`. */
   readonly staysLearner: boolean
   /**
-   * Its entry in the list of peers, or `<name> at <address>` if it has none of its own. A machine
-   * that has lost its disk returns with the same one.
+   * The node's entry in the configured list of peers, or `<name> at <address>` if it has none of
+   * its own. A machine that has lost its disk returns with the same entry.
    */
   readonly entry: string
   /** The node has joined, and has never caught up. It is removed if it stays silent. */
   readonly provisional: boolean
-  /** With `staysLearner`: its fixed role is spare, not standby. */
+  /** Together with `staysLearner`, says that the node's fixed role is spare instead of standby. */
   readonly staysSpare?: boolean | undefined
-  /** Nodes with the same one may fail together. */
+  /** Nodes in the same failure domain may fail together. */
   readonly failureDomain?: string | undefined
-  /** A learner that gets no entries. Read it with `roleOf`. */
+  /** Whether the node is a spare: a learner that gets no entries. Read it with `roleOf`. */
   readonly spare?: boolean | undefined
 }
 
@@ -2014,30 +2113,37 @@ export interface DatabaseState {
   /** 8 bytes, little-endian: XOR of the hashes of all pages. */
   readonly checksum: Uint8Array
   readonly pageCount: number
-  /** Index of the entry that created it. */
+  /** The index of the log entry that created the database. */
   readonly createdIndex: number
   /**
    * The id of the original of a copy, also of a copy of a copy; its own id if it is not a copy.
    * Databases of one family may share pages.
    */
   readonly family: number
-  /** Size limit; 0: the default applies. */
+  /** The size limit in pages; 0 if the default applies. */
   readonly pagesMax: number
-  /** It was created for a load, and only that finds it by its name until its first commit. */
+  /**
+   * The database was created for an import that may still fail. Until its first commit, only that
+   * import finds it by its name.
+   */
   readonly provisional?: boolean | undefined
 }
 
 export declare const DatabaseState: MessageCodec<DatabaseState>
 
 export interface DraftState {
-  /** Its name is empty. `createdIndex` is that of its BeginDraft. */
+  /** The state of the draft. Its name is empty, and `createdIndex` is the index of its BeginDraft. */
   readonly content: DatabaseState
   readonly target: number
 }
 
 export declare const DraftState: MessageCodec<DraftState>
 
-/** Between these entries a draft had pages that the database has had only since the second one. */
+/**
+ * Records that a database has adopted a draft. The adopted pages were written between the two
+ * indexes, but belong to the database only from `adoptIndex` on. Code that finds changed pages by
+ * their index has to allow for that.
+ */
 export interface Adoption {
   readonly database: number
   readonly beginIndex: number
@@ -2054,7 +2160,7 @@ export interface SessionState {
   readonly records: readonly SessionRecord[]
   /** The peer id of the client that opened it. */
   readonly peer: string
-  /** As in OpenSession. */
+  /** The id of the principal that may use the session; absent for the cluster secret. */
   readonly owner?: number | undefined
 }
 
@@ -2079,7 +2185,7 @@ export interface ReplicatedState {
   readonly format: number
   readonly appliedIndex: number
   readonly appliedTerm: number
-  /** Every known format requires it. */
+  /** The Raft configuration. It is optional only in the schema: every known format requires it. */
   readonly confState?: ConfState | undefined
   readonly logClockMs: number
   readonly databases: readonly DatabaseState[]
@@ -2092,16 +2198,19 @@ export interface ReplicatedState {
   readonly removedNodes: readonly number[]
   readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
-  /** The default size limit; 0: not set. */
+  /** The size limit in pages for databases that have none of their own; 0 if it is not set. */
   readonly databasePagesMax: number
   /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */
   readonly voterTarget: number
   readonly roleSettings?: RoleSettings | undefined
   readonly roleChanges?: readonly RoleChange[] | undefined
   readonly drafts?: readonly DraftState[] | undefined
-  /** Those of each database in the order of the log. */
+  /** The adoptions of drafts. For each database they are in the order of the log. */
   readonly adoptions?: readonly Adoption[] | undefined
-  /** The `timeMs` of the last entry that has one. A step back of up to a minute is not followed. */
+  /**
+   * The `timeMs` of the last entry that has one. If an entry's time is up to a minute earlier than
+   * this, the value stays as it is.
+   */
   readonly timeMs?: number | undefined
   /** The last terms, the oldest first. From cluster version 4 on. */
   readonly termStarts?: readonly TermStart[] | undefined
@@ -2121,7 +2230,10 @@ export declare const TermStart: MessageCodec<TermStart>
 
 /** The policy for roles, together with `voterTarget`. Absent until it is set. */
 export interface RoleSettings {
-  /** `MEMBERS_MAX`: all nodes that do not vote. */
+  /**
+   * The number of standbys that the leader maintains. `MEMBERS_MAX` makes standbys of all nodes
+   * that do not vote.
+   */
   readonly standbys: number
   readonly replaceAfterMs: number
 }
@@ -2130,14 +2242,14 @@ export declare const RoleSettings: MessageCodec<RoleSettings>
 
 export interface RoleChange {
   readonly nodeId: number
-  /** 'voter', 'standby', 'spare'; 'none' before the node has joined, and after its removal. */
+  /** The former role: 'voter', 'standby' or 'spare', or 'none' if the node has just joined. */
   readonly from: string
-  /** `none`: the node was removed. */
+  /** The new role, or 'none' if the node was removed. */
   readonly to: string
   readonly reason: string
   /** Milliseconds since 1970, by the leader's clock. */
   readonly atMs: number
-  /** Of its log entry; 0 in the entry itself. */
+  /** The index of the log entry that made the change; 0 within that entry itself. */
   readonly index: number
 }
 

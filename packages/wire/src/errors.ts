@@ -393,7 +393,10 @@ export interface ErrorDetails {
   readonly statementIndex?: number
   /** `executeMany`: index of the failed row, from 0. */
   readonly rowIndex?: number
-  /** CONSTRAINT_UNIQUE, _PRIMARYKEY, _NOTNULL, _DATATYPE: as SQLite names them. It names none for a foreign key. */
+  /**
+   * The table and the columns of a violated constraint, as SQLite's message names them. Set for
+   * CONSTRAINT_UNIQUE, _PRIMARYKEY, _NOTNULL and _DATATYPE. SQLite names none for a foreign key.
+   */
   readonly table?: string
   readonly columns?: readonly string[]
   /** The name or expression of a CHECK constraint, or the name of a unique index on expressions. */
@@ -408,22 +411,24 @@ export interface ErrorDetails {
 
 export interface QuorumliteErrorOptions {
   readonly cause?: unknown
-  /** Replaces the hint of the code. */
+  /** Replaces the default hint of the error code. */
   readonly hint?: string
-  /** Replaces `retryable` of the code. */
+  /** Replaces the default `retryable` of the error code. */
   readonly retryable?: boolean
   readonly details?: ErrorDetails
 }
 
 /**
- * The error of all refused and failed operations. Bugs of quorumlite are AssertionErrors instead.
+ * The error of every refused or failed operation. `code` says what has happened (see
+ * docs/errors.md), `retryable` whether the same call may succeed later, and `hint` what a person
+ * can do. Bugs in quorumlite throw AssertionErrors instead.
  *
  * @example
  * try {
  *   await db.execute('insert into account values (1)')
  * } catch (error) {
- *   if (error instanceof QuorumliteError && error.code === 'CONSTRAINT_UNIQUE') console.error(error.details.columns)
- *   else throw error
+ *   if (!(error instanceof QuorumliteError) || error.code !== 'CONSTRAINT_UNIQUE') throw error
+ *   console.error('duplicate values in', error.details.columns)
  * }
  */
 export class QuorumliteError extends Error {
@@ -434,7 +439,7 @@ export class QuorumliteError extends Error {
   readonly details: ErrorDetails
   /** The statement that failed, up to 10,000 characters. */
   declare readonly sql?: string
-  /** Its parameters, if the client has the option `paramsInErrors`. */
+  /** The parameters of the failed statement, if the client has the option `paramsInErrors`. */
   declare readonly params?: object
 
   constructor(code: ErrorCode, message: string, options: QuorumliteErrorOptions = {}) {
@@ -445,7 +450,10 @@ export class QuorumliteError extends Error {
     this.details = options.details ?? NO_DETAILS
   }
 
-  /** An equal error of the same class, with a new stack. A subclass must not have `#private` fields. */
+  /**
+   * Returns an equal error of the same class, with a new stack trace. It cannot copy `#private`
+   * fields, so subclasses must not have any.
+   */
   copy(): this {
     const options = 'cause' in this ? { cause: this.cause } : undefined
     return Object.assign(
@@ -460,7 +468,10 @@ export class QuorumliteError extends Error {
   }
 }
 
-/** Errors are logged, and a script can have megabytes. */
+/**
+ * The `sql` of an error is cut to this length, because errors are logged and a script can have
+ * megabytes.
+ */
 const SQL_CHARS_MAX = 10_000
 const NO_DETAILS: ErrorDetails = Object.freeze({})
 
@@ -468,7 +479,7 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(ERROR_CODES, code)
 }
 
-/** Stored data has a format that this version cannot read. */
+/** Creates the error for stored data in a format that this version cannot read. */
 export function unknownFormat(
   what: string,
   found: number | string,
@@ -480,7 +491,7 @@ export function unknownFormat(
   )
 }
 
-/** Received bytes are invalid. */
+/** Creates the error for received bytes that are invalid. */
 export function malformed(message: string, cause?: unknown): QuorumliteError {
   return new QuorumliteError('MALFORMED', message, cause === undefined ? {} : { cause })
 }

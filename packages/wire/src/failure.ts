@@ -1,10 +1,16 @@
+// Converts between errors and `Failure` messages, the form in which errors travel between threads
+// and processes, and in which the log records them.
+
 import type { Failure } from '../generated/messages.js'
 import { type ErrorCode, type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
 export type { Failure }
 
-/** Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only their message. */
+/**
+ * Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only
+ * their message.
+ */
 export function errorToFailure(error: unknown): Failure {
   const known =
     error instanceof QuorumliteError
@@ -25,7 +31,10 @@ export function errorToFailure(error: unknown): Failure {
   }
 }
 
-/** SQLite and RAISE() can produce messages of any size, but a failure has to fit into a log entry. */
+/**
+ * Truncates a message. SQLite and RAISE() can produce messages of any size, but a failure has to
+ * fit into a log entry.
+ */
 function shortened(message: string): string {
   if (message.length <= FAILURE_MESSAGE_CHARS_MAX) return message
   return `${message.slice(0, FAILURE_MESSAGE_CHARS_MAX - 1)}\u2026`
@@ -43,7 +52,8 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }
   const known = isErrorCode(failure.code)
-  // The state machine records these failures, so their texts there cannot change.
+  // The notes about two limits are added here and not where the failures arise. The state machine
+  // records those failures, so their texts must be the same on nodes of every release.
   const message = failure.message
     .replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')
     .replace(/^the cluster has \d+ databases$/, '$& (limit databasesMax, fixed)')
@@ -54,7 +64,9 @@ export function failureToError(failure: Failure): QuorumliteError {
   )
 }
 
-/** By extended result code: https://sqlite.org/rescode.html */
+/**
+ * The error codes of constraints by SQLite's extended result code: https://sqlite.org/rescode.html
+ */
 const CONSTRAINT_CODES: Readonly<Record<number, ErrorCode>> = {
   275: 'CONSTRAINT_CHECK',
   787: 'CONSTRAINT_FOREIGNKEY',
@@ -78,7 +90,10 @@ const NAMED = /^CHECK constraint failed: (.*)$|^UNIQUE constraint failed: index 
 const COLUMNS =
   /^(?:(?:UNIQUE|NOT NULL) constraint failed:|cannot store \w+ value in \w+ column) ([^.]*)\.(.*)$/s
 
-/** SQLite does not quote names in its messages, so the name of a table is read up to its first dot. */
+/**
+ * Parses the table, columns or constraint out of SQLite's message. SQLite does not quote names
+ * there, so the name of a table is read up to its first dot.
+ */
 function constraintDetails(code: string, message: string): ErrorDetails {
   if (!code.startsWith('CONSTRAINT') || code === 'CONSTRAINT_TRIGGER') return {}
   const named = NAMED.exec(message)

@@ -4,9 +4,15 @@ import assert from 'node:assert'
 import { QuorumliteError } from './errors.ts'
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './limits.ts'
 
-/** A shorter body is copied, because a part of its own would cost more. */
+/**
+ * Bodies of at least this size are passed to the stream as separate parts. Shorter ones are copied
+ * behind their header, which costs less.
+ */
 const SEPARATE_BODY_BYTES_MIN = 4096
-/** The whole buffer of a body is allocated when this part of it has arrived. */
+/**
+ * The full buffer for a body is allocated only when this fraction of it has arrived, so that a peer
+ * cannot take much memory just by claiming a length.
+ */
 const PROVEN_PART = 1 / 32
 
 /** Encodes a frame. Copies the body. */
@@ -128,7 +134,10 @@ export class FrameReader {
 
 const EMPTY = new Uint8Array(0)
 
-/** Not filled with zeros, and from Node's pool if it is small. Not a Buffer, whose slice() would not copy. */
+/**
+ * Allocates bytes that are not zeroed, from Node's pool if they are few. The result is not a
+ * Buffer, because `slice()` of a Buffer does not copy.
+ */
 function allocate(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(length)
   return new Uint8Array(buffer, byteOffset, length)

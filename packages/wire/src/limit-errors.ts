@@ -22,7 +22,7 @@ export function limitExceeded(
 
 /** Gives the name under which a limit can be set, or says that it is fixed. */
 export function describeLimit(name: string): string {
-  // The hint of `databaseFull` says how to set its limit.
+  // `databaseBytesMax` is not an option of the node; the hint of `databaseFull` says how to set it.
   if (name in STABLE_LIMITS || name === 'databaseBytesMax') return `limit ${name}`
   if (name in EXPERIMENTAL_LIMITS) return `limit experimental.${name}`
   const value = FIXED_LIMITS[name as keyof typeof FIXED_LIMITS]
@@ -30,7 +30,7 @@ export function describeLimit(name: string): string {
   return `limit ${name}, fixed at ${value.factor} times the ${describeLimit(value.of)}`
 }
 
-/** The rows of a call exceed its option `rowsBytesMax`. */
+/** Creates the error for a call whose rows exceed its option `rowsBytesMax`. */
 export function rowsTooLarge(bytesMax: number): QuorumliteError {
   return new QuorumliteError('RESULT_TOO_LARGE', `the rows take more than ${bytesMax} bytes`, {
     hint: 'Ask for fewer rows at a time (LIMIT), or raise rowsBytesMax.',
@@ -41,7 +41,7 @@ export function sizeOf(pages: number): string {
   return `${((pages * PAGE_BYTES) / MIB).toFixed(1)} MiB`
 }
 
-/** `pages`: the size of the database, or the size that it would have. */
+/** Creates a DATABASE_FULL error. `pages` is the size that the database has, or would have. */
 export function databaseFull(name: string, pages: number, pagesMax: number): QuorumliteError {
   return limitExceeded(
     'DATABASE_FULL',
@@ -53,7 +53,7 @@ export function databaseFull(name: string, pages: number, pagesMax: number): Quo
   )
 }
 
-/** `room`: pages by which databases may still grow. */
+/** Creates a MEMORY_LOW error. `room` is the number of pages by which databases may still grow. */
 export function memoryLow(what: string, room: number): QuorumliteError {
   return limitExceeded(
     'MEMORY_LOW',

@@ -1,5 +1,5 @@
-// All limits of messages and stored data, because they depend on each other. `LIMIT_RELATIONS` is
-// checked at load.
+// The limits of messages and stored data. They are in one file because they depend on each other;
+// `LIMIT_RELATIONS` states how, and is checked when the module loads.
 
 import assert from 'node:assert'
 
@@ -15,56 +15,93 @@ export const FRAME_HEADER_BYTES = 4
 export const FRAME_BYTES_MAX: number = 16 * MIB
 /** Space for the fields of a message around its payload: names, addresses, numbers, lengths. */
 export const MESSAGE_OVERHEAD_BYTES_MAX: number = 64 * KIB
-/** Strings, byte fields and nested messages in one frame. Limits what decoding can allocate besides the frame. */
+/**
+ * The maximum number of strings, byte fields and nested messages in one frame. It limits what
+ * decoding can allocate besides the frame.
+ */
 export const FRAME_FIELDS_MAX: number = 1024 * KIB
 
-/** Encoded page records in one log entry. A larger commit is split into fragments of this size. */
+/**
+ * The maximum size of the encoded page records in one log entry. A larger commit is split into
+ * fragments of this size.
+ */
 export const ENTRY_PAGES_BYTES_MAX: number = 1 * MIB
-/** The results in one log entry. */
+/** The maximum size of the results that one log entry records. */
 export const RECORDED_RESULT_BYTES_MAX: number = 1 * MIB
-/** A larger result is sent to the client, but not stored for a retry. */
+/**
+ * The largest result of a write that the cluster stores for a retry. A larger one is only sent to
+ * the client.
+ */
 export const KEPT_RESULT_BYTES_MAX: number = 64 * KIB
-/** A larger result of a write or a step is sent in parts of this size. */
+/**
+ * A result of a write, or of a statement in a transaction, that exceeds this size is sent in parts
+ * of this size.
+ */
 export const RESULT_PART_BYTES: number = 1 * MIB
-/** The result of a write or a step for a driver that cannot join parts. */
+/**
+ * The largest result of a write, or of a statement in a transaction, for a driver that cannot join
+ * parts.
+ */
 export const UNSPLIT_RESULT_BYTES_MAX: number = 8 * MIB
 /** The highest value of the limit `resultBytesMax`. */
 export const RESULT_BYTES_MAX: number = 1024 * MIB
 /** Longer error messages are truncated. */
 export const FAILURE_MESSAGE_CHARS_MAX = 8192
-/** The data of one log entry. Follows from the limits of pages and results. */
+/**
+ * The maximum size of the data of one log entry. It follows from the limits for pages and results.
+ */
 export const ENTRY_BYTES_MAX: number = 3 * MIB
-/** Entries in one Raft message, unless the first alone is larger. */
+/** The maximum size of the entries in one Raft message, unless the first alone is larger. */
 export const MESSAGE_BYTES_MAX: number = 1 * MIB
 /** A frame of Raft messages ends with the message that reaches this size. */
 export const RAFT_FRAME_BYTES: number = 2 * MIB
-/** Queued bytes for one peer. Further frames are dropped, which Raft tolerates. */
+/**
+ * The maximum number of bytes that are queued for one peer. Further frames are dropped, which Raft
+ * tolerates.
+ */
 export const PEER_QUEUE_BYTES_MAX: number = 8 * MIB
 
-/** Encoded page records of one transaction, in all its fragments. */
+/** The maximum size of the encoded page records of one transaction, over all its fragments. */
 export const TRANSACTION_BYTES_MAX: number = 256 * MIB
 
-/** Writes of one session that are not completed or not acknowledged by the client. */
+/**
+ * The maximum number of writes of one session that are not completed, or whose result the client
+ * has not acknowledged.
+ */
 export const OUTSTANDING_REQUESTS_MAX = 256
-/** Writes that are sent as one message, and the size of their statements. */
+/**
+ * The maximum number of writes that are sent as one request, and the maximum size of their
+ * statements.
+ */
 export const COALESCED_WRITES_MAX: number = OUTSTANDING_REQUESTS_MAX
 export const COALESCED_WRITES_BYTES_MAX: number = 128 * KIB
-/** Requests in flight on one client stream. */
+/** The maximum number of requests in flight on one client stream. */
 export const STREAM_REQUESTS_MAX = 1024
-/** Write transactions of one client stream that hold or wait for the writer of one database. */
+/**
+ * How many write transactions of one client stream may hold or wait for the writer of one database.
+ */
 export const TRANSACTIONS_PER_STREAM_MAX = 8
-/** The same for concurrent transactions, which are counted by themselves. */
+/**
+ * The counterpart of `TRANSACTIONS_PER_STREAM_MAX` for concurrent transactions, which are counted
+ * separately.
+ */
 export const CONCURRENT_TRANSACTIONS_MAX = 64
-/** One encoded client request with statements and parameters. Larger ones are uploaded in chunks. */
+/**
+ * The maximum size of one encoded client request, with statements and parameters. Larger batches
+ * are uploaded in chunks.
+ */
 export const REQUEST_BYTES_MAX: number = 12 * MIB
-/** Parameters of a query, and of a batch or a step that is not uploaded. */
+/**
+ * The maximum size of the parameters of a query, and of a batch or a transaction's statement that
+ * is not uploaded.
+ */
 export const INLINE_PARAMETERS_BYTES_MAX: number = 8 * MIB
-/** One encoded batch, or one step, that is uploaded. */
+/** The maximum encoded size of an uploaded batch, or of an uploaded statement of a transaction. */
 export const UPLOADED_BATCH_BYTES_MAX: number = 128 * MIB
-/** Concurrent uploads on one client stream. */
+/** The maximum number of concurrent uploads on one client stream. */
 export const UPLOADS_PER_STREAM_MAX = 4
 export const SQL_TEXT_BYTES_MAX: number = 1 * MIB
-/** One text or blob. */
+/** The maximum size of one text or blob. */
 export const VALUE_BYTES_MAX: number = 64 * MIB
 /** SQLITE_MAX_VARIABLE_NUMBER of a stock build. */
 export const PARAMETERS_MAX = 32_766
@@ -80,34 +117,49 @@ export const ROWS_CHUNK_BYTES_MAX: number = 1 * MIB
 export function rowChunkCount(bytes: number): number {
   return Math.max(1, Math.ceil(bytes / ROWS_CHUNK_BYTES_MAX))
 }
-/** SQLITE_LIMIT_LENGTH: one row, with all its values. */
+/** The maximum size of one row with all its values (SQLITE_LIMIT_LENGTH). */
 export const ROW_BYTES_MAX: number = 72 * MIB
-/** Chunks of one response that a node sends before the reader has consumed them. */
+/** The maximum number of chunks of one response that a node sends ahead of the reader. */
 export const CHUNK_CREDIT_MAX = 64
-/** A chunk of an exported database file. */
+/** The maximum size of a chunk of an exported database file. */
 export const EXPORT_CHUNK_BYTES_MAX: number = 256 * KIB
-/** Pages in one frame of a snapshot: 256 KiB, so that heartbeats are not delayed. */
+/**
+ * The maximum number of pages in one frame of a snapshot. They take only 256 KiB, so that
+ * heartbeats are not delayed.
+ */
 export const SNAPSHOT_FRAME_PAGES_MAX = 64
 
 export const DATABASE_NAME_CHARS_MAX = 64
-/** Databases of one cluster. Checked when an entry is applied, so it has to be the same on all nodes. */
+/**
+ * The maximum number of databases in a cluster. It is checked when an entry is applied, so it has
+ * to be the same on all nodes.
+ */
 export const DATABASES_MAX = 10_000
 
-/** Principals, grants and tokens together. The list of all of them fits into one frame. */
+/**
+ * The maximum number of principals, grants and tokens together. The list of all of them fits into
+ * one frame.
+ */
 export const ACCESS_RECORDS_MAX = 100_000
-/** Default size limit of a database before cluster version 3. From then on it is the highest one. */
+/**
+ * The default size limit of a database before cluster version 3. From that version on, the default
+ * is `DATABASE_PAGES_MAX`.
+ */
 export const DATABASE_PAGES_DEFAULT: number = (2048 * MIB) / PAGE_BYTES
-/** The highest size limit before cluster version 3: older nodes have this much memory for all databases. */
+/**
+ * The highest size limit before cluster version 3: older nodes have this much memory for all
+ * databases.
+ */
 export const DATABASE_PAGES_IN_MEMORY_MAX: number = (4096 * MIB) / PAGE_BYTES - 1
 /** The highest size limit: 1 TiB, which four levels of a page map reach. */
 export const DATABASE_PAGES_MAX: number = 2 ** 28 - 1
-/** Members of one cluster. */
+/** The maximum number of members in a cluster. */
 export const MEMBERS_MAX = 64
 
-/** Cluster secrets that one side has at the same time. A rotation needs two. */
+/** How many cluster secrets a node or a client may have at the same time. A rotation needs two. */
 export const SECRETS_MAX = 4
 
-/** Rotations of its key that a node can prove to a member that has missed them. */
+/** How many rotations of its key a node can prove to a member that has missed them. */
 export const KEY_SUCCESSIONS_MAX = 64
 
 const RAFT_FRAME_MAX =
@@ -209,12 +261,12 @@ export const LIMIT_RELATIONS: readonly { readonly holds: boolean; readonly becau
 
 for (const { holds, because } of LIMIT_RELATIONS) assert(holds, `limits: ${because}`)
 
-/** The time of a write transaction whose caller asks for none. */
+/** How long a write transaction may stay open if its caller sets no time. */
 export const TRANSACTION_DEFAULT_MS = 30_000
-/** As the duration in a BEGIN: as long as the node allows. */
+/** The duration by which a BEGIN asks to stay open for as long as the node allows. */
 export const LONGEST_TRANSACTION: number = Number.MAX_SAFE_INTEGER
 
-/** Other databases of one read: SQLite's SQLITE_MAX_ATTACHED. */
+/** The maximum number of other databases that one read may attach (SQLITE_MAX_ATTACHED). */
 export const ATTACHED_DATABASES_MAX = 10
 
 /** The replicated state has the starts of so many terms. */

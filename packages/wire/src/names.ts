@@ -1,5 +1,5 @@
-// Names are used in URLs, file names and error messages, so they are ASCII without separators or
-// spaces.
+// The rules for the names of databases and principals. Names are used in URLs, file names and error
+// messages, so they are ASCII without separators or spaces.
 
 import { QuorumliteError } from './errors.ts'
 import { DATABASE_NAME_CHARS_MAX } from './limits.ts'
@@ -23,7 +23,7 @@ export function looksLikeKey(text: string): boolean {
   return /(?<!\S)ql[a-z]_[\w-]{40,}(?!\S)/.test(text)
 }
 
-/** Throws INVALID_NAME. */
+/** Throws INVALID_NAME unless `name` is a valid name for a database. */
 export function checkDatabaseName(name: string): void {
   if (isValidDatabaseName(name)) return
   if (looksLikeKey(name)) throw new QuorumliteError('INVALID_NAME', 'a secret is no database name')

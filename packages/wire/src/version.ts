@@ -17,7 +17,7 @@ export interface ClusterFormats {
   readonly stateFormat: number
 }
 
-/** From cluster version 1 on. Released rows never change. */
+/** One row for each cluster version, beginning with version 1. Released rows never change. */
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 2, stateFormat: 3 },
   { protocol: 3, stateFormat: 4 },
@@ -111,7 +111,10 @@ export function requireClusterVersion(
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-/** The error for a node that speaks `protocol`, if that is too old for a member. */
+/**
+ * Returns the error for a node whose `protocol` is too old for a member of this cluster version;
+ * undefined if it is recent enough.
+ */
 export function refuseOutdatedNode(
   clusterVersion: number,
   protocol: number,
@@ -128,8 +131,9 @@ export function refuseOutdatedNode(
 }
 
 /**
- * A node closes the stream at a request that it does not know, which fails all other requests on
- * it. `describe` stands for a step of a transaction with that field.
+ * Checks that a node knows a request before it is sent. A node closes the stream at an unknown
+ * request, which fails all other requests on it. The kind `describe` stands for a step of a
+ * transaction that sets `describe`.
  *
  * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the
  * request

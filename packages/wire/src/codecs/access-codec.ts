@@ -1,4 +1,5 @@
-// Principals and tokens, as parts of requests, log entries and the replicated state.
+// Validates and converts decoded principals and tokens, which occur in requests, log entries and
+// the replicated state.
 
 import type * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
@@ -30,7 +31,10 @@ function readGrant<Message extends pb.Grant>(grant: Message): Message & Grant {
   return { ...grant, role: readEnum(ACCESS_ROLES, grant.role, 'the role of a grant') }
 }
 
-/** Returns a copy: a view would keep the whole entry or state in memory. */
+/**
+ * Validates one key of a token's verifier. It returns a copy, because a view would keep the whole
+ * log entry or state in memory.
+ */
 function readKey(key: Uint8Array): Uint8Array {
   if (key.length !== MAC_BYTES) throw malformed(`a verifier has a key of ${key.length} bytes`)
   return new Uint8Array(key)

@@ -1,4 +1,4 @@
-// What a driver asks of a node.
+// Encodes and decodes the requests that a driver sends to a node.
 
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
@@ -13,7 +13,7 @@ import { readAccessChange } from './access-codec.ts'
 import { decodeMessage, EMPTY_BYTES, encodeMessage, readEnum, readOneOf } from './protobuf.ts'
 import { decodeBatch, encodeBatch } from './statement-codec.ts'
 
-// In the order of their numbers in client.proto.
+// Both lists are in the order of the numbers of their enums in client.proto.
 const CONSISTENCIES: readonly Consistency[] = ['linearizable', 'session', 'stale']
 const ROLES: readonly ChangeRoleRequest['role'][] = ['voter', 'standby', 'spare', 'auto']
 
@@ -23,7 +23,7 @@ export function encodeClientRequest(request: ClientRequest): Uint8Array {
   return encodeMessage(pb.ClientRequest, message)
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeClientRequest(bytes: Uint8Array): ClientRequest {
   const { id, group, timeoutMs, forwardedFor, body: given } = decodeMessage(pb.ClientRequest, bytes)
   const body = readBody(readOneOf(given, 'the body of a request'))

@@ -1,4 +1,4 @@
-// What a node answers a driver.
+// Encodes and decodes the responses that a node sends to a driver.
 
 import * as pb from '../../generated/messages.js'
 import type { ClientResponse, ClientResponseBody } from '../messages/client-response.ts'
@@ -13,7 +13,7 @@ export function encodeClientResponse({ id, body }: ClientResponse): Uint8Array {
   return encodeMessage(pb.ClientResponse, { id, body: writeBody(body) })
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeClientResponse(bytes: Uint8Array): ClientResponse {
   const { id, body } = decodeMessage(pb.ClientResponse, bytes)
   return { id, body: readBody(readOneOf(body, 'the body of a response')) }

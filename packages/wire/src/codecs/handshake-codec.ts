@@ -1,4 +1,4 @@
-// The first frames of every stream.
+// Encodes and decodes the frames of the handshake, with which every stream begins.
 
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
@@ -14,7 +14,7 @@ export function encodeHandshakeFrame(frame: HandshakeFrame): Uint8Array {
   return encodeMessage(pb.HandshakeFrame, { body: frame })
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
   const { body } = decodeMessage(pb.HandshakeFrame, bytes)
   const frame = readOneOf(body, 'the body of a handshake frame')

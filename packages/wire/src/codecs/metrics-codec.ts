@@ -1,4 +1,5 @@
-// Metrics and their labels are sent as lists, and used as records by name.
+// Converts metrics and their labels between the lists in which they are sent and the records, keyed
+// by name, in which they are used.
 
 import type * as pb from '../../generated/messages.js'
 import type { Metric, MetricSample, NodeMetrics } from '../messages/node-metrics.ts'

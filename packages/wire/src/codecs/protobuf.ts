@@ -12,14 +12,21 @@ export const EMPTY_BYTES: Uint8Array = new Uint8Array(0)
 
 /** The longest varint of 64 bits. */
 const UINT64_BYTES_MAX = 10
-/** A message with more bytes in small fields is written into a temporary buffer. */
+/**
+ * The size of the writer's reusable buffer. A message whose small fields take more is written into
+ * a temporary buffer.
+ */
 export const SCRATCH_BYTES: number = 256 * 1024
-/** Moving a shorter byte field costs less than inserting it at the end. */
+/**
+ * Byte fields of at least this size bypass the scratch buffer, and are inserted when the message is
+ * complete. For shorter ones, copying and moving them costs less.
+ */
 const LARGE_FIELD_BYTES = 4096
 
 /**
- * A small `pooled` message shares its buffer with others: copy it before it is kept for long or
- * transferred to a thread. An `own` message has a buffer of its length.
+ * Encodes a message. With `pooled` memory, a small result shares its buffer with others, so copy it
+ * before it is kept for long or transferred to a thread. With `own`, the result has a buffer of
+ * exactly its length.
  */
 export function encodeMessage<Message>(
   codec: { encode(message: Message, writer: protobuf.Writer): void },
@@ -39,8 +46,8 @@ export function encodeMessage<Message>(
 }
 
 /**
- * Byte fields of the result are views of `bytes`. `fieldsMax` limits further allocations. Throws
- * only MALFORMED.
+ * Decodes a message. Its byte fields are views of `bytes`, and `fieldsMax` limits how many other
+ * objects decoding may allocate. Throws only MALFORMED.
  */
 export function decodeMessage<Message>(
   codec: { decode(reader: protobuf.Reader): Message },
@@ -76,7 +83,10 @@ export function readEnum<Name extends string>(
   return name
 }
 
-/** Not a Buffer, whose slice() would not copy. */
+/**
+ * Returns a plain Uint8Array view of the same bytes. Code that calls `slice()` to copy needs this,
+ * because `slice()` of a Buffer does not copy.
+ */
 export function plainView({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length)
 }
@@ -106,7 +116,10 @@ class WireReader extends BaseReader {
     this.discardUnknown = true
   }
 
-  /** The length of a string, byte field, packed array or message: of all that allocates. */
+  /**
+   * Reads the length of a string, byte field, packed array or message. These are all the fields
+   * that allocate memory, so they are counted here.
+   */
   override size(): number {
     this.#countField()
     return super.size()
@@ -161,7 +174,7 @@ class WireReader extends BaseReader {
  */
 class WireWriter extends protobuf.BufferWriter {
   readonly #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
-  /** What `copyTo` inserts, and at which position of the scratch buffer. */
+  /** The large fields that `copyTo` inserts, each with its position in the scratch buffer. */
   #insertions: { readonly at: number; readonly bytes: Uint8Array }[] = []
   #insertedBytes = 0
   /** `#insertedBytes` at the start of each nested message that is being written. */
@@ -223,7 +236,7 @@ class WireWriter extends protobuf.BufferWriter {
     return this.#insert(reserved + 1, rest)
   }
 
-  /** `target` has `byteLength` bytes. */
+  /** Copies the finished message into `target`, which must have `byteLength` bytes. */
   copyTo(target: Uint8Array): void {
     if (this.#insertedBytes === 0) return target.set(this.#written(0, this.pos))
     let start = 0
@@ -237,7 +250,10 @@ class WireWriter extends protobuf.BufferWriter {
     target.set(this.#written(start, this.pos), start + shift)
   }
 
-  /** Forgets the message, also an incomplete one, and a buffer that has grown for it. */
+  /**
+   * Resets the writer for the next message, even after an incomplete one, and drops any larger
+   * buffer that it has grown into.
+   */
   clear(): void {
     while (this.#insertedBefore.pop() !== undefined) this.reset()
     this.pos = 0

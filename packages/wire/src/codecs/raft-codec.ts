@@ -5,7 +5,8 @@ import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 
-// Upper bounds of the numbers, tags and lengths of a message, and of each of its entries.
+// Upper bounds for the bytes that numbers, tags and lengths take in a message, and in each of its
+// entries.
 const MESSAGE_FIELDS_BYTES = 96
 const ENTRY_FIELDS_BYTES = 24
 
@@ -13,7 +14,7 @@ const ENTRY_FIELDS_BYTES = 24
 export interface RaftFrame {
   readonly group: number
   readonly messages: readonly Message[]
-  /** Set while the sender is stalled: for how long it has stood still. */
+  /** Set while the sender is stalled: for how long it has made no progress. */
   readonly stalledMs?: number
   /** The sender wants the commit index without delay. */
   readonly awaitsCommits?: boolean
@@ -50,7 +51,7 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
   return frames
 }
 
-/** The data of entries are views of `bytes`: copy what is kept. */
+/** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   const { group, messages, stalledMs, awaitsCommits } = decodeMessage(pb.RaftFrame, bytes)
   const read = messages.map(readMessage)
@@ -58,7 +59,7 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   return stalledMs ? { ...frame, stalledMs } : frame
 }
 
-// A record, so that the compiler reports a missing type.
+// The valid types are a record instead of a list, so that the compiler reports a missing type.
 const MESSAGE_TYPES: Readonly<Record<MessageType, true>> = {
   1: true,
   2: true,
@@ -89,7 +90,10 @@ function writeMessage(message: Message): pb.RaftMessage {
   return { ...message, snapshot: message.snapshot?.metadata }
 }
 
-/** A literal in the order of `createMessage`, so that Raft sees objects of one shape. */
+/**
+ * Converts a decoded message. The fields are in the same order as in Raft's `createMessage`, so
+ * that all messages share one hidden class in V8.
+ */
 function readMessage(message: pb.RaftMessage): Message {
   const { type, index, snapshot } = message
   if (!isMessageType(type)) throw malformed(`there is no Raft message of type ${type}`)

@@ -10,7 +10,7 @@ import type {
 } from '../messages/statement.ts'
 import { decodeMessage, encodeMessage, readOneOf } from './protobuf.ts'
 
-/** Field 2 of a RecordedResult, length-delimited. */
+/** The protobuf tag of `failure` in a RecordedResult: field 2, length-delimited. */
 const FAILURE_TAG = 0x12
 
 /** The result shares its memory with nothing, so that it may be sent to another thread as it is. */
@@ -18,7 +18,7 @@ export function encodeRecordedResult(result: RecordedResult): Uint8Array {
   return encodeMessage(pb.RecordedResult, { outcome: writeOutcome(result) }, 'own')
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeRecordedResult(bytes: Uint8Array): RecordedResult {
   const result = decodeMessage(pb.RecordedResult, bytes)
   const outcome = readOneOf(result.outcome, 'the outcome of a recorded result')
@@ -27,19 +27,22 @@ export function decodeRecordedResult(bytes: Uint8Array): RecordedResult {
   return outcome
 }
 
-/** The failure in a result of `encodeRecordedResult`. Other results are not decoded. */
+/**
+ * Returns the failure in an encoded RecordedResult, or undefined, without decoding, for any other
+ * outcome.
+ */
 export function decodeRecordedFailure(bytes: Uint8Array): Failure | undefined {
   if (bytes[0] !== FAILURE_TAG) return undefined
   const result = decodeRecordedResult(bytes)
   return result.kind === 'failure' ? result.value : undefined
 }
 
-/** Has its own memory, as the result of `encodeRecordedResult`. */
+/** The result has a buffer of its own, so that it can be sent to another thread as it is. */
 export function encodeStatementResult(result: StatementResult): Uint8Array {
   return encodeMessage(pb.StatementResult, result, 'own')
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeStatementResult(bytes: Uint8Array): StatementResult {
   return decodeMessage(pb.StatementResult, bytes)
 }
@@ -52,12 +55,15 @@ export function decodeDescription(bytes: Uint8Array): StatementDescription {
   return decodeMessage(pb.StatementDescription, bytes)
 }
 
-/** Of encoded RecordedResults, for coalesced writes. */
+/** Joins the encoded RecordedResults of coalesced writes into one message. */
 export function encodeResultList(results: readonly Uint8Array[]): Uint8Array {
   return encodeMessage(pb.ResultList, { results }, 'own')
 }
 
-/** Views of `bytes`. Throws MALFORMED if there are not `count` results. */
+/**
+ * Returns the encoded RecordedResults as views of `bytes`. Throws MALFORMED unless there are
+ * `count` of them.
+ */
 export function decodeResultList(bytes: Uint8Array, count: number): readonly Uint8Array[] {
   const { results } = decodeMessage(pb.ResultList, bytes)
   if (results.length === count) return results

@@ -8,7 +8,7 @@ export function encodeSnapshotFrame(frame: SnapshotFrame): Uint8Array {
   return encodeMessage(pb.SnapshotFrame, { body: frame })
 }
 
-/** Byte fields are views of `bytes`. */
+/** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeSnapshotFrame(bytes: Uint8Array): SnapshotFrame {
   return readOneOf(decodeMessage(pb.SnapshotFrame, bytes).body, 'the body of a snapshot frame')
 }

@@ -30,7 +30,8 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
   const { format, confState, drafts, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   if (format === 0) throw malformed('a replicated state without a format')
-  // The format is checked first, because a state of another one may break the other rules.
+  // The format is checked first, because a state of an unknown format may fail the other checks
+  // with a misleading error.
   const clusterVersion = clusterVersionOfState(format)
   if (!confState) throw malformed('the configuration of a state is missing')
   checkRoleRecords(state)
@@ -47,7 +48,7 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
   }
 }
 
-/** All that have pages: databases and drafts, in the order of their ids. */
+/** Returns everything that has pages, both databases and drafts, in the order of their ids. */
 export function storedDatabases({ databases, drafts = [] }: ReplicatedState): DatabaseState[] {
   return [...databases, ...drafts].sort((a, b) => a.id - b.id)
 }

@@ -28,13 +28,16 @@ export function decodeStatement(bytes: Uint8Array): Statement {
   return checked(decodeMessage(pb.Statement, bytes))
 }
 
-/** One write: a transaction of all these statements. */
+/** Encodes a batch as one write, which runs all its statements in one transaction. */
 export function encodeWrite(batch: ExecuteBatch): EncodedWrites {
   const statements = encodeMessage(pb.ExecuteBatch, { ...batch, database: '' })
   return { database: batch.database, count: 1, statements }
 }
 
-/** The transaction of each write. Byte fields are views. Throws MALFORMED, INVALID_ARGUMENT. */
+/**
+ * Decodes one write or several coalesced ones, and returns one batch for each. Byte fields are
+ * views of the input. Throws MALFORMED, INVALID_ARGUMENT.
+ */
 export function decodeWrites({
   count,
   statements: bytes,
@@ -55,7 +58,7 @@ export function decodeWrites({
   }
   let previous = ''
   return statements.map((statement) => {
-    // Without a text, it has that of the statement before it.
+    // A statement without SQL text has the text of the statement before it.
     const sql = statement.sql || previous
     previous = sql
     return {
@@ -81,7 +84,7 @@ export function coalesceWrites(writes: readonly EncodedWrites[]): EncodedWrites 
   return { database: first.database, count: writes.length, statements }
 }
 
-/** Each of coalesced writes. Throws MALFORMED. */
+/** Splits coalesced writes into single ones. Throws MALFORMED. */
 export function splitWrites(writes: EncodedWrites): EncodedWrites[] {
   const { database } = writes
   return decodeWrites(writes).map((batch) => encodeWrite({ database, ...batch }))
@@ -97,7 +100,10 @@ export function decodeBatch(batch: Uint8Array): EncodedWrites {
   return decodeMessage(OPAQUE_BATCH, batch) ?? encodeWrite(decodeMessage(pb.ExecuteBatch, batch))
 }
 
-/** The first `bytesMax` bytes of the text of an encoded Statement, without decoding the rest. Empty if it is malformed. */
+/**
+ * The first `bytesMax` bytes of the text of an encoded Statement, without decoding the rest. Empty
+ * if it is malformed.
+ */
 export function peekSql(statement: Uint8Array, bytesMax: number): string {
   const [sql] = peekFields(statement, SQL_TAG, 1)
   return sql ? Buffer.from(sql.subarray(0, bytesMax)).toString() : ''
@@ -108,7 +114,10 @@ export function peekBatchSql(statements: Uint8Array, countMax: number, bytesMax:
   return peekFields(statements, STATEMENTS_TAG, countMax).map((each) => peekSql(each, bytesMax))
 }
 
-/** Encoders write these fields first, so the search ends at any other field. */
+/**
+ * Returns up to `countMax` leading fields with this tag. Encoders write the wanted fields first, so
+ * the search ends at any other field.
+ */
 function peekFields(message: Uint8Array, tag: number, countMax: number): Uint8Array[] {
   const reader = new protobuf.Reader(message)
   const fields: Uint8Array[] = []
@@ -116,7 +125,7 @@ function peekFields(message: Uint8Array, tag: number, countMax: number): Uint8Ar
     while (fields.length < countMax && message[reader.pos] === tag)
       fields.push(reader.skip(1).bytes())
   } catch (error) {
-    // The SQL worker refuses such a request.
+    // A malformed message is ignored here, because the SQL worker refuses the request later.
     if (!(error instanceof Error)) throw error
   }
   return fields
@@ -129,7 +138,10 @@ const OPAQUE_BATCH = {
     writer.raw(statements)
   },
 
-  /** Undefined if the fields are in another order. */
+  /**
+   * Returns undefined unless the database is the first field. The caller then decodes the whole
+   * batch.
+   */
   decode(reader: protobuf.Reader): EncodedWrites | undefined {
     if (reader.buf[0] !== DATABASE_TAG) return undefined
     const database = reader.skip(1).stringVerify()
@@ -139,7 +151,10 @@ const OPAQUE_BATCH = {
   },
 }
 
-/** Counts the statements of an ExecuteBatch. Decoded, one of two bytes would take a hundred. */
+/**
+ * Counts the statements of an ExecuteBatch without decoding them, so that their number can be
+ * limited first. A statement of two bytes would take a hundred once it is decoded.
+ */
 const STATEMENT_COUNT = {
   decode(reader: protobuf.Reader): number {
     let count = 0

@@ -1,7 +1,8 @@
-// Encoding of SQL values as cells. A cell is a little-endian u32 tag (low three bits: type; the
-// rest: bytes of the payload) and the payload, padded to a multiple of four. SQLite in WASM reads
-// and writes the same cells, so rows are not decoded between the page and the client. It leaves the
-// length of numbers 0, because the type determines it.
+// Encodes SQL values as cells. A cell is a little-endian u32 tag and the payload, padded to a
+// multiple of four bytes. The low three bits of the tag are the type, and the rest is the length of
+// the payload. SQLite in WASM reads and writes the same cells, so rows are not decoded between the
+// page and the client. The WASM side writes a length of 0 for numbers, because their type
+// determines it.
 
 import assert from 'node:assert'
 import { isNumberObject, isUint8Array } from 'node:util/types'
@@ -11,10 +12,12 @@ import { limitExceeded } from '../limit-errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { EMPTY_BYTES, plainView } from './protobuf.ts'
 
-/** SQLite's five storage classes. */
+/** A value of one of SQLite's five storage classes: NULL, INTEGER, REAL, TEXT or BLOB. */
 export type SqlValue = null | number | bigint | string | Uint8Array
 
-/** A number that is bound as REAL: the result of {@link real}. At run time it is a Number object. */
+/**
+ * A number that is bound as REAL: the result of {@link real}. At run time it is a Number object.
+ */
 export interface Real {
   valueOf(): number
   toFixed(digits?: number): string
@@ -118,7 +121,7 @@ export class ParameterRows {
     return this.#bytes
   }
 
-  /** Throws as `encodeParameters`. */
+  /** Appends one row. It throws the same errors as `encodeParameters`. */
   add(values: readonly SqlParameter[]): void {
     const end = this.#bytes + COUNT_BYTES + cellsBytes(values, this.#naming)
     if (end > this.#buffer.length) {
@@ -242,7 +245,7 @@ function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Ar
   return plainView(cells)
 }
 
-/** Small buffers share pooled memory. */
+/** Allocates zeroed bytes. Unlike `Buffer.alloc`, it takes small buffers from Node's pool. */
 function zeroes(bytes: number): Buffer {
   return Buffer.allocUnsafe(bytes).fill(0)
 }
@@ -288,13 +291,13 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
 }
 
 /**
- * Whether the buffer was transferred to another thread. It would otherwise be stored as an empty
- * blob.
+ * Whether the buffer was transferred to another thread. Without this check, such a value would be
+ * stored as an empty blob.
  */
 function isDetached(value: Uint8Array): boolean {
   if (value.length > 0) return false
   try {
-    // Node 20 has no `buffer.detached`.
+    // Node 20 has no `buffer.detached`, but creating a view of a detached buffer throws.
     return new Uint8Array(value.buffer).length < 0
   } catch {
     return true
@@ -316,7 +319,10 @@ function describe(value: unknown): string {
   return `an object (${value.constructor?.name ?? 'without a prototype'})`
 }
 
-/** Writes validated values at `offset` into `target`, which is zeroed and has exactly the required length. */
+/**
+ * Writes validated values at `offset` into `target`, which is zeroed and has exactly the required
+ * length.
+ */
 function writeCells(values: readonly SqlParameter[], target: Buffer, offset: number): void {
   let at = offset
   for (const value of values) at = writeCell(target, at, value)
@@ -433,7 +439,7 @@ function toBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length)
 }
 
-/** Reads single bytes, because creating a view costs more. */
+/** Reads a little-endian int32 from single bytes, because creating a DataView costs more. */
 function readInt32(cells: Uint8Array, at: number): number {
   return cells[at]! | (cells[at + 1]! << 8) | (cells[at + 2]! << 16) | (cells[at + 3]! << 24)
 }

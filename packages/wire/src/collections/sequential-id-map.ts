@@ -1,4 +1,4 @@
-/** Slots of the table. All sizes are powers of two. */
+/** The bounds for the number of slots in the table, which is always a power of two. */
 const SLOTS_MAX = 1024
 const SLOTS_MIN = 16
 const FREE = -1
@@ -37,7 +37,7 @@ export class SequentialIdMap<Value> {
     this.#put(id, value)
   }
 
-  /** Returns whether it was there. */
+  /** Removes an entry, and returns whether it existed. */
   delete(id: number): boolean {
     const slot = this.#slotOf(id)
     if (this.#ids[slot] === id) {

@@ -1,4 +1,4 @@
-/** Amounts by key. Only keys with a positive amount take memory. */
+/** Keeps an amount for each key, and their total. Only keys with a positive amount take memory. */
 export class Tally<Key> {
   readonly #amounts = new Map<Key, number>()
   #total = 0
@@ -20,7 +20,7 @@ export class Tally<Key> {
     return this.#amounts.get(key) ?? 0
   }
 
-  /** `amount` is negative to subtract. */
+  /** Adds `amount` to the key's amount. A negative amount subtracts. */
   add(key: Key, amount: number): void {
     const sum = this.of(key) + amount
     if (sum > 0) this.#amounts.set(key, sum)
@@ -28,7 +28,10 @@ export class Tally<Key> {
     this.#total += amount
   }
 
-  /** An equal part of `whole`, if it is divided between `key` and all keys that have an amount. */
+  /**
+   * Returns the fair share of `whole` for `key`: an equal part when `whole` is divided between it
+   * and all other keys that have an amount.
+   */
   shareOf(key: Key, whole: number): number {
     return whole / (this.#amounts.size + (this.#amounts.has(key) ? 0 : 1))
   }

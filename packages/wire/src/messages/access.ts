@@ -4,11 +4,14 @@ import type * as pb from '../../generated/messages.js'
 
 export type { TokenDescription, TokenState, TokenUse } from '../../generated/messages.js'
 
-/** Each role includes the ones before it. */
+/** The roles that a principal can have for a database. Each role includes the ones before it. */
 export const ACCESS_ROLES = ['read', 'write', 'admin'] as const
 export type AccessRole = (typeof ACCESS_ROLES)[number]
 
-/** In a grant: all databases, also future ones. No database can have this name. */
+/**
+ * The database name by which a grant covers all databases, including future ones. No database can
+ * have this name.
+ */
 export const ALL_DATABASES = '*'
 
 /** The principal of join tokens. It has no grants, and no other principal can have this name. */

@@ -37,7 +37,7 @@ export type ClientRequestBody = pb.OneOf<ClientRequestBodies>
 export interface ClientRequestBodies
   extends ConvertedBodies, Omit<pb.ClientRequestAlternatives, keyof ConvertedBodies> {}
 
-/** The bodies whose types differ from those of their messages. */
+/** The request bodies whose types in the code differ from their generated protobuf types. */
 interface ConvertedBodies {
   readonly openSession: Pick<pb.OpenSession, 'ttlMs'>
   readonly write: WriteRequest
@@ -79,15 +79,18 @@ export type PagesRequest = WithConsistency<pb.PagesRequest>
 
 export interface StepRequest {
   readonly transaction: number
-  /** Instead of `transaction`: the id of its BEGIN, which need not be answered yet. */
+  /**
+   * Instead of `transaction`: the request id of the transaction's BEGIN, which need not be answered
+   * yet.
+   */
   readonly beginRequest?: number | undefined
-  /** Itself, or the number under which it was uploaded on this stream before. */
+  /** The encoded statement, or the id under which it was uploaded on this stream before. */
   readonly statement: Uint8Array | { readonly upload: number }
 }
 
 export type StatusRequest = Partial<pb.StatusRequest>
 
 export interface ChangeRoleRequest extends Omit<pb.ChangeRoleRequest, 'role'> {
-  /** `auto`: the policy decides. */
+  /** The new role. With `auto`, the cluster's role policy chooses it. */
   readonly role: Role | 'auto'
 }

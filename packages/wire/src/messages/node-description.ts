@@ -1,14 +1,16 @@
 import type * as pb from '../../generated/messages.js'
 
 /**
- * - `waiting`: the data directory is empty.
- * - `ready`: so were those of all listed nodes when this node asked them last.
+ * How far a node is on its way to becoming a member:
+ * - `waiting`: its data directory is empty.
+ * - `ready`: the directories of all listed nodes were empty too when this node last asked them.
  * - `claiming`: the node may become a member of a cluster at any moment.
- * - `member`: the directory belongs to a cluster.
+ * - `member`: its directory belongs to a cluster.
  */
 export type FormationPhase = 'waiting' | 'ready' | 'claiming' | 'member'
 
 /**
+ * How established a node's timeline is, which helps to decide which of two timelines continues:
  * - `starting`: the node is loading its data, or has not served since its recovery.
  * - `unused`: it is the only member since its recovery, and has accepted no write.
  * - `alone`: it is the only member.

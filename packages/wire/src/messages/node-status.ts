@@ -21,8 +21,10 @@ export type {
 
 export interface NodeStatus
   extends Omit<pb.NodeStatus, 'databases' | 'caller' | keyof RoleRecords>, RoleRecords {
-  /** At `appliedIndex`. */
+  /** The state of each database at `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
-  /** The principal of the token that has asked. Absent for the cluster secret, and in release 0.2. */
+  /**
+   * The principal of the token that has asked. Absent for the cluster secret, and in release 0.2.
+   */
   readonly caller?: PrincipalState
 }

@@ -25,7 +25,7 @@ export interface DatabaseState extends Omit<pb.DatabaseState, 'checksum'> {
 }
 
 export interface DraftState extends DatabaseState {
-  /** The id of the database that will adopt it. */
+  /** The id of the database that will adopt this draft. */
   readonly target: number
 }
 

@@ -5,26 +5,35 @@ import { QuorumliteError } from '../errors.ts'
 
 export type { RoleSettings } from '../../generated/messages.js'
 
-/** A voter replicates and votes. A standby only replicates. A spare does neither. To Raft, the last two are learners. */
+/**
+ * A voter replicates and votes. A standby only replicates. A spare does neither. To Raft, the last
+ * two are learners.
+ */
 export type Role = 'voter' | 'standby' | 'spare'
 
 /** A role that the policy does not change. */
 export type FixedRole = Exclude<Role, 'voter'>
 
-/** What a node asks for when it joins. The optional fields exist from cluster version 2 on. */
+/**
+ * The fixed role and the failure domain that a node asks for when it joins. The optional fields
+ * exist from cluster version 2 on.
+ */
 export type Placement = Pick<pb.Member, 'staysLearner' | 'staysSpare' | 'failureDomain'>
 
 export interface RoleChange extends pb.RoleChange {
-  /** `none`: the node has joined. */
+  /** The former role, or `none` if the node has just joined. */
   readonly from: Role | 'none'
-  /** `none`: the node was removed. */
+  /** The new role, or `none` if the node was removed. */
   readonly to: Role | 'none'
 }
 
-/** Part of the replicated state, and of changes of members, from cluster version 2 on. */
+/**
+ * The role policy and the history of role changes. They are part of the replicated state and of
+ * membership changes, from cluster version 2 on.
+ */
 export interface RoleRecords {
   readonly roleSettings?: pb.RoleSettings | undefined
-  /** The oldest first. */
+  /** The recent role changes, the oldest first. */
   readonly roleChanges?: readonly RoleChange[] | undefined
 }
 
@@ -48,14 +57,14 @@ export function toPlacement(fixedRole: FixedRole | undefined): Placement {
   return { staysLearner: fixedRole !== undefined, staysSpare: fixedRole === 'spare' }
 }
 
-/** Such as "node 4 changes from standby to voter: it replaces node 2". */
+/** Returns a sentence such as "node 4 changes from standby to voter: it replaces node 2". */
 export function describeRoleChange({ nodeId, from, to, reason }: RoleChange): string {
   if (from === 'none') return `node ${nodeId} joins as a ${to}: ${reason}`
   if (to === 'none') return `node ${nodeId} is removed: ${reason}`
   return `node ${nodeId} changes from ${from} to ${to}: ${reason}`
 }
 
-/** For requests that need the data of a node that is a spare. */
+/** Creates the error with which a spare refuses requests that need data. */
 export function spareRefusal(nodeId: number): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', `node ${nodeId} is a spare, and has no current data`, {
     hint: 'Read from another node, or make this one a standby.',

@@ -12,24 +12,36 @@ export type {
 
 /** One transaction: all statements or none. */
 export type StatementBatch = Omit<pb.ExecuteBatch, 'database'> & {
-  /** Instead of statements. No encoded batch has it. */
+  /**
+   * A request about the change feed, which runs instead of statements. Encoded batches never have
+   * it.
+   */
   readonly capture?: CaptureRequest
 }
 
-/** A write that only the node can hand to the SQL worker, which knows no roles. */
+/**
+ * A write that configures the change feed or stores a cursor. The SQL worker knows no access roles,
+ * so only the node can hand it such a request; a client cannot put one into a batch.
+ */
 export type CaptureRequest = (
   | { readonly kind: 'configureChanges'; readonly value: pb.ConfigureChangesRequest }
   | { readonly kind: 'trimChanges'; readonly value: pb.TrimChangesRequest }
   | { readonly kind: 'storeCursor'; readonly value: pb.StoreCursorRequest }
 ) & {
-  /** Set by the leader: its timeline and the id of the database. A copy, a restore and a recovery have another. */
+  /**
+   * The timeline and the id of the database, set by the leader. A copy, a restore and a recovery
+   * each result in a different identity.
+   */
   readonly identity?: string
 }
 
 /** One write or several coalesced ones, encoded for the SQL worker. */
 export interface EncodedWrites {
   readonly database: string
-  /** 1: one transaction of all statements. More: a transaction for each statement. */
+  /**
+   * The number of writes. If it is 1, all statements form one transaction. Otherwise each statement
+   * is a transaction.
+   */
   readonly count: number
   readonly statements: Uint8Array
 }
@@ -39,5 +51,8 @@ export type RecordedResult =
   | { readonly kind: 'ok'; readonly value: pb.BatchResult }
   | { readonly kind: 'failure'; readonly value: pb.Failure }
   | { readonly kind: 'notExecuted' }
-  /** The write was committed. `limit` names the limit because of which its result is not stored. */
+  /**
+   * The write was committed, but its result was not stored. `limit` names the limit that prevented
+   * it.
+   */
   | { readonly kind: 'resultNotKept'; readonly limit: string }

@@ -5,15 +5,24 @@ import { malformed } from '../errors.ts'
 
 export type { TimelineFork }
 
-/** The hexadecimal id of a timeline that a recovery has begun. Undefined for the first timeline, which has the id of the cluster. */
+/**
+ * The hexadecimal id of a timeline that a recovery has begun. Undefined for the first timeline,
+ * which has the id of the cluster.
+ */
 export type Timeline = string | undefined
 
 export const TIMELINE_RANDOM_BYTES = 12
-/** Older recoveries are forgotten. Their timelines then count as not contained. */
+/**
+ * How many recoveries a node remembers. The timelines of older ones count as not contained in the
+ * current log.
+ */
 export const TIMELINE_FORKS_MAX = 32
 const NUMBER_DIGITS = 8
 
-/** Counts from 1. Separate recoveries from one timeline result in different timelines with the same number. */
+/**
+ * Returns the number of a timeline, counted from 1. Separate recoveries from one timeline result in
+ * different timelines with the same number.
+ */
 export function timelineNumber(timeline: Timeline): number {
   return timeline === undefined ? 1 : Number.parseInt(timeline.slice(0, NUMBER_DIGITS), 16)
 }

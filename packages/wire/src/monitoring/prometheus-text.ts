@@ -7,7 +7,13 @@ export interface FlatSample {
   readonly value: number
 }
 
-/** The text format 0.0.4 of Prometheus. */
+/**
+ * Formats metrics in the text format 0.0.4 of Prometheus, for an endpoint such as `/metrics`.
+ *
+ * @example
+ * const { metrics } = await client.metrics(nodeId)
+ * response.end(toPrometheusText(metrics))
+ */
 export function toPrometheusText(metrics: Metrics): string {
   return Object.entries(metrics)
     .flatMap(([name, metric]) => [
@@ -18,7 +24,10 @@ export function toPrometheusText(metrics: Metrics): string {
     .join('')
 }
 
-/** A histogram becomes the series `_bucket`, `_sum` and `_count`. */
+/**
+ * Returns one sample for each line of the text format. A histogram becomes the series `_bucket`,
+ * `_sum` and `_count`.
+ */
 export function flattenMetric(name: string, { type, bounds, samples }: Metric): FlatSample[] {
   return samples.flatMap(({ labels, value, buckets }) => {
     if (type !== 'histogram') return [{ name, labels, value }]

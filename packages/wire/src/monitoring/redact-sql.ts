@@ -2,7 +2,10 @@ import { tokenize } from '../sql/tokenizer.ts'
 
 const LENGTH_MAX = 2_000
 
-/** SQL for logs and traces: in one line of limited length, without comments, and with `?` for each text, blob and number. */
+/**
+ * SQL for logs and traces: in one line of limited length, without comments, and with `?` for each
+ * text, blob and number.
+ */
 export function redactSql(sql: string): string {
   let redacted = ''
   let wasBlank = false
@@ -10,6 +13,6 @@ export function redactSql(sql: string): string {
     if (kind !== 'blank') redacted += (wasBlank ? ' ' : '') + (kind === 'literal' ? '?' : text)
     wasBlank = kind === 'blank' && redacted !== ''
   }
-  // A character may have been cut in half.
+  // The cut may have split a surrogate pair, whose first half is removed.
   return sql.length > LENGTH_MAX ? `${redacted.replace(/[\ud800-\udbff]$/, '')}…` : redacted
 }

@@ -6,12 +6,22 @@ import { anyObject, type OptionRule } from './option-rules.ts'
 
 type Rules = Readonly<Record<string, OptionRule>>
 
-/** An option is unknown, or has a wrong value. The code is INVALID_ARGUMENT. */
+/**
+ * The error for an option that is unknown or has a wrong value. Its code is INVALID_ARGUMENT.
+ *
+ * @example
+ * try {
+ *   await connect(options)
+ * } catch (error) {
+ *   if (error instanceof OptionError) console.error(error.option, error.expected)
+ *   throw error
+ * }
+ */
 export class OptionError extends QuorumliteError {
   override readonly name: string = 'OptionError'
-  /** Its whole name, such as `limits.memoryBytesMax`. */
+  /** The full name of the option, such as `limits.memoryBytesMax`. */
   readonly option: string
-  /** What was given. Undefined if that may be or contain a secret. */
+  /** The value that was given. Undefined if it may be or contain a secret. */
   declare readonly value?: unknown
   /** The valid values, such as `an integer from 1 to 7`. */
   declare readonly expected?: string
@@ -35,7 +45,7 @@ export function checkOptions(options: unknown, rule: OptionRule): void {
   checkFields('', options as Record<string, unknown>, rule)
 }
 
-/** @throws OptionError */
+/** Checks one option against its rule, including nested fields and items. @throws OptionError */
 export function checkOption(name: string, value: unknown, rule: OptionRule): void {
   if (value === undefined && !rule.isRequired) return
   if (!rule.accepts(value)) throw wrongValue(name, value, rule)
@@ -52,7 +62,8 @@ function checkFields(prefix: string, given: Record<string, unknown>, parent: Opt
   const { fields = {}, whyRefused } = parent
   for (const [name, value] of Object.entries(given)) {
     if (Object.hasOwn(fields, name)) continue
-    // The name may be a misspelling of `secret`, so a text is not repeated.
+    // The unknown name may be a misspelling of `secret`, so the error shows only numbers and
+    // booleans.
     const facts = typeof value === 'number' || typeof value === 'boolean' ? { value } : {}
     const shown = 'value' in facts ? `(${facts.value}) ` : ''
     const why = whyRefused?.(name)
@@ -68,7 +79,10 @@ function checkFields(prefix: string, given: Record<string, unknown>, parent: Opt
   for (const [name, rule] of Object.entries(fields)) checkOption(prefix + name, given[name], rule)
 }
 
-/** The prefix of secrets and tokens, which may have been given for another option. */
+/**
+ * Secrets and tokens begin with this prefix. One may have been given for another option by mistake,
+ * and must not appear in the error.
+ */
 const KEY_PREFIX = /ql[a-z]_/
 
 function wrongValue(name: string, value: unknown, { expected, isSecret }: OptionRule): OptionError {
@@ -82,7 +96,10 @@ function wrongValue(name: string, value: unknown, { expected, isSecret }: Option
 
 type NamedRule = readonly [name: string, rule: OptionRule]
 
-/** Includes nested options, since a right name may be at the wrong level. */
+/**
+ * Lists all known options by their full names. It includes nested ones, since a correct name may
+ * have been given at the wrong level.
+ */
 function optionsOf(prefix: string, fields: Rules): NamedRule[] {
   return Object.entries(fields).flatMap(([name, rule]): NamedRule[] => [
     [prefix + name, rule],

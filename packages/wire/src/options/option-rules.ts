@@ -1,22 +1,28 @@
 /** The values that an option may have. */
 export interface OptionRule {
-  /** Completes "must be" in an error. */
+  /** Describes the valid values. In an error message it follows the words "must be". */
   readonly expected: string
   readonly accepts: (value: unknown) => boolean
-  /** For an accepted value: what else is wrong with it. */
+  /**
+   * A further check for a value that `accepts` has passed. Returns what is wrong with it, if
+   * anything.
+   */
   readonly problemOf?: (value: unknown) => string | undefined
   readonly isRequired?: boolean
-  /** Errors do not repeat the value. */
+  /** If true, errors do not show the value. */
   readonly isSecret?: boolean
-  /** Of an array. */
+  /** For an array: the rule for each item. */
   readonly items?: OptionRule
-  /** Of an object, which may have no others. */
+  /** For an object: the rule for each field. Other fields are refused. */
   readonly fields?: Readonly<Record<string, OptionRule>>
-  /** For a name that is not among `fields`: a better reason than that it is unknown. */
+  /**
+   * Can return a specific reason why a name that is not among `fields` is refused, instead of
+   * "unknown".
+   */
   readonly whyRefused?: (name: string) => string | undefined
 }
 
-/** The compiler demands a rule for each option of the type. */
+/** The rules for an options type. The compiler demands one for each option. */
 export type OptionRules<Options> = { readonly [Name in keyof Options]-?: OptionRule }
 
 export function where(expected: string, accepts: OptionRule['accepts']): OptionRule {
@@ -27,7 +33,7 @@ export function required(optional: OptionRule): OptionRule {
   return { ...optional, isRequired: true }
 }
 
-/** Accepts Infinity only if that is `max`. */
+/** A rule for integers from `min` to `max`. It accepts Infinity only if `max` is Infinity. */
 export function integer(min: number, max?: number): OptionRule {
   const end = max === undefined ? '' : max === Infinity ? ', or Infinity' : ` to ${max}`
   return where(`an integer from ${min}${end}`, (value) => {
@@ -40,7 +46,7 @@ export function number(min: number): OptionRule {
   return where(`a number from ${min}`, (value) => typeof value === 'number' && value >= min)
 }
 
-/** For a minimum that follows from another option. */
+/** A rule for a number whose minimum follows from another option, which `origin` names. */
 export function atLeast(min: number, origin: string): OptionRule {
   return where(`at least ${origin} (${min})`, number(min).accepts)
 }
@@ -57,7 +63,10 @@ export function object<Options>(fields: OptionRules<Options>): OptionRule {
   return { ...anyObject, isRequired: false, fields }
 }
 
-/** Unlike `instanceof`, this accepts the objects of other contexts. */
+/**
+ * A rule for an object with these methods. Unlike `instanceof`, it accepts objects from other
+ * JavaScript contexts.
+ */
 export function withMethods(...names: readonly string[]): OptionRule {
   return where(`an object with the methods ${names.join(', ')}`, (value) =>
     names.every((name) => typeof (value as Record<string, unknown> | null)?.[name] === 'function'),
@@ -68,7 +77,7 @@ export const boolean: OptionRule = where('true or false', (value) => typeof valu
 export const text: OptionRule = where('a text', (value) => typeof value === 'string')
 export const callback: OptionRule = where('a function', (value) => typeof value === 'function')
 export const signal: OptionRule = where('an AbortSignal', withMethods('addEventListener').accepts)
-/** Not an array or a Map, whose entries would be ignored. */
+/** A rule for an object of options. It refuses arrays and Maps, whose entries would be ignored. */
 export const anyObject: OptionRule = required(
   where('a plain object', (it) => typeof it === 'object' && !!it && !(Symbol.iterator in it)),
 )

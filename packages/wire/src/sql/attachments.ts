@@ -1,4 +1,5 @@
-// The other databases of a read. The driver checks them before it sends anything, and the node again.
+// Checks the databases that a read attaches. The driver does this before it sends anything, and the
+// node does it again.
 
 import type { Attachment } from '../../generated/messages.js'
 import { QuorumliteError } from '../errors.ts'
@@ -10,7 +11,11 @@ export type { Attachment }
 
 const ALIAS = /^[A-Za-z_]\w{0,63}$/
 
-/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Checks the number, the aliases and the names of attached databases.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function checkAttachments(attachments: readonly Attachment[]): void {
   if (attachments.length > ATTACHED_DATABASES_MAX) {
     const message = `a read attaches ${attachments.length} databases, more than ${ATTACHED_DATABASES_MAX}`

@@ -7,9 +7,9 @@ import { integer } from '../options/option-rules.ts'
 
 export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
 
-/** It exists exactly while capture is on. */
+/** The table that stores the captured changes. It exists exactly while capture is on. */
 export const CHANGES_TABLE = 'sqlite_quorumlite_changes'
-/** Texts by name: the settings, and stored cursors. */
+/** The table that stores texts by name: the settings of the feed, and the stored cursors. */
 export const CAPTURE_STATE_TABLE = 'sqlite_quorumlite_state'
 export const CAPTURE_SETTINGS_NAME = 'settings'
 export const STORED_CURSOR_PREFIX = 'cursor:'
@@ -19,7 +19,10 @@ export const CAPTURE_BYTES_MIN = 1024
 /** The largest `bytesMax`: the changes of a commit are in memory until it ends. */
 export const CAPTURE_BYTES_MAX: number = 256 * 1024 * 1024
 
-/** A record begins with a u32 of its kind + 8 * the length of its payload, and a u32 with the number of a table. */
+/**
+ * A record begins with a u32 of its kind + 8 * the length of its payload, and a u32 with the number
+ * of a table.
+ */
 export const CHANGE_HEADER_BYTES = 8
 export const ChangeKind = {
   insert: 1,
@@ -29,7 +32,10 @@ export const ChangeKind = {
   schema: 5,
   table: 6,
 } as const
-/** `same`: a new value that equals the old one before it. */
+/**
+ * The types of the values in a record. `same` marks a new value of an update that equals the old
+ * value before it.
+ */
 export const ChangeValueType = {
   null: 0,
   int32: 1,
@@ -50,9 +56,12 @@ export interface StoredTable {
   ])[]
   /** The indexes of the columns of the primary key. */
   readonly key: readonly number[]
-  /** `key`: the primary key is the rowid. `own`: records have it before their columns. */
+  /**
+   * Where the rowid is. `none`: the table has none. `key`: the primary key is the rowid. `own`:
+   * records have the rowid before their columns.
+   */
   readonly rowid: 'none' | 'key' | 'own'
-  /** It has a unique index besides its primary key. */
+  /** Set if the table has a unique index besides its primary key. */
   readonly unique?: true
 }
 
@@ -62,14 +71,19 @@ export interface StoredSchemaChange {
   readonly tables: readonly {
     readonly before: StoredTable | null
     readonly after: StoredTable | null
-    /** Numbers are decimal, texts and blobs hexadecimal. */
+    /**
+     * After ADD COLUMN, the value that existing rows have in the new column. Numbers are written in
+     * decimal, texts and blobs in hexadecimal.
+     */
     readonly addedValue?: readonly [type: string, value: string]
   }[]
 }
 
 type Rows = readonly (readonly SqlValue[])[]
 
-/** From the rows of `PRAGMA table_xinfo` and `PRAGMA index_list`. */
+/**
+ * Builds the description of a table from the rows of `PRAGMA table_xinfo` and `PRAGMA index_list`.
+ */
 export function toStoredTable(
   name: string,
   isWithoutRowid: boolean,
@@ -105,12 +119,18 @@ export function isCaptureSettings(value: unknown): value is pb.CaptureSettings {
   )
 }
 
-/** SQLite ignores the case of ASCII letters in names, and of no others. */
+/**
+ * Normalizes a name for comparison. SQLite ignores the case of ASCII letters in names, but not of
+ * other letters.
+ */
 export function foldName(name: string): string {
   return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
 
-/** Returns whether these settings capture an ordinary table of the main schema. */
+/**
+ * Returns a function that tells whether these settings capture a given ordinary table of the main
+ * schema.
+ */
 export function capturedBy({ tables }: pb.CaptureSettings): (table: string) => boolean {
   const listed = new Set(tables.map(foldName))
   return (table) => (listed.size > 0 ? listed.has(foldName(table)) : !/^sqlite_/i.test(table))

@@ -3,12 +3,12 @@
 import { QuorumliteError } from '../errors.ts'
 
 /**
- * Yields queries, and takes their rows as arrays, or their errors through `throw`. A node runs them
- * synchronously, a driver does not.
+ * A generator that yields SQL queries and receives their rows as arrays, or their errors through
+ * `throw`. This lets a node run the same code synchronously, and a driver asynchronously.
  */
 export type Queries<T> = Generator<string, T, readonly (readonly unknown[])[]>
 
-/** The faults of one state of a database. */
+/** The foreign key violations and mismatches in one state of a database. */
 export interface ForeignKeyFaults {
   /** The names of all tables, in lower case. */
   readonly tables: ReadonlySet<string>
@@ -23,14 +23,20 @@ interface ForeignKey {
   readonly id: number
   readonly parent: string
   readonly from: string[]
-  /** Empty for the primary key. */
+  /** The referenced columns of the parent; empty if the key refers to the parent's primary key. */
   readonly to: string[]
 }
 
-/** Rows with the same missing parent. Rowids cannot identify them: a rebuilt table has new ones. */
+/**
+ * A group of rows that refer to the same missing parent row. They are identified by that key and
+ * not by their rowids, because a rebuilt table has new rowids.
+ */
 interface Orphans {
   readonly foreignKey: ForeignKey
-  /** The values as text. Undefined for all rows beyond `KEYS_MAX`, which are only counted. */
+  /**
+   * The values of the missing key as text. Undefined for the group of all rows beyond the first
+   * `KEYS_MAX` keys, which are only counted.
+   */
   readonly key: string | undefined
   readonly rows: number
   readonly rowid: string | undefined
@@ -42,13 +48,16 @@ interface Mismatch {
   readonly hasRows: boolean
 }
 
-/** Missing values that are remembered for each foreign key, and their length. */
+/** How many missing keys are remembered for each foreign key, and how many characters of each. */
 const KEYS_MAX = 1000
 const KEY_CHARS_MAX = 200
 const SQLITE_CONSTRAINT_FOREIGNKEY = 787
 const SQLITE_ERROR = 1
 
-/** Reads all tables that have foreign keys. Each query names the schema, because a temporary table may hide one. */
+/**
+ * Checks all tables that have foreign keys. Each query names the schema `main`, because a temporary
+ * table could hide a table of the same name.
+ */
 export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
   const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
   const tables = new Set(names.map(([name]) => String(name)))
@@ -110,7 +119,8 @@ export function findNewFault(
       }
     }
   }
-  // Certain matches come first, so that a doubtful one does not take their rows.
+  // Groups are first matched by equal table names, so that a match with a possibly renamed table
+  // does not use up their rows.
   for (const isSame of [(a: string, b: string) => lower(a) === lower(b), mayBeSame]) {
     match(isSame, ({ key }) => oldByKey.get(key) ?? [])
     match(isSame, ({ key }) =>
@@ -132,9 +142,9 @@ function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
   })
 }
 
-/** By the name of their table. */
+/** Reads all foreign keys, grouped by the name of their table. */
 function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
-  // Only the primary key of a table WITHOUT ROWID is an index that has no rowid (-1) as a column.
+  // A table is WITHOUT ROWID if the index of its primary key lacks the rowid (cid -1) as a column.
   const rows = yield `SELECT t.name, f.id, f."table", f."from", f."to", EXISTS (
       SELECT 1 FROM temp.pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
         AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
@@ -154,7 +164,10 @@ function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
   return byTable
 }
 
-/** `PRAGMA foreign_key_check` returns no values, and nothing for a table with a mismatch. */
+/**
+ * Finds the rows that violate one foreign key. It needs its own query, because `PRAGMA
+ * foreign_key_check` returns no key values, and nothing at all for a table with a mismatch.
+ */
 function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Queries<Orphans[]> {
   const { table, hasRowid, parent } = foreignKey
   const from = foreignKey.from.map((column) => `c.${quote(column)}`)
@@ -163,7 +176,8 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
   if (tables.has(lower(parent))) {
     const to = (yield* readParentColumns(foreignKey)).map((column) => `p.${quote(column)}`)
     if (to.length !== from.length) return []
-    // With +, the affinity and collation are those of the parent, as for a foreign key.
+    // The unary + makes SQLite compare with the affinity and collation of the parent column, as it
+    // does for a foreign key.
     const equalities = to.map((column, i) => `${column} = +${from[i]}`)
     join = `LEFT JOIN main.${quote(parent)} p ON ${equalities.join(' AND ')}`
     conditions.push(`${to[0]} IS NULL`)
@@ -187,7 +201,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
   return orphans
 }
 
-/** Those of the columns that the parent has. */
+/** Returns the parent's columns that a foreign key refers to, leaving out any that do not exist. */
 function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
   const rows =
     yield `SELECT name, pk FROM temp.pragma_table_xinfo(${literal(parent)}, 'main') ORDER BY pk`

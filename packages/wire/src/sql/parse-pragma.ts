@@ -1,8 +1,8 @@
 import { firstTokens } from './tokenizer.ts'
 
-/** The parts are in lower case, without the quotes around them. */
+/** A parsed PRAGMA statement. Its parts are in lower case, without quotes. */
 export interface Pragma {
-  /** `main` if the statement names none. */
+  /** The schema; `main` if the statement names none. */
   readonly schema: string
   readonly name: string
   readonly value: string | undefined
@@ -13,7 +13,10 @@ const SYNTAX = /^x(x\.)?x(==?[+-]?x|\([+-]?x\))?$/
 const TOKENS_MAX = 8
 const QUOTED = /^['"`[]/
 
-/** Undefined unless the text is one complete PRAGMA statement, with nothing after it. */
+/**
+ * Parses a PRAGMA statement. Returns undefined unless the text is exactly one complete PRAGMA
+ * statement.
+ */
 export function parsePragma(sql: string): Pragma | undefined {
   const tokens = firstTokens(sql, TOKENS_MAX + 1)
   if (tokens[0]?.text.toLowerCase() !== 'pragma' || tokens.at(-1)?.unclosed) return undefined

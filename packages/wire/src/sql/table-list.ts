@@ -1,9 +1,16 @@
-// Names of tables as one string, which costs less than an array in each commit. No name has a NUL.
+// Encodes the names of the tables that a commit has written as one string, which costs less in each
+// commit than an array. NUL can separate the names, because no name contains one.
 
-/** A NUL follows each name. Undefined stands for all tables, the schema and the header. */
+/**
+ * Table names, each followed by a NUL. Undefined means that anything may have changed: any table,
+ * the schema or the database header.
+ */
 export type TableList = string | undefined
 
-/** A commit with a longer list has none: the log entry, and each node's history, would hold it. */
+/**
+ * The maximum length of a list in UTF-16 code units. A longer one is replaced by undefined, because
+ * the log entry and each node's commit history would have to hold it.
+ */
 export const TABLE_LIST_UNITS_MAX = 4_096
 
 export function toTableList(names: Iterable<string>): string {
@@ -16,7 +23,7 @@ export function fromTableList(list: string): string[] {
   return list.split('\0').slice(0, -1)
 }
 
-/** The list of a commit that has the effects of both. */
+/** Returns the list for a commit that combines the effects of two commits. */
 export function uniteTableLists(a: TableList, b: TableList): TableList {
   if (a === b) return a
   if (a === undefined || b === undefined) return undefined

@@ -23,7 +23,7 @@ const TOKEN = new RegExp(
   'iy',
 )
 
-/** Undefined at the end of the text. */
+/** Returns the token that begins at `start`; undefined at the end of the text. */
 function tokenAt(sql: string, start: number): SqlToken | undefined {
   TOKEN.lastIndex = start
   const [text, blank, opening, number, word] = TOKEN.exec(sql) ?? []
@@ -32,7 +32,10 @@ function tokenAt(sql: string, start: number): SqlToken | undefined {
   return { kind: blank ? 'blank' : number ? 'literal' : word ? 'word' : 'other', text, start }
 }
 
-/** Uses no regular expression, whose stack would grow with the token. */
+/**
+ * Reads a quoted token or a block comment. It uses no regular expression, because the stack of one
+ * would grow with the length of the token.
+ */
 function enclosedToken(sql: string, start: number, opening: string): SqlToken {
   const closing = opening === '/*' ? '*/' : opening === '[' ? ']' : opening.at(-1)!
   const kind = opening === '/*' ? 'blank' : closing === "'" ? 'literal' : 'other'
