@@ -204,7 +204,7 @@ export interface CancelOutcome {
 
 export declare const CancelOutcome: MessageCodec<CancelOutcome>
 
-/** A request by which an archiver reports to a node. It exists from protocol 4 on. */
+/** A request. From protocol 4 on. */
 export interface ArchiveReport {
   /** The archiver sends its status to all members, about once a second. */
   readonly status?: ArchiveStatus | undefined
@@ -1395,9 +1395,8 @@ export interface TrimChangesRequest {
 export declare const TrimChangesRequest: MessageCodec<TrimChangesRequest>
 
 /**
- * Stores a cursor of the change feed by compare-and-swap: the text under `name` is replaced by
- * `value` if it equals `expected`. An absent text means that none is stored. `changes` of the
- * result is 1 if the text was replaced.
+ * Replaces the text that is stored under a name, if it is the expected one. An absent text stands
+ * for none. `changes` of the result is 1 if it was replaced.
  */
 export interface StoreCursorRequest {
   readonly database: string

@@ -73,7 +73,7 @@ export function isInHistory({ position, termStarts }: Catalog, point: HistoryPoi
 }
 
 /** The same for a node that may be behind: a later point is its future, unless the node has a later time. */
-export function mayReach(present: Catalog, point: HistoryPoint): boolean {
+function mayReach(present: Catalog, point: HistoryPoint): boolean {
   const { position, termStarts, timeMs } = present
   if (point.index > position.index) return timeMs <= point.timeMs
   const { index = 0, timeMs: termMs = 0 } = point.termStart ?? {}

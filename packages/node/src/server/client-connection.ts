@@ -316,7 +316,8 @@ export class ClientConnection implements ActiveClient {
     responder.fail(cause)
   }
 
-  #dispatch({ id, group, timeoutMs, body }: ClientRequest, responder: Responder): void {
+  #dispatch(request: ClientRequest, responder: Responder): void {
+    const { id, group, timeoutMs, body } = request
     if (group !== this.#replica.group) throw unknownGroup(group)
     const { outOfService } = this.#replica
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
@@ -367,7 +368,7 @@ export class ClientConnection implements ActiveClient {
         return void handlePurgeRequest(this.#replica, this.#quotas.files, body).then(
           (response) => {
             if (body.kind === 'purge' && isPurgeComplete(response))
-              this.#audit.recordRequest(this.#login, body, response)
+              this.#audit.recordRequest(this.#login, request, response)
             responder.send(response)
           },
           (cause: unknown) => responder.fail(cause),

@@ -58,7 +58,9 @@ async function callHost<T>(call: HostCall, signal?: AbortSignal): Promise<T> {
 function openArchive(): GatewayArchive | undefined {
   if (archive !== 'host') {
     const ask = (): Promise<S3Credentials> => callHost({ kind: 'credentials' })
-    return archive && toGatewayArchive(asksForCredentials ? { ...archive, credentials: ask } : archive)
+    return (
+      archive && toGatewayArchive(asksForCredentials ? { ...archive, credentials: ask } : archive)
+    )
   }
   return {
     list: ({ signal, ...rest }) => callHost({ kind: 'list', options: rest }, signal),
