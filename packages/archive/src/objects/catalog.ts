@@ -100,6 +100,19 @@ export interface Lifetime {
   readonly last?: Moment | undefined
 }
 
+/** The parts of the state that only a catalog has, and no segment. */
+export function settingsOf(
+  state: Catalog,
+): Pick<ArchiveCatalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'> {
+  const { databasePagesMax, policy, principals } = state
+  const tokens = state.tokens.map((token) => ({
+    ...token,
+    storedKey: Buffer.from(token.storedKey).toString('hex'),
+    serverKey: Buffer.from(token.serverKey).toString('hex'),
+  }))
+  return { databasePagesMax, policy, principals, tokens }
+}
+
 export function encodeCatalog(layout: Layout, catalog: ArchiveCatalog): Uint8Array {
   return encodeDocument(layout.catalog(catalog), catalog)
 }

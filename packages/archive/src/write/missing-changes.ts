@@ -5,11 +5,10 @@ import type { Catalog } from '@quorumlite/client'
 import { ArchiveError } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
-import type { ArchiveCatalog } from '../objects/catalog.ts'
+import { settingsOf, type ArchiveCatalog } from '../objects/catalog.ts'
 import type { Layout } from '../objects/layout.ts'
 import { PastState } from '../read/past-state.ts'
 import { TimelineReader } from '../read/timeline-reader.ts'
-import { settingsOf } from './next-catalog.ts'
 
 export interface Shortfall {
   /** Completes a sentence about the archive. Undefined if the archive lacks nothing. */

@@ -1,6 +1,12 @@
 import type { Catalog } from '@quorumlite/client'
 import type { Moment, RestorableRange } from '../api/results.ts'
-import type { ArchiveCatalog, Base, CatalogEntry, Verification } from '../objects/catalog.ts'
+import {
+  settingsOf,
+  type ArchiveCatalog,
+  type Base,
+  type CatalogEntry,
+  type Verification,
+} from '../objects/catalog.ts'
 import { clip, lifetimesOf } from '../objects/lifetimes.ts'
 import type { SegmentNote } from './log-writer.ts'
 import { momentOf } from './timeline-context.ts'
@@ -68,19 +74,6 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
       .filter(({ after }) => after.index > oldest.index)
       .slice(-RANGES_MAX),
   }
-}
-
-/** The parts of the state that only a catalog has, and no segment. */
-export function settingsOf(
-  state: Catalog,
-): Pick<ArchiveCatalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'> {
-  const { databasePagesMax, policy, principals } = state
-  const tokens = state.tokens.map((token) => ({
-    ...token,
-    storedKey: Buffer.from(token.storedKey).toString('hex'),
-    serverKey: Buffer.from(token.serverKey).toString('hex'),
-  }))
-  return { databasePagesMax, policy, principals, tokens }
 }
 
 function extend(
