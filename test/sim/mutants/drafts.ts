@@ -9,7 +9,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('full', {
     'a draft outlives its term': [
       STATE,
-      'if (entry.term !== this.appliedTerm) this.databases.endAllDrafts()',
+      'if (isFirstOfTerm) this.databases.endAllDrafts()',
       '',
     ],
     'the adoption of a draft records no result': [

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { PageBatch, StoredDatabase } from '@quorumlite/client'
+import { systemClock } from '@quorumlite/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { decodeLtx } from '../../../packages/archive/src/ltx/ltx-decoder.ts'
 import { LOCK_PAGE } from '../../../packages/archive/src/ltx/ltx-format.ts'
@@ -20,7 +21,11 @@ test('the lock page is left out of LTX files, and the catalog keeps what it has'
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-lock-page-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const layout = new Layout(openStore(directory, {}, new AbortController().signal), 'a-b')
-  const context = { layout, written: { objects: 0, bytes: 0 } } as TimelineContext
+  const context = {
+    layout,
+    clock: systemClock,
+    written: { objects: 0, bytes: 0 },
+  } as TimelineContext
   let base = { sequence: 0, snapshotTxid: 1, increments: 0, incrementBytes: 0 } as Base
   const write = async (
     numbers: number[],

@@ -1,5 +1,6 @@
 // The gateway's parsers that can be interrupted have to agree with those that cannot.
 
+import { tokenize } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PIPELINE_BODY } from '../../../packages/http/src/hrana/messages.ts'
@@ -86,6 +87,12 @@ test('a body is validated in steps as it is at once', () => {
   expect(() => finish(validateInSteps(PIPELINE_BODY, wrong))).toThrow('item 0.0.1, base64')
 })
 
+/** A piece that has only comments between two statements is not kept. SQLite ignores them. */
+function withoutLeadingComments<Parsed extends { readonly sql: string }>(parsed: Parsed): Parsed {
+  const first = [...tokenize(parsed.sql)].find(({ kind }) => kind !== 'blank')
+  return { ...parsed, sql: first ? parsed.sql.slice(first.start) : '' }
+}
+
 test('long SQL is split in steps as it is at once', () => {
   const part = fc.constantFrom(
     ';',
@@ -110,9 +117,12 @@ test('long SQL is split in steps as it is at once', () => {
   )
   const check = (parts: string[]): void => {
     const sql = parts.join('')
-    expect(finish(parseScriptInSteps(sql, () => undefined)).value).toEqual(parseScript(sql))
-    const [parsed, expected] = [finish(parseSqlInSteps(sql)).value, parseSql(sql)]
-    expect([parsed.kind, parsed.sql.trim()]).toEqual([expected.kind, expected.sql.trim()])
+    const script = finish(parseScriptInSteps(sql, () => undefined)).value
+    expect(script.map(withoutLeadingComments)).toEqual(parseScript(sql).map(withoutLeadingComments))
+    const [parsed, expected] = [finish(parseSqlInSteps(sql)).value, parseSql(sql)].map(
+      withoutLeadingComments,
+    )
+    expect([parsed!.kind, parsed!.sql.trim()]).toEqual([expected!.kind, expected!.sql.trim()])
   }
   const parts = fc.array(part, { minLength: 20, maxLength: 120, size: 'max' })
   fc.assert(fc.property(parts, check), { seed: SEED, numRuns: 500 })

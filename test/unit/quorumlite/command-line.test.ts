@@ -78,7 +78,7 @@ test.each([
   ['migrate a --db main', '--connect ADDRESS is missing'],
   ['status --token a --secret b', 'cannot be used with'],
   ['sql -- --db', '--connect ADDRESS is missing'],
-  ['backup a --keep 1', 'schedules are replaced'],
+  ['backup a --keep 1', 'must be a duration'],
   ['restore a --db main', 'give one of'],
   ['restore a -o b --data c', 'give one of'],
   ['restore a -o b --without-principals', '--without-principals cannot be used with --output'],

@@ -7,6 +7,8 @@ interface Level<T> {
   /** The accounts below this one that have waiting items, in the order of their turns. */
   readonly below: Map<Account, Level<T>>
   readonly items: T[]
+  /** The account below this one that had the last turn. */
+  last?: Account
 }
 
 /**
@@ -65,17 +67,26 @@ export class FairQueue<T> {
       this.size--
       return level.items.shift()!
     }
+    // An account keeps its turn until its credit is spent. That includes one whose work is a chain of
+    // short steps, and which has no item between two of them.
+    const { last } = level
+    const resumed = this.#usesCredit && last && last.creditMs > 0 && level.below.get(last)
+    if (resumed && (!mayRun || mayRun(last))) {
+      const item = this.#takeFrom(resumed)
+      if (isEmpty(resumed)) level.below.delete(last)
+      return item
+    }
     // An iterator also visits the entries that are moved to the end meanwhile.
     for (const [account, next] of level.below) {
       if (mayRun && !mayRun(account)) continue
+      if (this.#usesCredit && account.creditMs <= 0) account.creditMs += QUANTUM_MS
       const hasTurn = !this.#usesCredit || account.creditMs > 0
       const item = hasTurn ? this.#takeFrom(next) : undefined
-      if (!hasTurn) account.creditMs += QUANTUM_MS
-      if (!hasTurn || !this.#usesCredit || isEmpty(next)) {
-        level.below.delete(account)
-        if (!isEmpty(next)) level.below.set(account, next)
-      }
-      if (hasTurn) return item!
+      level.below.delete(account)
+      if (!isEmpty(next)) level.below.set(account, next)
+      if (!hasTurn) continue
+      level.last = account
+      return item!
     }
     throw new Error('a level of the queue is empty')
   }

@@ -3,7 +3,7 @@
 import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
-import { type ParsedSql, parseSql, parseStatement } from './parse-sql.ts'
+import { type ParsedSql, parseCommon, parseSql, parseStatement } from './parse-sql.ts'
 
 /** So many characters are at most as many tokens, which take about a millisecond. */
 export const STEP_CHARS = 4096
@@ -12,6 +12,8 @@ export const STEP_CHARS = 4096
 export function* parseSqlInSteps(sql: string): Steps<ParsedSql> {
   if (sql.length <= STEP_CHARS) return parseSql(sql)
   if (sql.length > SQL_TEXT_BYTES_MAX) return tooLong(sql)
+  const common = parseCommon(sql)
+  if (common) return common
   const found: SplitStatement[] = []
   for (const statements of splitInPieces(sql)) {
     found.push(...statements)

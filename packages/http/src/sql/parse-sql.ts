@@ -28,11 +28,17 @@ const ACTING_PRAGMA = /^(optimize|incremental_vacuum|wal_checkpoint|shrink_memor
 
 /** For a text that should be one statement. */
 export function parseSql(sql: string): ParsedSql {
-  const common = sql.includes(';') ? null : COMMON.exec(sql)
-  if (common) return { sql, kind: common[1] ? 'read' : 'write' }
+  const common = parseCommon(sql)
+  if (common) return common
   const [first, second] = splitStatements(sql, 2)
   if (!first || second) return { sql, kind: first ? 'script' : 'empty' }
   return parseStatement(first.text, first.verb)
+}
+
+/** Recognizes most statements by their first word alone. Returns undefined for all others. */
+export function parseCommon(sql: string): ParsedSql | undefined {
+  const common = sql.includes(';') ? null : COMMON.exec(sql)
+  return common ? { sql, kind: common[1] ? 'read' : 'write' } : undefined
 }
 
 export function parseScript(sql: string, limit?: number): ParsedSql[] {
