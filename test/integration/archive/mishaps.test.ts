@@ -128,14 +128,14 @@ class World {
   /** The supervisor starts the node again, and an operator steps in if that fails. */
   async loseDisk(): Promise<void> {
     fs.rmSync(this.#dataDir, { recursive: true })
-    const hasHistory = this.#s3.keys(/\.json\.gz$/).length > 0
+    const hasHistory = this.#s3.keys(/^[\da-f]{32}-/).length > 0
     const ifExists = this.#random.pick(['refuse', 'restore', 'restore'] as const)
     this.log.push(ifExists)
     const archive = { url: this.#url, ...this.#store, ifExists, closeTimeout: '2m' }
     const ql = await this.#open({ archive }).catch((error: unknown) => {
       if (!(error instanceof QuorumliteError) || !hasHistory) throw error
       if (ifExists === 'refuse') expect(error.code).toBe('ARCHIVE_IN_USE')
-      else expect(['ARCHIVE_AMBIGUOUS', 'ARCHIVE_DAMAGED']).toContain(error.code)
+      else expect(['ARCHIVE_AMBIGUOUS', 'ARCHIVE_DAMAGED', 'NOT_IN_ARCHIVE']).toContain(error.code)
     })
     if (ql && hasHistory) {
       expect(ifExists).toBe('restore')

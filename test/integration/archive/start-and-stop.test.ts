@@ -93,6 +93,21 @@ describe('after the loss of its disk, a node', () => {
     expect(await valuesOf(ql)).toEqual([1])
   })
 
+  test('founds no empty cluster beside a history that has lost its catalogs', async () => {
+    const service = new Service()
+    const s3 = await service.useS3()
+    await service.runJob(1)
+    service.loseDisk()
+    for (const key of s3.keys(/\/catalog\//)) s3.objects.delete(key)
+    await expect(service.start()).rejects.toMatchObject({ code: 'ARCHIVE_IN_USE' })
+    await expect(service.start({ ifExists: 'restore' })).rejects.toMatchObject({
+      code: 'NOT_IN_ARCHIVE',
+    })
+    await service.runJob(2, { ifExists: 'start-anew' })
+    const archive = await openArchive(service.archive.url, { credentials: s3.options.credentials })
+    await expect(archive.verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
+  })
+
   test('restores by itself each time, also after a crash in the restore, and waits for the store', async () => {
     const service = new Service()
     const s3 = await service.useS3()

@@ -175,6 +175,20 @@ describe('an overwritten value', () => {
     expect(await world.restore(await world.open(), 'main')).toMatchObject({ sha256: last.sha256 })
   })
 
+  test('leaves an archive whose archivers stop at their first commit', async () => {
+    const { world, holders, erase } = await startWithValue()
+    await world.backup()
+    await erase()
+    for (let ms = 0; ms <= 2 * KEEP_MS; ms += KEEP_MS / 4) {
+      await world.write('main', 'insert into t (v) values (1)')
+      await (await world.startArchiver({ keep: KEEP_MS, ltxEvery: '1h' })).stop()
+      await world.wait(KEEP_MS / 4)
+    }
+    const copy = world.s3.copy()
+    await (await world.open(copy)).prune({ keep: KEEP_MS })
+    expect(holders().filter((key) => copy.objects.has(key))).toEqual([])
+  })
+
   test('leaves an archive of backups with keep', async () => {
     const { world, holders, erase } = await startWithValue()
     await world.backup({ keep: KEEP_MS })

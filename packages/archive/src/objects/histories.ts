@@ -23,12 +23,12 @@ export function areBranches(a: Layout, b: Layout): boolean {
   return a.clusterId === b.clusterId && a.timelineId === b.timelineId && a.branch !== b.branch
 }
 
-/** Returns the histories that can be restored, are foreign to `own`, and were not accepted. */
+/** Returns the histories that are foreign to `own` and were not accepted, also damaged ones. */
 export async function findForeignHistories(own: Layout): Promise<Layout[]> {
   const foreign: Layout[] = []
   for (const other of await listHistories(own.store)) {
     if (other.family === own.family && !areBranches(own, other)) continue
-    if (!(await isAccepted(own, other)) && (await other.hasCatalog())) foreign.push(other)
+    if (!(await isAccepted(own, other))) foreign.push(other)
   }
   return foreign
 }

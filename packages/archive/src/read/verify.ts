@@ -5,6 +5,7 @@ import type { VerifyResult } from '../api/results.ts'
 import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
+import { listHistories } from '../objects/histories.ts'
 import type { LtxFile } from '../objects/layout.ts'
 import { readWholeSegment, type Segment } from '../objects/segment.ts'
 import { firstSegmentOf } from '../retention.ts'
@@ -22,6 +23,7 @@ const PROBLEMS_SHOWN_MAX = 10
 
 export async function verifyArchive(store: ObjectStore, options: Options): Promise<VerifyResult> {
   const readers = await requireTimelines(store, options.timeline)
+  if (!options.timeline) await checkCatalogsExist(store)
   const totals = { timelines: readers.length, objects: 0, bytes: 0, databases: 0 }
   const failed: TimelineReader[] = []
   for (let reader of readers) {
@@ -50,6 +52,18 @@ export async function verifyArchive(store: ObjectStore, options: Options): Promi
       cause instanceof ArchiveError ? cause.nearest : Promise.reject(cause),
     )
   throw withNearest(error, latest)
+}
+
+/** A timeline without a catalog has no reader, so nothing else would look at it. */
+async function checkCatalogsExist(store: ObjectStore): Promise<void> {
+  for (const layout of await listHistories(store)) {
+    if (await layout.hasCatalog()) continue
+    const message = `the timeline ${layout.id} cannot be restored: it has lost its catalogs, or its first round has not ended`
+    throw new ArchiveError('ARCHIVE_DAMAGED', message, {
+      objects: [`${layout.id}/catalog/`],
+      hint: "If its cluster still runs, wait for the archiver's next round. Otherwise bring the catalogs back, or delete that folder. The option 'timeline' (--timeline) verifies another timeline.",
+    })
+  }
 }
 
 /** Notes all damaged objects of one timeline in its reader. */

@@ -27,17 +27,15 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
 }
 
 /**
- * Returns the ids of the timelines at `url` from which something can be restored. It writes nothing.
+ * Returns the ids of the timelines at `url`, also of those that have lost their catalogs and cannot be
+ * restored. It writes nothing.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT
  */
 export async function findHistories(url: string, options: CheckOptions = {}): Promise<string[]> {
   checkOptions(options, RULES.check)
   using scope = new Scope(options.signal)
-  const ids: string[] = []
-  for (const layout of await listHistories(openStore(url, options, scope.signal)))
-    if (await layout.hasCatalog()) ids.push(layout.id)
-  return ids
+  return (await listHistories(openStore(url, options, scope.signal))).map(({ id }) => id)
 }
 
 /** A store checks its own properties when it first creates an object. */

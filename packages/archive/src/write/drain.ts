@@ -56,11 +56,14 @@ export async function drain(archiver: Drained, { drainMs, source }: DrainPlan): 
   if (drainMs === 0) return
   const attempt = new Drain(archiver)
   const done = attempt.run(source).catch((cause: unknown) => attempt.fail(cause))
-  const late = pause(drainMs, archiver.clock, archiver.signal).then(() => attempt.fail())
-  await Promise.race([done, late])
+  const timeout = pause(drainMs, archiver.clock, archiver.signal)
+  await Promise.race([done, timeout])
+  if (!attempt.isComplete) attempt.fail()
 }
 
 class Drain {
+  /** Whether the archive has been found to lack nothing. */
+  isComplete = false
   readonly #archiver: Drained
   /** Completes a sentence about the archive. */
   #lack = 'may lack the last commits, because the cluster did not answer'
@@ -92,7 +95,7 @@ class Drain {
         const known = writers()?.rounds.catalog?.index ?? 0
         const { lack, needsRound, catalog } = await findShortfall(layout, present, known)
         this.#readError = undefined
-        if (lack === undefined && (await this.#hasFiles(layout, catalog!))) return
+        if (lack === undefined && (await this.#hasFiles(layout, catalog!))) break
         if (lack !== undefined) this.#lack = lack
         if (needsRound) writers()?.rounds.request()
       } catch (cause) {
@@ -105,6 +108,9 @@ class Drain {
       if (error()?.code === 'ARCHIVE_REFUSED') this.fail()
       await changes.until(() => !wasWritten && isWritten(), RECHECK_MS)
     }
+    this.isComplete = true
+    // Only a round replaces snapshots that are due by their age. A job that runs briefly gets one, too.
+    await changes.until(() => !writers()?.rounds.isRequested || !!error())
   }
 
   fail(cause: unknown = this.#archiver.error() ?? this.#readError): never {

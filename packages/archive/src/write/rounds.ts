@@ -52,7 +52,7 @@ export class Rounds {
   /** Databases that get a snapshot in the running round, also if they have not changed. */
   #renewed = new Set<number>()
   #damage: ArchiveError | undefined
-  #isRequested = false
+  #isRequested = true
 
   constructor(context: TimelineContext, log: LogWriter) {
     this.#context = context
@@ -79,7 +79,7 @@ export class Rounds {
     return this.#damage
   }
 
-  /** Whether `request` was called, and no round has ended since. */
+  /** Whether no round has ended since the start, or since the last call of `request`. */
   get isRequested(): boolean {
     return this.#isRequested
   }
