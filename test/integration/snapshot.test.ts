@@ -157,10 +157,10 @@ describe('the receiver', () => {
     await cluster.until(() => silent.closed(), 'a closed stream', 40_000)
   })
 
-  test.each([2, 6])('refuses a state of format %i before it receives pages', async (format) => {
+  test.each([2, 7])('refuses a state of format %i before it receives pages', async (format) => {
     const { term } = replica(leader).raft
     const stream = await openSnapshot(term, 'other', (state) => {
-      expect([...state.subarray(0, 2)]).toEqual([0x08, 5])
+      expect([...state.subarray(0, 2)]).toEqual([0x08, 6])
       state[1] = format
       return state
     })

@@ -95,7 +95,8 @@ test(`${ATTACKS} random edits, swaps, cuts and forged names never give another s
   // The same cluster, so the same names, in another archive with the same keys.
   const twin = (await record({ keys })).world.s3
   const random = new SeededRandom(SEED)
-  const all = world.s3.keys(/./)
+  // The empty objects with which a store is checked are never read.
+  const all = world.s3.keys(/^(?!nodes\/)/)
   const near = (number: number): number =>
     Math.max(0, number + Math.round(random.pick([0, 3, 20_000]) * random.between(-1, 1)))
   const attacks: Record<string, (objects: Map<string, Buffer>, key: string) => unknown> = {
@@ -233,7 +234,8 @@ test('an archiver does not continue from a forged catalog, and is not misled by 
   const archiver = await world.follow({ keys, ltxEvery: '2s', sharedWith: () => ['elsewhere'] })
   await world.wait(5_000)
   expect(archiver.status.error?.code).toBe('ARCHIVE_NOT_SHARED')
-  await archiver.stop()
+  // A restore of the latest state would stumble over the forged name.
+  await expect(archiver.stop()).rejects.toMatchObject({ cause: { objects: [forged] } })
   world.s3.objects.delete(forged)
   const generations = world.s3.keys(/\.json\.gz$/).map((key) => numbersOf(key)[2])
   expect(generations.length).toBeGreaterThan(before.length)
@@ -264,7 +266,7 @@ test.each([
     await expect(world.backup({ keys: given })).rejects.toMatchObject({ code })
     const archiver = await world.startArchiver({ keys: given })
     await cluster.until(() => archiver.status?.error?.code === code, code)
-    await archiver.stop()
+    await expect(archiver.stop()).rejects.toMatchObject({ cause: { code } })
     expect([s3.objects, copy.objects]).toEqual([before, before])
   }
   await world.backup({ keys: own })
@@ -300,7 +302,7 @@ test('a writer that lacks the newest key waits for it, and repairs nothing', asy
   const archiver = await world.startArchiver({ keys })
   await cluster.until(() => archiver.status?.error?.code === unknown.code, 'the error')
   await world.wait(10_000)
-  await archiver.stop()
+  await expect(archiver.stop()).rejects.toMatchObject({ cause: unknown })
   expect(s3.keys(/\//)).toEqual(before)
   const archive = await world.open(undefined, both)
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256 })

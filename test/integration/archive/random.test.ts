@@ -102,7 +102,11 @@ async function run(
   const writeTenant = (name: string, step: number): Promise<unknown> =>
     client.database(name).execute(`pragma user_version = ${step}`).catch(unlessTyped)
   const endMs = cluster.clock.nowMs() + 20_000
-  for (let step = 0; samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs; step++) {
+  // Requests that time out can delay all rounds for longer than `keep`.
+  const awaitsRetention = (): boolean =>
+    keep !== 'forever' && !hasDeletedAllKinds(s3) && cluster.clock.nowMs() < endMs + 120_000
+  const isShort = (): boolean => samples.length < 2 * POSITIONS || cluster.clock.nowMs() < endMs
+  for (let step = 0; isShort() || awaitsRetention(); step++) {
     const tenants = [random.pick(TENANTS), random.pick(TENANTS)].map((it) => writeTenant(it, step))
     const copied = step % 30 === 0 && client.copyDatabase(random.pick(TENANTS), random.pick(NAMES))
     const work = Promise.all([writer(), writer(), ...tenants, copied && copied.catch(unlessTyped)])
@@ -131,6 +135,11 @@ async function run(
   expect(cluster.failures).toEqual([])
   await cluster.close()
   return { world, samples, applied }
+}
+
+function hasDeletedAllKinds(s3: FakeS3): boolean {
+  const deleted = s3.created.filter((key) => !s3.objects.has(key))
+  return ['.seg', '.ltx', '.json.gz'].every((kind) => deleted.some((key) => key.endsWith(kind)))
 }
 
 /** Each segment begins where the one before ends. */
@@ -221,9 +230,7 @@ test.each(seeds(ROUNDS))(
     const archive = await world.open()
     const { ranges } = (await archive.list())[0]!
     expect(ranges[0]!.from.timeMs).toBeLessThanOrEqual(world.cluster.clock.wallMs() - 12_000)
-    const deleted = world.s3.created.filter((key) => !world.s3.objects.has(key))
-    for (const kind of ['.seg', '.ltx', '.json.gz'])
-      expect(deleted.some((key) => key.endsWith(kind))).toBe(true)
+    expect(hasDeletedAllKinds(world.s3)).toBe(true)
     for (const each of samples) if (isIn(ranges, each)) await expectRestored(world, archive, each)
     await archive.verify()
   },

@@ -123,6 +123,6 @@ test('the status of an empty spare has the cluster version, and makes no client 
   await cluster.join()
   const { clusterVersion, members } = await cluster.run(client.status(4))
   expect(members).toHaveLength(4)
-  expect.soft(clusterVersion.current).toBe(3)
+  expect.soft(clusterVersion.current).toBe(4)
   expect(await cluster.run(client.query(COUNT, [], { readFrom: 5 }))).toEqual([{ n: 0 }])
 })

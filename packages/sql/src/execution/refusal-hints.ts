@@ -33,7 +33,7 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
   [['ignore_check_constraints'], 'Correct the rows, or rebuild the table without the constraint.'],
   [
     ['secure_delete'],
-    'Deleted content stays in the log and in checkpoints for some time. Encrypt the values or the disks.',
+    'It would not reach the log and the checkpoints. VACUUM and a purge erase deleted content.',
   ],
   [
     ['automatic_index', 'reverse_unordered_selects'],
