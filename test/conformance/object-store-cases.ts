@@ -14,13 +14,19 @@ async function* inChunks(bytes: Buffer, failure?: Error): AsyncGenerator<Uint8Ar
 export function testObjectStore(open: () => ObjectStore, pageKeys = 50): void {
   const folder = (): string => `${randomUUID()}/`
 
-  test('of eight racing creates one wins, and the object has its content', async () => {
+  test('of eight racing creates at most one wins, and the object has its content', async () => {
     const [store, key] = [open(), `${folder()}a~1/x.seg`]
     const won = await Promise.all(
       Array.from({ length: 8 }, (_, i) => store.create(key, Buffer.from(String(i)))),
     )
-    expect(won.filter(Boolean)).toHaveLength(1)
-    expect(String(await readBytes(store, key))).toBe(String(won.indexOf(true)))
+    // A winner whose answer is late repeats its request, and is then told that the object exists.
+    // SeaweedFS takes that long when it adds a volume.
+    const content = Number(String(await readBytes(store, key)))
+    expect(won[content]).toBeDefined()
+    expect(won.with(content, false)).not.toContain(true)
+    const lone = `${folder()}x.seg`
+    for (const isNew of [true, false])
+      expect(await store.create(lone, Buffer.from('a'))).toBe(isNew)
   })
 
   test('reads ranges, which end where the object does', async () => {

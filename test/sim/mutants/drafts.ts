@@ -7,11 +7,7 @@ const MEMBERS = 'node/src/replica/writes/draft-members.ts'
 
 export const DRAFT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('full', {
-    'a draft outlives its term': [
-      STATE,
-      'if (isFirstOfTerm) this.databases.endAllDrafts()',
-      '',
-    ],
+    'a draft outlives its term': [STATE, 'if (isFirstOfTerm) this.databases.endAllDrafts()', ''],
     'the adoption of a draft records no result': [
       STATE,
       'this.#complete(entry, adopt.request, adopt.result)',
