@@ -28,7 +28,7 @@ const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
 
 export function helpText(suites: readonly Suite[]): string {
-  const list = suites.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')
+  const list = suites.map(({ name, summary }) => `  ${name.padEnd(15)}${summary}`).join('\n')
   return `Usage: npm run bench -- SUITE [--seconds S] [--repeats R] [--only TEXT] [--json FILE]
 
 Measures quorumlite on this machine and prints a table. Each measurement is repeated; the table has the repeat with the median rate.
