@@ -23,23 +23,37 @@ export interface AddressTrackerOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** Interval of surveys while a member is missing. */
+/** The interval between surveys while a member is not connected. */
 const SURVEY_MS = 1_000
-/** Otherwise the interval doubles up to this one. Names may get their new addresses some time after a start. */
+/**
+ * While all members are connected, the interval between surveys doubles up to this limit. Surveys
+ * continue, because host names may get their new addresses some time after a start.
+ */
 const IDLE_SURVEY_MAX_MS = 30_000
-/** Interval of attempts while the address of this node is not known to be recorded. */
+/**
+ * The interval between attempts to announce this node's address, until it is known to be recorded.
+ */
 const ANNOUNCEMENT_MS = 250
 
-/** Finds members that have moved to another address of `peers`, and has the leader record where this node is. */
+/**
+ * Finds members that have moved to another address of `peers`, and has the leader record where this
+ * node is.
+ */
 export class AddressTracker {
   readonly #options: AddressTrackerOptions
-  /** The last message about each subject. */
+  /** The last problem that was reported about each subject, so that it is not reported again. */
   readonly #reported = new Map<string, string>()
-  /** For the answer of a member: the handshake of the connection that this node had to it then. */
+  /**
+   * For each answer of a member, the handshake of the connection that this node had to the member
+   * at that time. It shows whether the connection has lasted since.
+   */
   readonly #connections = new WeakMap<FoundNode, HandshakeSide>()
   #surveys = 0
   #isRecorded = false
-  /** After a recovery, a listed node that is no member may be on another timeline. */
+  /**
+   * Set if the cluster was recovered, and the last survey has found a node of another timeline or
+   * got no answer from an address. Surveys then stay frequent, even if no member is missing.
+   */
   #mayMissTimeline = false
   #nextSurveyMs = -Infinity
 
@@ -47,7 +61,7 @@ export class AddressTracker {
     this.#options = options
   }
 
-  /** Runs until the clock of the node is closed. */
+  /** Starts the surveys and announcements, which run until the clock of the node is closed. */
   start(): void {
     void this.#repeat(
       () => SURVEY_MS,
@@ -59,7 +73,10 @@ export class AddressTracker {
     )
   }
 
-  /** Backs off for as long as `attempt` returns true, which means that it had work to do. */
+  /**
+   * Calls `attempt` forever. The pauses grow for as long as it returns true, which means that it
+   * had work to do.
+   */
   async #repeat(intervalMs: () => number, attempt: () => Promise<boolean>): Promise<void> {
     const { clock } = this.#options.caller
     let idleAtMs = clock.nowMs()
@@ -88,7 +105,10 @@ export class AddressTracker {
     return isMissing
   }
 
-  /** A process keeps its address, so a member is where it was for as long as its connection lasts. */
+  /**
+   * Whether an earlier answer still holds. A process keeps its address, so a member is where it was
+   * for as long as its connection lasts.
+   */
   #isCurrent(node: FoundNode): boolean {
     const { self, network } = this.#options
     if (node.self.peerId === network.peerId)
@@ -121,13 +141,13 @@ export class AddressTracker {
     this.#isRecorded = recorded !== undefined && isUpToDate(recorded, self)
     if (!recorded || this.#isRecorded) return false
     if (leader === side.nodeId) {
-      // Fails if the leadership is just beginning or ending.
+      // This fails if the leadership is just beginning or ending. The next attempt repeats it.
       await replica.membership.changes.join(self).catch(() => undefined)
       return true
     }
     const addresses = network.peers.find(({ nodeId }) => nodeId === leader)?.addresses ?? []
-    // Calls under its own id: if this node was removed meanwhile, it must not join again as a new
-    // one.
+    // The request carries this node's own id: if the node was removed meanwhile, it must not join
+    // again as a new one.
     const refusal = await requestJoin(caller, side, addresses, self).then(
       (outcome) => ('failures' in outcome ? describeFailures(outcome.failures) : ''),
       (cause: Error) => cause.message,

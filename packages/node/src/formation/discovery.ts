@@ -31,7 +31,7 @@ export type ResolveAddress = (address: string) => Promise<readonly string[]>
 
 /** A node that has answered at a listed address. */
 export interface FoundNode extends NodeDescription {
-  /** With its peer id. */
+  /** The address at which the node has answered, including its peer id. */
   readonly address: string
 }
 
@@ -41,24 +41,30 @@ export interface MemberDescription extends NodeDescription {
 
 /** The result of asking each listed address once. */
 export interface Survey {
-  /** In the order of the list. Includes this node if an entry leads to it. */
+  /** The nodes that have answered, in the order of `peers`. Includes this node if it is listed. */
   readonly nodes: readonly FoundNode[]
   readonly failures: readonly CallFailure[]
 }
 
 /** One of the machines that an entry of `peers` stands for. */
 interface Endpoint {
-  /** With an IP address. */
+  /** The address to dial, in which a host name is replaced by an IP address. */
   readonly resolved: string
-  /** The entry if it stands for this machine alone, since a name outlasts its IP address. Otherwise the same as `resolved`. */
+  /**
+   * The address to record. It is the entry of `peers` if that stands for this machine alone, since
+   * a name outlasts its IP address. Otherwise it is the same as `resolved`.
+   */
   readonly address: string
-  /** `Member.entry` of this node, if it answers here. */
+  /** The value for `Member.entry` of this node, if this node is the one that answers here. */
   readonly entry: string
 }
 
-/** Finds out which nodes answer at the addresses of `peers`, and answers the same question of other nodes. */
+/**
+ * Finds out which nodes answer at the addresses of `peers`, and answers the same question of other
+ * nodes.
+ */
 export class Discovery {
-  /** Reported until the storage has an identity. */
+  /** The phase that this node reports to others, until its storage has an identity. */
   phase: Exclude<FormationPhase, 'member'> = 'waiting'
   /** Set when the member has loaded its data. */
   replica: Replica | undefined
@@ -66,9 +72,9 @@ export class Discovery {
   readonly #storage: NodeStorage
   readonly #options: ResolvedNodeOptions
   readonly #resolve: ResolveAddress
-  /** Where this node has reached itself. */
+  /** The endpoint at which this node has reached itself. */
   #own: Endpoint | undefined
-  /** Those of the last survey, by the endpoint. */
+  /** The answers of the last survey, by endpoint. */
   #answers = new Map<string, FoundNode>()
 
   constructor(
@@ -83,7 +89,7 @@ export class Discovery {
     this.#resolve = resolve
   }
 
-  /** Whether an entry has led to this node. */
+  /** Whether an entry of `peers` has led to this node. */
   get isListed(): boolean {
     return this.#own !== undefined
   }
@@ -104,7 +110,10 @@ export class Discovery {
     return { peerId, storageId, addresses, name, entry, ...placement }
   }
 
-  /** See `NodeDescription`. */
+  /**
+   * The cluster version of the first checkpoint, if this node is a founder. While its directory is
+   * empty, this is the highest version that it accepts. See `NodeDescription`.
+   */
   get foundingVersion(): number {
     const { identity } = this.#storage
     if (!identity) return this.#options.limits.clusterVersionMax
@@ -113,13 +122,13 @@ export class Discovery {
 
   listen(): Promise<void> {
     return this.#caller.transport.handle(DISCOVERY_PROTOCOL, (channel) => {
-      // The handshake has sent the reason and closed the stream.
+      // Errors are ignored, since a failed handshake has sent its reason and closed the stream.
       this.#answer(channel).catch(() => undefined)
     })
   }
 
   /**
-   * Resolves all names again, and asks all addresses at the same time.
+   * Resolves all host names of `peers` again, and asks all addresses at the same time.
    *
    * @param onFound gets each new answer without waiting for the others
    * @param isCurrent whether an answer of the last survey still holds, which saves a connection
@@ -145,7 +154,8 @@ export class Discovery {
       const endpoints = await this.#endpointsOf(listed)
       const answers = await Promise.all(endpoints.map(askEndpoint))
       const here = endpoints.filter((_, i) => this.#isSelf(answers[i]!))
-      // On its own machine, a name often has addresses that lead other machines elsewhere, such as
+      // If all addresses of a name lead to this node, the name is recorded and not an address. On
+      // its own machine, a name often has addresses that lead other machines elsewhere, such as
       // 127.0.1.1.
       const isOwnName = here.length === endpoints.length && size === peers.length
       own.push(...here.map((each) => (isOwnName ? toSoleEndpoint(listed, each.resolved) : each)))
@@ -156,8 +166,8 @@ export class Discovery {
     )
     const results = (await Promise.all(entries)).flat()
     this.#answers = latest
-    // Of several entries that lead here, the earlier choice is kept, so that the recorded address
-    // does not alternate.
+    // If several entries lead to this node, the choice of the last survey is kept, so that the
+    // recorded address does not alternate.
     this.#own = own.find(({ address }) => address === this.#own?.address) ?? own[0] ?? this.#own
     return {
       nodes: results.filter((result) => 'self' in result),
@@ -175,7 +185,7 @@ export class Discovery {
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
   }
 
-  /** For a node whose storage has an identity. */
+  /** Describes this node to another one. The storage must already have an identity. */
   describeMember(): MemberDescription {
     return this.#describe() as MemberDescription
   }
@@ -188,7 +198,8 @@ export class Discovery {
     const { peers, size, name } = this.#options
     const all = await this.#resolve(listed)
     const entry = withoutPeer(listed)
-    // While machines start, a name for all of them may have only one address.
+    // `size` also tells that a name stands for several machines, because such a name may have only
+    // one address while they start.
     const isShared = all.length > 1 || size !== peers.length
     return all.map((resolved) =>
       isShared && resolved !== listed
@@ -203,14 +214,14 @@ export class Discovery {
       ...node,
       address: withPeer(withoutPeer(address), node.self.peerId),
     })
-    // Behind NAT, a node may not reach itself at its advertised address.
+    // This node does not dial its own advertised address, since it may not reach it behind NAT.
     if (!this.#options.advertise.includes(address)) {
       try {
         const call = { address: resolved, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
         return found(decodeNodeDescription(await callPeer(this.#caller, call)))
       } catch (cause) {
-        // A listed peer id is outdated after a rotation. A member has the keys of the others in its
-        // table.
+        // A peer id in `peers` is outdated after a key rotation. A member tries again without it,
+        // since it has the keys of the others in its member table.
         if (
           this.#storage.identity &&
           hasPeer(resolved) &&
@@ -229,8 +240,8 @@ export class Discovery {
     const { transport, clock, random, key, onWrongProof } = this.#caller
     const credentials = [{ role: 'member', key }]
     const localPeer = transport.peerId
-    // A founder that was rolled back meanwhile would write a first checkpoint of another version
-    // than the others.
+    // A node that is too old for the founding version is refused. A founder that was rolled back
+    // meanwhile would otherwise write a first checkpoint of another version than the others.
     const admit = ({ version }: HandshakeResult): QuorumliteError | undefined =>
       this.#storage.identity && refuseOutdatedNode(this.foundingVersion, version)
     await acceptHandshake(channel, {
@@ -264,12 +275,15 @@ export class Discovery {
   }
 }
 
-/** For an entry that stands for one machine. */
+/** Returns the endpoint for an entry of `peers` that stands for one machine. */
 function toSoleEndpoint(listed: string, resolved: string): Endpoint {
   return { resolved, address: listed, entry: withoutPeer(listed) }
 }
 
-/** A node that listens on all interfaces has a loopback address too, which leads other machines to themselves. */
+/**
+ * Leaves out loopback addresses if there are others. A node that listens on all interfaces has a
+ * loopback address too, which would lead other machines to themselves.
+ */
 function preferExternal(addresses: readonly string[]): readonly string[] {
   const external = addresses.filter((address) => !/^\/ip4\/127\.|^\/ip6\/::1\//.test(address))
   return external.length > 0 ? external : addresses

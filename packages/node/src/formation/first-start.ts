@@ -1,5 +1,6 @@
-// `recover` and `restore` make a node the only voter. Run on several machines, or beside a cluster
-// that works, they would result in several clusters that accept writes.
+// Checks the other nodes before a recovered or restored node serves for the first time. `recover`
+// and `restore` make a node the only voter. If they were run on several machines, or beside a
+// cluster that works, they would result in several clusters that accept writes.
 
 import type { NodeEnd, NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
@@ -19,11 +20,12 @@ import {
 const ONE_MACHINE = `Restore or recover on one machine only. Keep the node that serves, if one does. On the others, run ${REJOIN} and start again.`
 
 /**
- * Asks the listed nodes, and the members from before a recovery. A node answers surveys before it
- * makes this one. So of two that reach each other, at least one finds the other.
+ * Checks, before the first start after a recovery or restore, that no other node has data that this
+ * one must not replace. It asks the listed nodes, and the members from before a recovery. A node
+ * answers surveys before it makes this one. So if two starting nodes can reach each other, at least
+ * one finds the other.
  *
- * @throws QuorumliteError WRONG_CLUSTER, WRONG_TIMELINE if one has data that this node does not
- * replace
+ * @throws QuorumliteError WRONG_CLUSTER or WRONG_TIMELINE if there is such a node
  */
 export async function assertNoOtherCluster(
   caller: Caller,
@@ -59,7 +61,10 @@ export async function assertNoOtherCluster(
   if (better) await refuseForGood(storage, describeWrongSurvivor(better))
 }
 
-/** A supervisor would otherwise repeat the start until the other node is down, as it is for its own recovery. */
+/**
+ * Stores the refusal before throwing it, so that later starts fail too. Otherwise a supervisor
+ * would repeat the start until the other node happens to be down, as it is for its own recovery.
+ */
 async function refuseForGood(storage: NodeStorage, end: NodeEnd): Promise<never> {
   const error = new TimelineEndError(end)
   await storeEnd(storage, error)

@@ -7,7 +7,7 @@ import { describeFailures } from './peer-call.ts'
 
 export type FormationStep =
   | { readonly kind: 'found'; readonly nodes: readonly Applicant[]; readonly version: number }
-  /** Another node has founded a cluster with this one. */
+  /** Another node has founded a cluster, and this node is one of its founders. */
   | { readonly kind: 'adopt'; readonly founding: Founding }
   | Join
   | Wait
@@ -22,7 +22,7 @@ export interface Join {
 export interface Wait {
   readonly kind: 'wait'
   readonly reason: string
-  /** All listed nodes have answered, each with an empty directory. */
+  /** Whether all listed nodes have answered, each with an empty directory. */
   readonly isReady: boolean
 }
 
@@ -58,7 +58,8 @@ export function planFormation(survey: Survey, self: Applicant, size: number): Fo
   const unready = others.filter(({ phase }) => phase !== 'ready')
   if (unready.length > 0)
     return wait(`the nodes at ${addressesOf(unready)} do not reach all their peers yet`, true)
-  // Safety does not depend on this choice. It avoids that founders block each other.
+  // The node with the lowest peer id founds the cluster. Safety does not depend on this choice; it
+  // only keeps founders from blocking each other.
   if (nodes.some(({ peerId }) => peerId < self.peerId))
     return wait('another node founds the cluster', true)
   const version = Math.min(...survey.nodes.map(({ foundingVersion }) => foundingVersion))
@@ -88,7 +89,10 @@ function planEntry(members: readonly FoundNode[], self: Applicant): FormationSte
   return { kind: 'join', addresses: members.map(({ address }) => address), timeline, forks }
 }
 
-/** One that has a leader still counts: with a second member, a mistaken recovery would end it. */
+/**
+ * Leaves out the members whose timeline a recovery has replaced. A member that has a leader is
+ * kept: the recovery may be a mistake, and with a second member it would end the working cluster.
+ */
 function withoutOldTimelines(members: readonly FoundNode[]): FoundNode[] {
   const replaces = (a: FoundNode, b: FoundNode): boolean =>
     a.clusterId === b.clusterId &&
@@ -97,7 +101,7 @@ function withoutOldTimelines(members: readonly FoundNode[]): FoundNode[] {
   return members.filter((member) => !members.some((other) => replaces(other, member)))
 }
 
-/** Several addresses may lead to the same node. */
+/** Returns each node of the survey once, since several addresses may lead to the same node. */
 function distinctNodes({ nodes }: Survey): Applicant[] {
   return [...new Map(nodes.map(({ self }) => [self.peerId, self])).values()]
 }

@@ -1,16 +1,17 @@
 // Makes a node with an empty directory a member: it founds a cluster with the listed nodes, or
-// enters theirs.
+// joins their cluster. It decides by surveys, in which it asks every address of `peers` which node
+// answers there.
 //
-// One list never results in two clusters, whichever nodes crash or lose their disks:
+// One list of peers never results in two clusters, whichever nodes crash or lose their disks:
 //
 // 1. A node writes an identity only in the phase `claiming`, and only from answers to questions
 //    that it has sent in that phase.
 // 2. A node founds a cluster only if two surveys find the same directories, all empty and none
-//    claiming. It claims between them.
+//    claiming. It enters the phase `claiming` between the two surveys.
 //
-// A directory never becomes empty again: a wiped one has a new id. So at the moment of the
+// A directory never becomes empty again, because a wiped one has a new id. So at the moment of the
 // founder's claim no listed node had a cluster, and all earlier claims have failed. A later founder
-// sees this claim, or a member. The identity is the only durable step.
+// sees this claim, or a member. Writing the identity is the only durable step.
 
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'
@@ -32,7 +33,8 @@ export interface FormationOptions {
   readonly onWaiting: (reason: string) => void
   /**
    * Rejects if no cluster may be founded. Every listed node calls it when it has found all others
-   * empty, and tells them that it is ready only afterwards. `isFounder`: this node founds next.
+   * empty, and only afterwards tells them that it is ready. `isFounder` is true if this node is
+   * about to found the cluster.
    */
   readonly assertMayFound: (isFounder: boolean) => Promise<void>
 }
@@ -41,9 +43,11 @@ const PAUSE_MIN_MS = 50
 const PAUSE_MAX_MS = 1_000
 
 /**
- * Resolves when the identity is durable. Waits for the other nodes without a time limit.
+ * Founds or joins a cluster, and resolves when the identity of this node is durable. Waits for the
+ * other nodes without a time limit.
  *
- * @throws QuorumliteError ABORTED; the refusal of the other nodes if it is final
+ * @throws QuorumliteError ABORTED if `signal` is aborted; the refusal of the other nodes if it is
+ * final
  */
 export async function formCluster(options: FormationOptions): Promise<NodeIdentity> {
   const { caller, discovery, storage, signal, onWaiting } = options
@@ -73,8 +77,9 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
 }
 
 /**
- * After a refusal, this node answers the next surveys of the others before it ends. They then refuse
- * for the same reason, instead of waiting for a node that does not answer.
+ * Checks that another node may found a cluster with this one. After a refusal, this node still
+ * answers the next surveys of the others before it ends. They then refuse for the same reason,
+ * instead of waiting for a node that does not answer.
  */
 async function assertMayBeFounded({ assertMayFound, caller }: FormationOptions): Promise<void> {
   try {

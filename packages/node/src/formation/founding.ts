@@ -1,3 +1,5 @@
+// Builds what the founders of a new cluster store: their identities, and the first checkpoint.
+
 import type { Random } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { FIRST_CLUSTER_VERSION, type Member } from '@quorumlite/wire'
@@ -11,7 +13,7 @@ export const CLUSTER_ID_BYTES = 16
 
 /** Determines the first checkpoint of a cluster, which is the same on all founders. */
 export interface Founding {
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly founders: readonly Member[]
   /** The highest cluster version that all founders accept. */
@@ -37,7 +39,7 @@ export function createFounding(
   }
 }
 
-/** `self` has to be one of the founders. */
+/** Returns the identity that a founder stores. `self` has to be one of the founders. */
 export function toFounderIdentity(
   { clusterId, founders, foundingVersion }: Founding,
   self: Applicant,
@@ -48,8 +50,8 @@ export function toFounderIdentity(
 
 /**
  * Writes the checkpoint at index 1, with the first configuration, if this node is a founder and
- * lacks it. The identity is written before: otherwise a crash could leave the checkpoint of one
- * cluster in a directory that then joins another.
+ * lacks it. The identity has to be written first: otherwise a crash could leave the checkpoint of
+ * one cluster in a directory that then joins another.
  */
 export async function ensureFirstCheckpoint(
   storage: NodeStorage,

@@ -30,8 +30,8 @@ export async function requestJoin(
   const request = encodeClientRequest({ id: 1, group: FIRST_GROUP, timeoutMs: 0, body })
   const failures: CallFailure[] = []
   const candidates = new Set(addresses)
-  // A member of an old timeline may name a leader that was recovered since, and that would accept
-  // this node as it accepts a client.
+  // Nodes of another timeline are not asked. A member of an old timeline may name a leader that was
+  // recovered since, and that would accept this node's handshake as it accepts a client's.
   const refuse = ({ nodeId, timeline }: HandshakeSide): QuorumliteError | undefined =>
     timeline === side.timeline
       ? undefined
@@ -52,7 +52,7 @@ export async function requestJoin(
       throw new QuorumliteError('MALFORMED', `'${answer.kind}' in answer to a join request`)
     }
     const error = failureToError(answer.value)
-    // A node that stops or fails says nothing about the request.
+    // The error of a node that is stopping or has failed is not final: another node may accept.
     if (!error.retryable && error.code !== 'CLOSED' && error.code !== 'NODE_FAILED') throw error
     failures.push({ address, error })
     for (const leader of error.details.leaderAddresses ?? []) candidates.add(leader)

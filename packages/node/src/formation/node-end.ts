@@ -1,5 +1,6 @@
-// What a node has learned about its own end is stored before it stops. Otherwise a restart, while
-// the node that has told it is down, would serve again.
+// Stores why a node has to stop for good: it was removed, or has given way to another timeline. The
+// reason is stored before the node stops. Otherwise the node would serve again if it was restarted
+// while the node that has told it is down.
 
 import type { NodeEnd, NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -14,7 +15,10 @@ export class TimelineEndError extends QuorumliteError {
   }
 }
 
-/** Stores the cause of a failure if it holds for good. Never rejects: the node stops in any case. */
+/**
+ * Stores the cause of a failure if it is permanent. Never rejects, since the node stops in any
+ * case.
+ */
 export async function storeEnd(storage: NodeStorage, cause: unknown): Promise<void> {
   const end = toEnd(cause)
   if (end) await storage.updateIdentity({ end }).catch(() => undefined)

@@ -1,3 +1,6 @@
+// Makes a single call to a node by its address. Unlike `requestPeer`, this needs no replica and no
+// member table, so it also works before this node is a member.
+
 import type { Clock, Random } from '@quorumlite/runtime'
 import {
   type Channel,
@@ -18,7 +21,7 @@ export interface Caller {
   readonly random: Random
   /** The cluster secret. */
   readonly key: SecretRing
-  /** Called with the peer id of a stranger that fails to prove it. */
+  /** Called with the stream of a peer that fails to prove the cluster secret. */
   readonly onWrongProof?: (channel: Channel) => void
 }
 
@@ -41,10 +44,16 @@ export interface CallFailure {
   readonly error: QuorumliteError
 }
 
-/** The side of a handshake that nodes of every cluster accept, if they have the same secret. */
+/**
+ * How a node presents itself in a handshake without naming a cluster. Nodes of every cluster accept
+ * that, if they have the same secret.
+ */
 export const ANONYMOUS: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
 
-/** Opens a stream, proves the cluster secret or a join token, and returns the first frame of the other node. */
+/**
+ * Opens a stream, proves the cluster secret or a join token, and returns the first frame of the
+ * other node.
+ */
 export async function callPeer(
   caller: Caller | JoiningCaller,
   { address, protocol, side, request, refuse }: PeerCall,

@@ -42,16 +42,17 @@ export interface TimelineGuardOptions {
 }
 
 /**
- * When members of two timelines find each other, they exchange their descriptions. One of them
- * stores its end and stops. The other one stores that, if an operator has to decide about the data.
- * Both have proven the cluster secret by then.
+ * Handles meetings with members of another timeline of the same cluster. The two nodes exchange
+ * their descriptions, after both have proven the cluster secret. One of them stores the reason for
+ * its end and stops. The other one stores it as a rival, if an operator has to decide about its
+ * data.
  */
 export class TimelineGuard {
   readonly #options: TimelineGuardOptions
   /** Addresses with an exchange in progress. */
   readonly #meeting = new Set<string>()
   #rivals: readonly Rival[]
-  /** Listed nodes of other clusters, as of the last survey. */
+  /** A message for each listed node that belongs to another cluster, as of the last survey. */
   #strangers: readonly string[] = []
 
   constructor(options: TimelineGuardOptions) {
@@ -59,7 +60,9 @@ export class TimelineGuard {
     this.#rivals = options.storage.identity!.rivals ?? []
   }
 
-  /** For the status of this node. */
+  /**
+   * The unresolved conflicts with other timelines and clusters, as messages for the node's status.
+   */
   get conflicts(): string[] {
     return [...this.#openRivals().map(({ problem }) => problem), ...this.#strangers]
   }
@@ -70,7 +73,7 @@ export class TimelineGuard {
       for (const address of addresses) this.meet(address)
     })
     return caller.transport.handle(TIMELINE_PROTOCOL, (channel) => {
-      // The other node repeats its attempt.
+      // Errors are ignored, since the other node repeats its attempt.
       this.#answer(channel).catch(() => undefined)
     })
   }
@@ -105,7 +108,8 @@ export class TimelineGuard {
     if (!found || !this.#isOfOtherTimeline(found)) return
     if (!found.state) return this.#meetOlderRelease(await toContender(caller, address, found))
     const own = discovery.describeMember()
-    // Before the call: the other node stops when it has answered, also if this one has crashed.
+    // A conflict is stored before the call, because the other node stops when it has answered, even
+    // if this node has crashed meanwhile.
     await this.#record(own, { ...found, state: found.state })
     const request = encodeNodeDescription(own)
     const call = { address, protocol: TIMELINE_PROTOCOL, side: ANONYMOUS, request }
@@ -129,7 +133,8 @@ export class TimelineGuard {
       const other = this.#decode(await receiveFrame(channel, clock))
       if (!other) return
       const own = this.#options.discovery.describeMember()
-      // Before the answer: a node that has stopped does not come back to repeat it.
+      // A conflict is stored before the answer is sent, because the other node may then stop, and
+      // would not come back to repeat the exchange.
       await this.#record(own, other)
       channel.send(encodeNodeDescription(own))
       await channel.close()
@@ -152,7 +157,8 @@ export class TimelineGuard {
 
   #yield(sent: Contender, other: Contender): void {
     const { discovery, replica } = this.#options
-    // This node may have accepted its first write, or found a leader, since it has described itself.
+    // This node may have accepted its first write, or found a leader, since it has described
+    // itself.
     if (!mustYield(sent, other) || !mustYield(discovery.describeMember(), other)) return
     replica.fail(new TimelineEndError(describeEnd(sent, other)))
   }
@@ -169,11 +175,15 @@ export class TimelineGuard {
 
   async #storeRivals(rivals: readonly Rival[]): Promise<void> {
     this.#rivals = rivals
-    // A failed write fails the storage, and the next tick of the replica ends the node.
+    // The error can be ignored here: a failed write fails the storage, and the next tick of the
+    // replica then ends the node.
     await this.#options.storage.updateIdentity({ rivals }).catch(() => undefined)
   }
 
-  /** A conflict lasts until the machine has joined this timeline, or the list of peers has changed. */
+  /**
+   * Returns the rivals whose conflicts are unresolved. A conflict lasts until the rival's machine
+   * has joined this timeline, or the option `peers` has changed.
+   */
   #openRivals(): Rival[] {
     const { replica, peers } = this.#options
     return this.#rivals.filter(

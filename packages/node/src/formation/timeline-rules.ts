@@ -1,5 +1,6 @@
-// Which of two timelines of a cluster continues when their nodes meet. Pure functions: both nodes
-// call them with the same two descriptions. No outcome deletes data.
+// Decides which of two timelines of a cluster continues when their nodes meet. The functions are
+// pure, and both nodes call them with the same two descriptions, so they agree. No outcome deletes
+// data.
 
 import type { NodeEnd } from '@quorumlite/storage'
 import { timelineNumber, type NodeDescription, type TimelineState } from '@quorumlite/wire'
@@ -9,14 +10,14 @@ export interface Contender extends Pick<NodeDescription, 'self' | 'timeline' | '
   readonly state: TimelineState
 }
 
-/** Of separate recoveries, the one in the later stage continues. */
+/** If two timelines were recovered separately, the one whose stage ranks higher continues. */
 const RANKS = { starting: 0, unused: 1, alone: 2, shared: 3 } as const
 
 export const REJOIN: string = "'quorumlite recover --rejoin --data DIR'"
 
 const CHOOSE_DATA = `This directory may have acknowledged writes that the other timeline lacks; nothing was deleted. To keep the other timeline, run ${REJOIN} here. To keep this data instead, run that on the nodes of the other timeline, and 'quorumlite recover' here.`
 
-/** Whether `own` has to stop for good. Never true in both directions. */
+/** Whether `own` has to stop for good. This is never true for both nodes of a meeting. */
 export function mustYield(own: Contender, other: Contender): boolean {
   if (own.state.stage === 'starting' || other.state.stage === 'starting') return false
   const lead = leadOf(own, other)
@@ -33,7 +34,10 @@ export function isRival(own: Contender, other: Contender): boolean {
   return lead === 0 || (lead > 0 && mayHaveMore(other, own))
 }
 
-/** For a recovered node without writes of its own: the log from which it has begun may have some that `other` lacks. */
+/**
+ * Whether the log from which `recovered` was recovered may have writes that `other` lacks. This is
+ * asked about a recovered node that has no writes of its own.
+ */
 function mayHaveInheritedMore(recovered: Contender, other: Contender): boolean {
   const origin = recovered.forks?.at(-1)
   if (!origin || origin.timeline === other.timeline) return false
@@ -42,7 +46,10 @@ function mayHaveInheritedMore(recovered: Contender, other: Contender): boolean {
   return mayHaveMore({ ...recovered, timeline, state }, other)
 }
 
-/** Whether `old` may have acknowledged writes that the timeline of `recovered` lacks, now or at any moment. */
+/**
+ * Whether `old` may have acknowledged writes that the timeline of `recovered` lacks, or may
+ * acknowledge some at any moment because it has a leader.
+ */
 export function mayHaveMore(old: Contender, recovered: Contender): boolean {
   const { hasLeader, term, index } = old.state
   const fork = recovered.forks?.find(({ timeline }) => timeline === old.timeline)
@@ -50,7 +57,7 @@ export function mayHaveMore(old: Contender, recovered: Contender): boolean {
   return term > fork.term || (term === fork.term && index > fork.index)
 }
 
-/** Why `own` stops, if it has to yield. */
+/** Describes why `own` stops, given that it has to yield to `other`. */
 export function describeEnd(own: Contender, other: Contender): NodeEnd {
   const { timeline } = other
   const lead = leadOf(own, other)
@@ -87,7 +94,7 @@ export function describeWrongSurvivor(better: Contender): NodeEnd {
   }
 }
 
-/** For `status`, on the timeline that continues. */
+/** Describes the conflict with `other`, for the status of `own`, whose timeline continues. */
 export function describeRival(own: Contender, other: Contender): string {
   const what =
     leadOf(own, other) <= 0
@@ -101,14 +108,19 @@ export function nameOf({ self }: Pick<Contender, 'self'>): string {
 }
 
 /**
- * A recovery from which nothing would be lost gives way as at its first start. A leader alone is
- * not enough to go by: the nodes of a cluster that works have none during an election.
+ * Whether the recovered node `later` gives way to the older timeline, as it would have at its first
+ * start. It does if it is still unused, so that nothing is lost, and `earlier` may have more
+ * writes. Asking only whether `earlier` has a leader is not enough, because the nodes of a working
+ * cluster have none during an election.
  */
 function isNeedless(later: Contender, earlier: Contender): boolean {
   return later.state.stage === 'unused' && mayHaveMore(earlier, later)
 }
 
-/** Positive if `own` was recovered from the more up-to-date log. An old node may end the other one. */
+/**
+ * Positive if `own` was recovered from a more up-to-date log than `other`. That one is preferred,
+ * because a node of the old timeline may make the other one stop.
+ */
 function compareOrigins(own: Contender, other: Contender): number {
   const [a, b] = [own.forks?.at(-1), other.forks?.at(-1)]
   return (a?.term ?? 0) - (b?.term ?? 0) || (a?.index ?? 0) - (b?.index ?? 0)

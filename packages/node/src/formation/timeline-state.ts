@@ -1,3 +1,6 @@
+// Reads from a node's storage and state which timeline it is on, and how much that timeline has
+// been used since a recovery or restore. `timeline-rules.ts` decides with these facts.
+
 import { createHash } from 'node:crypto'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import {
@@ -9,7 +12,10 @@ import {
 import { FIRST_GROUP, TIMELINE_GAP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
-/** Whether the node has not served since a recovery or a restore. As the only voter, it votes for itself before it does. */
+/**
+ * Whether the node has not served since a recovery or a restore. Its missing vote shows that: as
+ * the only voter, it votes for itself before it serves.
+ */
 export function awaitsFirstStart(storage: NodeStorage): boolean {
   const group = storage.group(FIRST_GROUP)
   const { checkpoint } = group
@@ -22,8 +28,9 @@ export function awaitsFirstStart(storage: NodeStorage): boolean {
 }
 
 /**
- * A recovery takes effect with its checkpoint, in order to be atomic. Until the next start the
- * stored identity is that of the old timeline; this function returns the new one.
+ * Returns the identity of the node, taking a recovery into account. A recovery takes effect with
+ * its checkpoint, in order to be atomic. Until the next start, the stored identity is still that of
+ * the old timeline, and this function returns the new one.
  */
 export function currentIdentity(storage: NodeStorage): NodeIdentity | undefined {
   const { identity } = storage
@@ -37,8 +44,8 @@ export function currentIdentity(storage: NodeStorage): NodeIdentity | undefined 
     ...identity,
     timeline,
     members: state.members,
-    // A founder that starts only now has to join, instead of writing the first checkpoint of the
-    // old timeline.
+    // The founders are forgotten. One that starts only now has to join, instead of writing the
+    // first checkpoint of the old timeline.
     founders: [],
     forks: recovery?.forks,
     recovery,
@@ -48,13 +55,15 @@ export function currentIdentity(storage: NodeStorage): NodeIdentity | undefined 
   }
 }
 
-/** Makes `currentIdentity` the stored one. */
+/** Stores the identity that `currentIdentity` returns, if it differs from the stored one. */
 export async function adoptTimeline(storage: NodeStorage): Promise<void> {
   const identity = currentIdentity(storage)
   if (identity && identity !== storage.identity) await storage.writeIdentity(identity)
 }
 
-/** Changes with every write of a client, and with no other entry. */
+/**
+ * Returns a hash of the state that changes with every write of a client, and with no other entry.
+ */
 export function hashContent({ databases, access }: StateMachine): string {
   const { principals, tokens } = access.encode()
   const catalog = databases.encode().map(({ id, sequence, pagesMax }) => [id, sequence, pagesMax])
@@ -69,7 +78,7 @@ export function isUnused({ timeline, recovery }: NodeIdentity, state: StateMachi
   return hashContent(state) === recovery.content
 }
 
-/** `replica` is undefined while the member is starting. */
+/** Describes this member to a node of another timeline. `replica` is undefined while it starts. */
 export function describeTimeline(storage: NodeStorage, replica?: Replica): TimelineState {
   const group = storage.group(FIRST_GROUP)
   const index = group.lastIndex()
@@ -82,7 +91,8 @@ export function describeTimeline(storage: NodeStorage, replica?: Replica): Timel
 }
 
 function stageOf(identity: NodeIdentity, { state, members, writes }: Replica): TimelineStage {
-  // Only a leader that accepts writes has applied all earlier ones.
+  // Only a leader that accepts writes is known to have applied all earlier ones. Until then, the
+  // state may just seem unused.
   if (isUnused(identity, state)) return writes.term > 0 ? 'unused' : 'starting'
   return members.all().length === 1 ? 'alone' : 'shared'
 }

@@ -26,10 +26,13 @@ export interface ReplicaHealthOptions {
   readonly onHealth: (health: NodeHealth) => void
 }
 
-/** An ordinary start of all machines is over by then. A recovery can lose writes, so it is not advised sooner. */
+/**
+ * A recovery is advised only after the majority has been missing for this long, because it can lose
+ * writes. An ordinary start of all machines is over by then.
+ */
 const RECOVERY_ADVICE_MS = 300_000
 
-/** What to do about a majority that has been missing for this time. */
+/** Returns advice for the operator about a majority that has been missing for `waitedMs`. */
 export function noMajorityRemedy(waitedMs: number): string {
   const start = 'Start a majority of the voters with their data'
   if (waitedMs < RECOVERY_ADVICE_MS) return start
@@ -39,11 +42,14 @@ export function noMajorityRemedy(waitedMs: number): string {
 /** Determines whether this node is ready for requests, or what it waits for. */
 export class ReplicaHealth {
   readonly #options: ReplicaHealthOptions
-  /** A node has caught up when it has published the index of one linearizable read, since its start or last stall. */
+  /**
+   * A node has caught up when it has published the index of one linearizable read, since its start
+   * or last stall.
+   */
   #catchUp: 'unknown' | 'running' | 'done' = 'unknown'
   #last: NodeHealth | undefined
   #startIndex: number | undefined
-  /** When a leader was known last, or the node has started. */
+  /** When this node last knew a leader, or when it started if it has not known one yet. */
   #hadLeaderMs: number
 
   constructor(options: ReplicaHealthOptions) {
@@ -51,18 +57,21 @@ export class ReplicaHealth {
     this.#hadLeaderMs = options.clock.nowMs()
   }
 
-  /** Entries up to this index are from before the start. Undefined until a leader has named it. */
+  /**
+   * Entries up to this index were committed before this node started. Undefined until a leader has
+   * confirmed the index.
+   */
   get startIndex(): number | undefined {
     return this.#startIndex
   }
 
-  /** Called at each tick, and when the leader changes. */
+  /** Determines the health again and reports a change. Called at each tick and leader change. */
   refresh(): void {
     const { raft, spare, stalls, onHealth } = this.#options
     if (raft.leader !== 0) this.#hadLeaderMs = this.#options.clock.nowMs()
-    // A spare makes no read.
+    // A spare makes no linearizable read, so it uses its own commit index.
     if (spare.isActive) this.#startIndex ??= raft.commit
-    // `SpareMode` ends only when the node has caught up.
+    // A spare need not catch up here: `SpareMode` ends only when the node has caught up.
     if (spare.isActive) this.#catchUp = 'done'
     else if (stalls.stall) this.#catchUp = 'unknown'
     else if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
@@ -115,8 +124,9 @@ export class ReplicaHealth {
   }
 
   /**
-   * The old id of this machine, while it still counts as a voter. Rolling replacements go on when a
-   * node is ready, and the loss of the next disk would then leave no majority.
+   * Finds the member that this machine was before it lost its disk, while that member still counts
+   * as a voter. This node is not ready until it has taken over the vote: a rolling replacement goes
+   * on when a node is ready, and the loss of the next disk would then leave no majority.
    */
   #findPredecessor(): Member | undefined {
     const { raft, spare, network } = this.#options
@@ -149,8 +159,8 @@ export class ReplicaHealth {
       }
     }
     if (voters.includes(raft.id)) return 'no leader is known yet'
-    // A standby may not know the voters yet. It sends them nothing, so it may not notice that their
-    // connections are dead.
+    // This node is no voter. It may not know the voters yet, and since it sends them nothing, it
+    // may not notice that their connections are dead. So the advice is given in any case.
     return `no leader is known yet. If this lasts, the majority may be down. ${remedy}`
   }
 }

@@ -36,7 +36,7 @@ export interface StatusSources {
   readonly startMs: number
 }
 
-/** The state of this node and, on the leader, of its peers. */
+/** Returns the status of this node. On the leader, it includes the progress of the peers. */
 export function describeStatus(sources: StatusSources, withoutDatabases: boolean): NodeStatus {
   const { raft, state, storage, network, snapshots, repair, diskSpace } = sources
   const { id, role, leader, term, commit, firstIndex, lastIndex, peers } = raft.status()
@@ -72,7 +72,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
         snapshot: snapshots.sending(peer.id),
       })),
     sessions: state.sessions.count,
-    // The server adds them.
+    // The server fills in the limits.
     limits: [],
     uptimeMs: Math.floor(sources.clock.nowMs() - sources.startMs),
     version: PRODUCT_VERSION,

@@ -21,13 +21,13 @@ import type { WriteService } from './writes/write-service.ts'
 /** Storage, messages and log positions have a group id. A cluster has one group for now. */
 export const FIRST_GROUP = 1
 
-/** The term of the first checkpoint of a cluster. It has no leader. */
+/** The term of a cluster's first checkpoint. No node is ever the leader in this term. */
 export const FOUNDING_TERM = 1
 
 /**
- * A new timeline raises log index, term and id counters by this much, past all that the lost nodes
- * may have used. A session has the id of a log index, so an old client cannot receive the results
- * of a new one.
+ * A new timeline raises the log index, the term and the id counters by this much, past all values
+ * that the lost nodes may have used. The id of a session is a log index, so a client of the old
+ * timeline cannot receive the results of a client of the new one.
  */
 export const TIMELINE_GAP: number = 2 ** 32
 
@@ -46,7 +46,10 @@ export interface Replica {
   readonly reads: ReadConsistency
   readonly points: PointReads
   readonly messages: RaftMessageReceiver
-  /** The most recent that this node knows. On a spare, they are newer than those of `state`. */
+  /**
+   * The most recent members that this node knows. On a spare, they may be newer than the members in
+   * `state`.
+   */
   readonly members: MemberTable
   readonly membership: Membership
   readonly leadership: Leadership
@@ -57,27 +60,36 @@ export interface Replica {
   readonly memory: MemoryMonitor
   readonly stalls: StallDetector
   readonly metrics: MetricRegistry
-  /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
+  /**
+   * The error for requests while corrupt pages are repaired; undefined otherwise. During a repair
+   * the node answers only requests about the cluster.
+   */
   readonly outOfService: QuorumliteError | undefined
   status(options?: StatusRequest): NodeStatus
-  /** With the figures of the last `memory.refresh`. */
+  /** Returns the metrics at once, with the memory figures of the last `memory.refresh`. */
   readonly currentMetrics: () => NodeMetrics
-  /** May never resolve after the replica has ended. */
+  /**
+   * Measures the memory again, and resolves with the metrics. The promise may never resolve if the
+   * replica has ended.
+   */
   collectMetrics(): Promise<NodeMetrics>
   /** Starts a turn of the Ready loop. */
   wake(): void
   /**
    * Starts elections, checkpoints and repairs, and resolves when this node has published all
-   * entries that are committed now. Requests of peers have to be accepted by then.
-   * @throws the cause if the replica fails before that
+   * entries that are committed now. The node must already accept requests of its peers.
+   * @throws the cause of the failure, if the replica fails before that
    */
   start(): Promise<void>
   /** Writes a checkpoint of what is applied now. Resolves when it is durable. */
   checkpoint(): Promise<void>
-  /** Calls `close` when the replica is stopped or fails, before the requests that are in progress are refused. */
+  /**
+   * Calls `close` when the replica is stopped or fails, before the requests that are in progress
+   * are refused.
+   */
   beforeClose(close: (reason: QuorumliteError) => void): void
   /** Ends the replica at once, with this cause. */
   fail(cause: Error): void
-  /** Finishes what is being written. Idempotent. */
+  /** Stops the replica after the disk writes in progress have finished. Idempotent. */
   stop(): Promise<void>
 }

@@ -24,13 +24,16 @@ export class Teardown {
     return this.#reason !== undefined
   }
 
-  /** Adds a step that ends a component. Steps run in this order; at once if the teardown has begun. */
+  /**
+   * Adds a step that ends a component. Steps start in the order in which they were added. If the
+   * teardown has already begun, the step runs at once.
+   */
   add(step: Step): void {
     if (this.#reason) void step(this.#reason)
     else this.#steps.push(step)
   }
 
-  /** For components that cannot continue. Later failures are ignored. */
+  /** Ends the replica because a component cannot continue. Later failures are ignored. */
   readonly fail = (cause: unknown): void => {
     if (this.#reason) return
     const error = cause instanceof Error ? cause : new Error(String(cause))
@@ -41,7 +44,7 @@ export class Teardown {
     this.#onFailed(error)
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Stops the replica. The first call resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     if (this.#reason) return
     await this.#run(new QuorumliteError('CLOSED', 'the node is stopping'))

@@ -23,10 +23,13 @@ export interface ApplierOptions {
 
 const NONE: readonly Entry[] = []
 
-/** Applies committed entries in log order: to the state machine, then to the pages of the SQL worker. */
+/**
+ * Applies committed entries in log order: to the state machine, then to the pages of the SQL
+ * worker.
+ */
 export class Applier {
   readonly #options: ApplierOptions
-  /** Received and not applied. */
+  /** Committed entries that were received from the Raft node and are not applied yet. */
   #entries: readonly Entry[] = NONE
   #onAllApplied: (() => void) | undefined
   #atCommitBoundary: (() => void)[] = []
@@ -40,7 +43,10 @@ export class Applier {
     this.#run()
   }
 
-  /** Calls `run` when all received entries are applied and the SQL worker is not too far behind. Replaces an earlier call. */
+  /**
+   * Calls `run` when all received entries are applied and the SQL worker is not too far behind.
+   * Replaces the callback of an earlier call that still waits.
+   */
   whenApplied(run: () => void): void {
     this.#onAllApplied = run
     this.#checkAllApplied()
@@ -55,7 +61,7 @@ export class Applier {
     this.#checkCommitBoundary()
   }
 
-  /** Drops entries that are not applied: a snapshot replaces them. */
+  /** Drops the entries that are not applied yet, because a snapshot replaces them. */
   clear(): void {
     this.#entries = NONE
     this.#onAllApplied = undefined
@@ -74,7 +80,7 @@ export class Applier {
       history.record(entry, payload, result)
       pages.apply(entry, result)
       if (result.kind === 'configured') membersChanged = true
-      // After each entry: batches could always end inside a fragmented commit.
+      // This is checked after each entry, because every batch could end inside a fragmented commit.
       this.#checkCommitBoundary()
       checkpointer.onApplied(entry.data.length)
       count++
@@ -88,8 +94,9 @@ export class Applier {
   }
 
   /**
-   * A follower cannot refuse commits, so it lets them wait in the log until a checkpoint has freed
-   * memory. That needs a commit boundary. A leader has the pages of its commits in memory already.
+   * Whether applying has to pause. A follower cannot refuse commits, so it lets them wait in the
+   * log until a checkpoint has freed memory. It pauses only at a commit boundary, which the
+   * checkpoint needs. A leader never pauses, since the pages of its commits are already in memory.
    */
   get #mustPause(): boolean {
     const { queue, state, epochs } = this.#options

@@ -11,7 +11,10 @@ import type { NodeLimits } from '../../api/limits.ts'
 import type { ApplyResult } from '../state-machine/state-machine.ts'
 import { FragmentStaging } from './fragment-staging.ts'
 
-/** A result that the SQL worker has to follow: changed pages, or a database that came, went or got another limit. */
+/**
+ * The result of an entry that the SQL worker has to apply too: changed pages, or a database that
+ * was created, dropped or given another size limit.
+ */
 export type DatabaseChange = Extract<
   ApplyResult,
   { kind: 'committed' | 'fragment' | 'created' | 'copied' | 'adopted' | 'dropped' | 'limited' }
@@ -23,17 +26,20 @@ interface PostedChanges {
   readonly bytes: number
 }
 
-/** Also with much page memory: the commands take memory of the threads. */
+/**
+ * Caps `appliedAheadBytesMax`, however large the page memory is, because queued commands also take
+ * memory in the threads.
+ */
 const AHEAD_BYTES_MAX = 64 * 1024 * 1024
-/** In the header of an encoded commit: see wasm/include/quorumlite.h. */
+/** The offset of the record count in the header of a commit (wasm/include/quorumlite.h). */
 const RECORD_COUNT_AT = 8
-/** Besides commits, these give a database new content. */
+/** Besides commits, these kinds of results give a database new content. */
 const VISIBLE_KINDS: ReadonlySet<ApplyResult['kind']> = new Set(['created', 'copied', 'adopted'])
 
 /**
- * Brings page changes of applied entries to the SQL worker, in log order. If more than
- * `appliedAheadBytesMax` of the pages that they change are not published yet, the Raft node hands out
- * no further entries: they wait in the log, where they need no memory.
+ * Sends the page changes of applied entries to the SQL worker, in log order. If more than
+ * `appliedAheadBytesMax` of changed pages are not published yet, the Raft node hands out no further
+ * entries. They wait in the log, where they need no memory.
  */
 export class ApplyQueue {
   readonly #sql: SqlClient
@@ -68,7 +74,7 @@ export class ApplyQueue {
     return !this.#isMemoryFull && this.#postedBytes + this.#unmarkedBytes <= this.#bytesMax
   }
 
-  /** The databases of the SQL worker are corrupt. Changes are dropped until `open`. */
+  /** Drops all changes until `open`. Called when the databases of the SQL worker are corrupt. */
   close(): void {
     this.#isOpen = false
     this.#staging.reset()
@@ -78,18 +84,21 @@ export class ApplyQueue {
     this.#resumeIfDrained()
   }
 
-  /** The databases are restored as of this log index. */
+  /** Accepts changes again. Called when the databases are restored up to this log index. */
   open(index: number): void {
     this.#isOpen = true
     this.markApplied(index)
   }
 
-  /** A snapshot has replaced the databases. */
+  /** Forgets the staged fragments. Called when a snapshot has replaced the databases. */
   reset(): void {
     this.#staging.reset()
   }
 
-  /** Called before the change of an entry is sent, so that reads can name the log index of their snapshots. */
+  /**
+   * Called before the change of an entry is sent, so that reads can name the log index of their
+   * snapshots.
+   */
   beginEntry(index: number, result: ApplyResult): void {
     const isVisible =
       result.kind === 'committed' ? result.pages !== undefined : VISIBLE_KINDS.has(result.kind)
@@ -100,7 +109,7 @@ export class ApplyQueue {
     if (this.#isOpen) this.replay(change)
   }
 
-  /** Like `push`, also while the queue is closed: for the component that restores the databases. */
+  /** Like `push`, but also works while the queue is closed. `DatabaseRebuild` uses it. */
   replay(change: DatabaseChange): void {
     switch (change.kind) {
       case 'committed':
@@ -131,7 +140,7 @@ export class ApplyQueue {
     if (databases.length > 0) this.#staging.discard(databases)
   }
 
-  /** All changes up to this log index were pushed: the SQL worker publishes them. */
+  /** Tells the SQL worker to publish all changes up to this log index, which have been pushed. */
   markApplied(index: number): void {
     if (!this.#isOpen) return
     this.#posted.push({ index, bytes: this.#unmarkedBytes })
@@ -140,13 +149,19 @@ export class ApplyQueue {
     this.#sql.send({ kind: 'markApplied', index })
   }
 
-  /** Calls `run` as soon as the SQL worker is not too far behind. A later call replaces an earlier one that still waits. */
+  /**
+   * Calls `run` as soon as the SQL worker is not too far behind. A later call replaces an earlier
+   * one that still waits.
+   */
   whenDrained(run: () => void): void {
     if (this.#postedBytes <= this.#bytesMax) return run()
     this.#onDrained = run
   }
 
-  /** The same for `hasRoom`, which must be false. */
+  /**
+   * Calls `run` when `hasRoom` becomes true; it must be false now. A later call replaces an earlier
+   * one that still waits.
+   */
   whenRoom(run: () => void): void {
     this.#onRoom = run
   }
@@ -157,14 +172,14 @@ export class ApplyQueue {
     fragmented,
   }: Extract<DatabaseChange, { kind: 'committed' }>): void {
     if (!pages) return
-    // A delta of a few bytes makes a whole page dirty.
+    // Each record counts as a page, because a delta of a few bytes makes a whole page dirty.
     const records = new DataView(pages.buffer, pages.byteOffset).getUint32(RECORD_COUNT_AT, true)
     this.#unmarkedBytes += records * PAGE_BYTES
     if (fragmented) return this.#staging.complete(fragmented, pages.slice())
-    // Small commits are copied into the message anyway.
+    // A small commit needs no buffer of its own, since it is copied into the message anyway.
     if (pages.length <= PACKED_BYTES_MAX)
       return this.#sql.send({ kind: 'applyCommit', database, pages })
-    // A copy, because the buffer is transferred to the other thread.
+    // The pages are copied, because their buffer is transferred to the other thread.
     const own = new Uint8Array(pages)
     this.#sql.send({ kind: 'applyCommit', database, pages: own }, [own.buffer])
   }

@@ -6,48 +6,58 @@ import type { Database, Draft } from '../state-machine/database-catalog.ts'
 import { timeAfter } from '../state-machine/entry-time.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 
-/** What an applied entry has changed, without its pages: those are in the log. */
+/** What an applied entry has changed. The pages are not included, since they are in the log. */
 export interface Effect {
   readonly index: number
   readonly term: number
   readonly timeMs: number
-  /** The database that it is about, or the target of its draft. Only its id and name are current. */
+  /**
+   * The database that the entry concerns or, for a draft, the draft's target. Only the id and the
+   * name are reliable, because later entries change the other fields.
+   */
   readonly owner: Database | undefined
-  /** Of the database or draft that got a commit. */
+  /**
+   * The id of the database or draft that the entry has changed, or 0. `sequence` is its sequence
+   * number after the entry.
+   */
   readonly databaseId: number
   readonly sequence: number
-  /** Those that a commit may have written. */
+  /** The tables that a commit may have written. Undefined if it may have written any. */
   readonly tables: TableList
-  /** Undefined for a commit in one entry. */
+  /** Undefined in the most common case, which is an ordinary commit in one entry. */
   readonly detail: Detail | undefined
 }
 
 export interface Detail {
   readonly kind: 'commit' | 'created' | 'copied' | 'adopted' | 'discarded' | 'dropped' | 'settings'
-  /** As it was after the entry. */
+  /** The database or draft as it was after the entry. */
   readonly database?: Database | Draft
-  /** The indexes of the fragments of a commit, the source of a copy, or the adopted draft. */
+  /**
+   * For a commit, the log indexes of its fragments. For a copy, the id of the source. For an
+   * adoption, the id of the draft.
+   */
   readonly others?: readonly number[]
-  /** Those that were discarded, with their targets. */
+  /** The drafts that were discarded, each with its target as `owner`. */
   readonly drafts?: readonly { readonly id: number; readonly owner: Database }[]
-  /** A provisional database has become an ordinary one. */
+  /** Whether the entry has turned a provisional database into an ordinary one. */
   readonly confirms?: boolean
 }
 
 type Log = Pick<GroupStorage, 'firstIndex' | 'lastIndex' | 'entries'>
 
-/** For `onNext`. No database has this name. */
+/** Passed to `onNext` in place of a name, to wait for any entry. No database has this name. */
 export const ANY_ENTRY = '(any entry)'
 
-/** Numbers for each effect: index, term, time, database id, sequence. */
+/** Each effect takes this many array elements: index, term, time, database id and sequence. */
 const FIELDS = 5
-/** Effects that are added between two checks of what the log has dropped. */
+/** After this many new effects, the history drops those whose entries have left the log. */
 const TRIM_EVERY = 4_096
 
 /**
- * The effects of the entries that this process has applied and the log still has. Entries alone
- * would not do: they include rejected commits, and do not name the ids that they have assigned.
- * Effects are kept in flat arrays, since a minute can have several hundred thousand.
+ * Remembers the effects of the entries that this process has applied and that the log still has,
+ * for streams of commits. The entries alone are not enough: they include rejected commits, and do
+ * not name the ids that they have assigned. Effects are kept in flat arrays, since one minute can
+ * have several hundred thousand.
  */
 export class CommitHistory {
   readonly log: Log
@@ -56,7 +66,7 @@ export class CommitHistory {
   #numbers: number[] = []
   #owners: (Database | undefined)[] = []
   #tables: TableList[] = []
-  /** Lets equal lists of recent effects share one string. */
+  /** Lets recent effects with equal lists of tables share one string. */
   readonly #recentTables = new Map<string, string>()
   readonly #details = new Map<number, Detail>()
   /** All effects after this index are known. */
@@ -64,11 +74,14 @@ export class CommitHistory {
   #lastIndex = -1
   #timeMs = 0
   #added = 0
-  /** Those that the state had after the last entry, since an entry does not report their end. */
+  /**
+   * The target of each draft that existed after the last entry, by the id of the draft. It is kept
+   * to notice when a draft ends, which the result of an entry does not report.
+   */
   readonly #drafts = new Map<number, Database>()
   readonly #provisional = new Set<Database>()
   #policy = ''
-  /** By the name of a database; empty for all effects. */
+  /** The listeners of `onNext`, by the name of a database. The empty name stands for any effect. */
   readonly #listeners = new Map<string, Set<() => void>>()
 
   constructor(state: StateMachine, log: Log, clock: Clock) {
@@ -84,13 +97,19 @@ export class CommitHistory {
     return this.#floor
   }
 
-  /** Of the last applied entry. Before cluster version 3 entries have no time, and this node's clock stands in. */
+  /**
+   * The time of the last applied entry. If entries have no time, as before cluster version 3, this
+   * node's clock is used instead.
+   */
   get timeMs(): number {
     this.#timeMs = timeAfter(this.#timeMs, Math.floor(this.#clock.wallMs()))
     return this.#state.timeMs || this.#timeMs
   }
 
-  /** Called before entries are applied. If a snapshot has replaced the state, the history begins anew. */
+  /**
+   * Called before entries are applied. If a snapshot has replaced the state, the history begins
+   * anew.
+   */
   catchUp(): void {
     const { appliedIndex, databases } = this.#state
     if (appliedIndex === this.#lastIndex) return
@@ -149,7 +168,9 @@ export class CommitHistory {
     }
   }
 
-  /** The effects after this index, in order. No entry may be applied while they are read. */
+  /**
+   * Yields the effects after this index, in order. No entry may be applied during the iteration.
+   */
   *after(index: number): Generator<Effect> {
     const numbers = this.#numbers
     for (let i = this.#countThrough(index); i < this.#owners.length; i++) {
@@ -168,8 +189,9 @@ export class CommitHistory {
   }
 
   /**
-   * Calls `listener` once, while the next effect is added: of the database with this name, if it is
-   * not empty. With `ANY_ENTRY`, while the next entry is applied. Returns a function that removes it.
+   * Calls `listener` once, while the next effect is added. If `name` is not empty, only an effect
+   * on the database with this name counts. With `ANY_ENTRY`, any applied entry counts, even one
+   * without an effect. Returns a function that removes the listener.
    */
   onNext(listener: () => void, name: string = ''): () => void {
     const listeners = this.#listeners.get(name) ?? new Set()

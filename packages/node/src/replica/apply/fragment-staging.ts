@@ -5,14 +5,14 @@ import type { SqlClient } from '@quorumlite/sql'
 import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
 
 /**
- * Sends fragments of commits of other nodes to the SQL worker as they are applied, so that little
- * work is left for the last entry. A leader does not stage its own commits. If it loses their
- * speculative version meanwhile, it catches up from the log.
+ * Sends the fragments of other nodes' commits to the SQL worker as they are applied, so that little
+ * work is left for the last entry. A leader does not stage its own commits. If it loses the
+ * speculative version of one meanwhile, the missing fragments are read from the log.
  */
 export class FragmentStaging {
   readonly #sql: SqlClient
   readonly #storage: Pick<GroupStorage, 'entries'>
-  /** How many fragments of its open commit were sent, by database. */
+  /** For each database, how many fragments of its open commit were sent. */
   readonly #staged = new Map<number, number>()
 
   constructor(sql: SqlClient, storage: Pick<GroupStorage, 'entries'>) {
@@ -20,7 +20,7 @@ export class FragmentStaging {
     this.#storage = storage
   }
 
-  /** `pages` are those of the last fragment. */
+  /** Stages the newest fragment of `commit`, whose content is `pages`, after any missing ones. */
   add(commit: FragmentedCommit, pages: Uint8Array): void {
     const { database, indexes } = commit
     if (indexes.length === 1) this.#staged.delete(database)
@@ -35,7 +35,7 @@ export class FragmentStaging {
     this.#sql.send({ kind: 'applyStagedCommit', database, header })
   }
 
-  /** The open commits of these databases will not be completed. */
+  /** Drops the staged fragments of these databases, whose open commits will not be completed. */
   discard(databases: readonly number[]): void {
     for (const database of databases) {
       if (!this.#staged.delete(database)) continue
@@ -43,7 +43,7 @@ export class FragmentStaging {
     }
   }
 
-  /** The SQL worker has new databases, without staged fragments. */
+  /** Forgets all staged fragments. Called when the databases of the SQL worker are replaced. */
   reset(): void {
     this.#staged.clear()
   }
@@ -66,7 +66,7 @@ export class FragmentStaging {
   #send(database: number, pages: Uint8Array): void {
     const staged = this.#staged.get(database) ?? 0
     this.#staged.set(database, staged + 1)
-    // A copy, because the buffer is transferred to the other thread.
+    // The pages are copied, because their buffer is transferred to the other thread.
     const own = new Uint8Array(pages)
     this.#sql.send({ kind: 'stageFragment', database, first: staged === 0, pages: own }, [
       own.buffer,

@@ -13,7 +13,10 @@ export interface PageApplierOptions {
   readonly epochs: WriterEpochs
 }
 
-/** Brings the page changes of applied entries to the SQL worker: it publishes its own speculative commits and applies all others. */
+/**
+ * Brings the page changes of applied entries to the SQL worker. The worker only has to publish a
+ * commit that it has executed itself, and gets the pages of all other commits.
+ */
 export class PageApplier {
   readonly #options: PageApplierOptions
 
@@ -44,12 +47,13 @@ export class PageApplier {
           const { speculation } = execution
           return sql.send({ kind: 'publishCommit', database, speculation })
         }
-        // Speculative commits of this leader are built on another version.
+        // This leader's speculative commits were built without this commit, so they are aborted.
         if (epochs.term > 0 && epochs.has(database)) this.#abort(database)
         return queue.push(result)
       }
       case 'adopted':
-        // The leader adopts as a follower does. The new epoch ends the write that holds the queue.
+        // The leader adopts a draft as a follower does. Starting a new epoch ends the write that
+        // has held the database's writer during the draft.
         if (epochs.term > 0) this.#abort(result.database.id)
         return queue.push(result)
       case 'fragment':
@@ -70,8 +74,8 @@ export class PageApplier {
         queue.push(result)
         return epochs.delete(result.database.id)
       case 'rejected':
-        // Later commits of the same epoch build on the rejected one. They will be rejected, too,
-        // and belong to an old epoch then.
+        // Later commits of the same epoch build on the rejected one, so the epoch is aborted. They
+        // will be rejected too, but belong to an old epoch by then and cause no second abort.
         if (isOwn) this.#abort(execution.database)
     }
   }

@@ -2,8 +2,8 @@ import type { Clock, Timer } from '@quorumlite/runtime'
 
 /**
  * Pauses background work while clients write, so that it hardly slows them down. There are no
- * pauses when no client writes, when another component waits for the work, or when so much log
- * accumulates that the work is late.
+ * pauses when no client writes, when another component waits for the work, or when the log has
+ * grown so much since the start of the work that it has to hurry.
  */
 export class BackgroundThrottle {
   readonly #clock: Clock
@@ -12,7 +12,10 @@ export class BackgroundThrottle {
   #log = 0
   #endPause: (() => void) | undefined
 
-  /** `lateLog`: the amount of log, since `start`, after which the work is late. In the unit that `pause` uses. */
+  /**
+   * The work takes no more pauses once the log has grown by more than `lateLog` since `start`. The
+   * unit is the one that the caller passes to `pause`.
+   */
   constructor(clock: Clock, lateLog: number) {
     this.#clock = clock
     this.#lateLog = lateLog
@@ -27,13 +30,16 @@ export class BackgroundThrottle {
     this.#log = 0
   }
 
-  /** Another component waits: the work that is in progress takes no more pauses. */
+  /** Ends the pauses of the work in progress, because another component waits for it. */
   skipPauses(): void {
     this.#isUrgent = true
     this.#endPause?.()
   }
 
-  /** Resolves when the work may continue. `log`: log that was written since `start`, in bytes or entries. */
+  /**
+   * Resolves when the work may continue. `log` is how much the log has grown since `start`, in
+   * bytes or in entries.
+   */
   async pause(pauseMs: number, log: number): Promise<void> {
     const isQuiet = log === this.#log
     this.#log = log

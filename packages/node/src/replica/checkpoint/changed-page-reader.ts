@@ -13,7 +13,7 @@ export interface ChangedPageSource {
   readonly assertWanted: () => void
 }
 
-/** An answer that takes longer came after a long statement. */
+/** If an answer of the SQL worker takes longer than this, it has waited for a long statement. */
 const LATE_ANSWER_MS = 20
 const LATE_BATCHES = 4
 
@@ -48,8 +48,8 @@ async function* readAnswers(
     const startMs = clock.nowMs()
     const range = { pin, database, sinceVersion, fromPgno, pagesMax }
     const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
-    // When the SQL worker is busy, there are few answers. Larger ones keep the checkpoint ahead of
-    // the writes. They also need fewer copies of the page map.
+    // A busy SQL worker answers rarely, so more pages are requested at a time to keep the
+    // checkpoint ahead of the writes. Larger batches also need fewer copies of the page map.
     const isLate = isUrgent() || clock.nowMs() - startMs > LATE_ANSWER_MS
     pagesMax = pagesPerBatch * (isLate ? LATE_BATCHES : 1)
     return pages

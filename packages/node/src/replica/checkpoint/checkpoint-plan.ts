@@ -4,17 +4,22 @@ import type { PinnedDatabase } from '@quorumlite/sql'
 export interface ChangedDatabase extends PinnedDatabase {
   /** Only pages that changed after this version are written. */
   readonly sinceVersion: number
-  /** Written before its pages, if it does not begin with its root. */
+  /**
+   * Written before the database's pages, if they do not build on its own root. It replaces all
+   * pages: by those of another database, or by none.
+   */
   readonly base?: RangeWrite
 }
 
 /**
- * Decides what a checkpoint writes on top of the roots of the databases, in the order of their ids.
- * So a source precedes its new forks, which share its new blocks too if it has not changed since.
+ * Decides what a checkpoint writes on top of the roots of the databases. They are written in the
+ * order of their ids, so a source precedes its new forks. If the source has not changed since a
+ * fork was made, the fork also shares the source's new blocks.
  */
 export function planCheckpoint(databases: readonly PinnedDatabase[]): ChangedDatabase[] {
   const versions = new Map(databases.map(({ database, version }) => [database, version]))
-  // Most of many databases have not changed, and each costs two messages between the threads.
+  // Unchanged databases are skipped. They are usually the majority if there are many, and each
+  // would cost two messages between the threads.
   const changed = databases.filter(({ version, rootVersion }) => version !== rootVersion)
   return changed
     .sort((a, b) => a.database - b.database)

@@ -8,14 +8,15 @@ const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2
 
 /**
  * Decides when the next checkpoint starts: after a certain amount of log, or when the oldest entry
- * since the last one has a certain age. All nodes apply the same log, and writes would be slow if
- * they wrote their checkpoints at the same time. So each node starts the first checkpoint of a
- * series earlier, by a share of its own, and the following ones keep that distance.
+ * since the last checkpoint has a certain age. All nodes apply the same log, and writes would be
+ * slow if they all wrote their checkpoints at the same time. So in a series of checkpoints that the
+ * amount of log triggers, each node starts the first one early, by a share that depends on its id.
+ * The following checkpoints keep that offset.
  */
 export class CheckpointSchedule {
   readonly #clock: Clock
   readonly #limits: ScheduleLimits
-  /** Log bytes before the first checkpoint of a series. */
+  /** The first checkpoint of a series is due after this many bytes of log. */
   readonly #firstLogBytes: number
   #dueLogBytes: number
   #logBytes = 0
@@ -48,13 +49,13 @@ export class CheckpointSchedule {
     this.#firstAppliedMs ??= this.#clock.nowMs()
   }
 
-  /** A checkpoint starts. */
+  /** Called when a checkpoint starts. */
   start(): void {
     this.#dueLogBytes = this.isDueByLog ? this.#limits.checkpointLogBytes : this.#firstLogBytes
     this.reset()
   }
 
-  /** The disk has everything that is applied. */
+  /** Starts counting anew. Called when a checkpoint covers everything that is applied. */
   reset(): void {
     this.#logBytes = 0
     this.#firstAppliedMs = undefined

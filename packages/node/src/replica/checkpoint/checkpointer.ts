@@ -29,11 +29,19 @@ export interface CheckpointerOptions {
   readonly onFailure: (cause: unknown) => void
 }
 
-/** While clients write, a pause of this many times its duration follows each batch of pages. */
+/**
+ * While clients write, each batch of pages is followed by a pause of this many times the batch's
+ * duration.
+ */
 const PAUSE_RATIO = 3
-/** Limits the pause after a batch that took very long, for example because the process was stopped. */
+/**
+ * Limits the pause after a batch that took very long, for example because the process was stopped.
+ */
 const PAUSE_MS_MAX = 1_000
-/** After this share of the log that starts the next checkpoint, the present one is late and takes no more pauses. */
+/**
+ * A running checkpoint takes no more pauses once the log has grown by this share of
+ * `checkpointLogBytes`, at which the next one is due.
+ */
 const LATE_LOG_RATIO = 1 / 4
 
 const RETRY_MS = 2_000
@@ -42,7 +50,7 @@ const RETRY_MS = 2_000
 export type Suspender = 'install' | 'repair'
 
 interface Urgency {
-  /** False: the checkpoint may pause while clients write. Default: true. */
+  /** If false, the checkpoint may pause while clients write. Default: true. */
   readonly isUrgent?: boolean
 }
 
@@ -51,17 +59,17 @@ interface Rewrite {
   readonly onEnd: (isWritten: boolean) => void
 }
 
-/** The content of a checkpoint: tables and pages at one log position. */
+/** The content of a checkpoint: the state machine and the pages at one log position. */
 interface Capture {
   readonly checkpoint: Checkpoint
-  /** Ids of the databases in the tables. */
+  /** The ids of the databases and drafts in the state machine. */
   readonly databases: readonly number[]
   readonly pin: number
   /** The pinned versions of the pages. */
   readonly pinned: Promise<{ readonly databases: readonly PinnedDatabase[] }>
 }
 
-/** Since the node started. */
+/** Figures about checkpoints. The counters begin at the start of the node. */
 export interface CheckpointMetrics {
   readonly checkpoints: number
   readonly checkpointPages: number
@@ -72,9 +80,9 @@ export interface CheckpointMetrics {
 }
 
 /**
- * Writes checkpoints: the pages that changed since the last one, read from a pinned version while
- * writes continue; then their roots, the tables and the log position in one batch. Afterwards the log is
- * truncated. The cost depends on what has changed.
+ * Writes checkpoints. First come the pages that changed since the last checkpoint, read from a
+ * pinned version while writes continue. Then their roots, the state machine and the log position
+ * are stored in one batch, and the log is truncated. The cost depends on how much has changed.
  */
 export class Checkpointer {
   readonly #options: CheckpointerOptions
@@ -84,7 +92,9 @@ export class Checkpointer {
   readonly #duration: Histogram
   #dirty: DirtyLevel = 'low'
   #onDamaged: (page: CorruptPage) => void = () => undefined
-  /** After a damaged page map, checkpoints start only on request until then. */
+  /**
+   * After a checkpoint has failed on a damaged page map, none starts by itself before this time.
+   */
   #retryAtMs = -Infinity
   #running: Promise<void> | undefined
   readonly #suspendedBy = new Set<Suspender>()
@@ -92,7 +102,7 @@ export class Checkpointer {
   readonly #written = { checkpoints: 0, checkpointPages: 0, checkpointBytes: 0 }
   #lastCheckpointMs = 0
   #rewrites: readonly Rewrite[] = []
-  /** Infinity while a step of the garbage collection runs. */
+  /** When the next step of the garbage collection may start; Infinity while one runs. */
   #nextCollectionMs = 0
 
   constructor(options: CheckpointerOptions) {
@@ -116,7 +126,10 @@ export class Checkpointer {
     })
   }
 
-  /** `listener` gets page 0 of each database whose page map keeps a checkpoint from being written. */
+  /**
+   * Calls `listener` when a damaged page map keeps a checkpoint from being written. It gets page 0
+   * of that database, which stands for the map.
+   */
   onDamaged(listener: (page: CorruptPage) => void): void {
     this.#onDamaged = listener
   }
@@ -140,7 +153,10 @@ export class Checkpointer {
     this.#startIfDue()
   }
 
-  /** Starts a checkpoint that is due by time, or for which enough log accumulated while the last one was written. */
+  /**
+   * Starts a checkpoint that is due by time, or for which enough log accumulated while the last one
+   * was written.
+   */
   tick(): void {
     void this.#collectGarbage()
     const { roots, retention, state } = this.#options
@@ -149,7 +165,10 @@ export class Checkpointer {
     this.#startIfDue(this.#schedule.isDueByTime || retention.isDue)
   }
 
-  /** Starts a checkpoint of what is applied now, or joins the running one. Resolves when it has ended. */
+  /**
+   * Starts a checkpoint of what is applied now, or joins the running one. Resolves when it has
+   * ended.
+   */
   checkpoint({ isUrgent = true }: Urgency = {}): Promise<void> {
     const running = this.#start()
     if (isUrgent) this.#throttle.skipPauses()
@@ -159,7 +178,8 @@ export class Checkpointer {
   /** Resolves when no checkpoint is running. */
   async idle({ isUrgent = true }: Urgency = {}): Promise<void> {
     if (isUrgent) this.#throttle.skipPauses()
-    // A node that stops with a damaged page map could not start again.
+    // This also waits for checkpoints that rewrite damaged blocks, because a node that stops with a
+    // damaged page map could not start again.
     do await this.#running
     while (this.#running && this.#rewrites.length > 0)
   }
@@ -176,8 +196,8 @@ export class Checkpointer {
   }
 
   /**
-   * Gives the SQL worker the databases of the last checkpoint, whose tables `state` has. Resolves
-   * when it has opened or refused them.
+   * Gives the SQL worker the databases of the last checkpoint. `state` has to be the state of that
+   * checkpoint. Resolves when the worker has opened or refused them.
    */
   openDatabases(state: StateMachine): Promise<void> {
     this.#schedule.reset()
@@ -185,9 +205,9 @@ export class Checkpointer {
   }
 
   /**
-   * Writes corrupt pages on disk again, from memory, with the next checkpoint. Resolves when that is
-   * durable: with false if one of them was not in memory. Page 0, the page map, needs all pages of its
-   * database.
+   * Has the next checkpoint replace corrupt pages on disk by their copies in memory. Resolves with
+   * true when that is durable, and with false if one of the pages was not in memory. Page 0 stands
+   * for the page map, whose repair needs all pages of the database.
    */
   rewrite(pages: readonly PagePosition[]): Promise<boolean> {
     return new Promise((resolve) => {
@@ -213,7 +233,7 @@ export class Checkpointer {
     this.#running = this.#run().then(
       () => {
         this.#running = undefined
-        // Writes may wait for the next one.
+        // If there are still many dirty pages, writes may be waiting for the next checkpoint.
         if (this.#dirty !== 'low') this.#startIfDue()
       },
       (cause: unknown) => {
@@ -248,9 +268,9 @@ export class Checkpointer {
   }
 
   /**
-   * Takes tables and pages at the same log position. This function must stay synchronous: messages
-   * reach the SQL worker in order, so it pins the pages after all entries that are applied now, and
-   * before any later one.
+   * Captures the state machine and the pages at the same log position. This function must stay
+   * synchronous: messages reach the SQL worker in order, so it pins the pages after all entries
+   * that are applied now, and before any later one.
    */
   #capture(): Capture {
     const { sql, state } = this.#options
@@ -275,7 +295,7 @@ export class Checkpointer {
     try {
       const { databases: versions } = await pinned
       const ids = new Set(versions.map(({ database }) => database))
-      // Databases that are not pinned are deleted from disk.
+      // A database that is not pinned would be deleted from disk, by `keepOnly` below.
       assert(
         databases.every((database) => ids.has(database)),
         'a checkpoint has every database of its state',
@@ -304,7 +324,8 @@ export class Checkpointer {
       if (rewrites.length > 0) storage.requestCollection()
       for (const { pages, onEnd } of rewrites) onEnd(!pages.some((page) => absent.has(page)))
     } finally {
-      // The level of dirty pages arrives before the answer.
+      // The SQL worker reports its new level of dirty pages before it answers, so `#dirty` is up to
+      // date when the checkpoint ends.
       await roots.unpin(pin, written)
     }
   }
@@ -330,7 +351,10 @@ export class Checkpointer {
     }
   }
 
-  /** Writes the databases anew whose page maps are corrupt. Returns those that had all pages in memory. */
+  /**
+   * Writes all pages of the databases whose page maps are corrupt. Returns the ids of the databases
+   * for which that has worked, because all their pages were in memory.
+   */
   async #rewriteMaps(
     writer: CheckpointWriter,
     pin: number,
@@ -350,7 +374,7 @@ export class Checkpointer {
     return whole
   }
 
-  /** Returns the pages that are not in memory. */
+  /** Writes corrupt pages again from memory. Returns the pages that were not in memory. */
   async #rewriteCorrupt(
     writer: CheckpointWriter,
     pin: number,
@@ -374,11 +398,15 @@ export class Checkpointer {
     return absent
   }
 
-  /** Takes at most half of the time, since it shares the disk with the log. */
+  /**
+   * Runs one step of the garbage collection. A pause follows that is as long as the step, up to
+   * `PAUSE_MS_MAX`, since the collection shares the disk with the log.
+   */
   async #collectGarbage(): Promise<void> {
     const { clock, storage, roots } = this.#options
     const startMs = clock.nowMs()
-    // A pass that began now would keep the pages of dropped databases.
+    // While the SQL worker is asked for its roots, old ones are still retained. A pass that began
+    // then would keep the pages of dropped databases.
     if (startMs < this.#nextCollectionMs || roots.isListing) return
     this.#nextCollectionMs = Infinity
     await storage.collectGarbage()
@@ -400,7 +428,10 @@ export class Checkpointer {
   }
 }
 
-/** The pinned versions are gone, because of a snapshot or of corruption. The next checkpoint includes their pages. */
+/**
+ * Whether a checkpoint has failed because its pinned versions are gone, after a snapshot or
+ * corruption. That is no failure of the node: the next checkpoint includes their pages.
+ */
 function isAborted(cause: unknown): boolean {
   return cause instanceof QuorumliteError && (cause.code === 'ABORTED' || cause.code === 'DIVERGED')
 }

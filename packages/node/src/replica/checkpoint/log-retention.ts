@@ -4,9 +4,12 @@ import type { Clock } from '@quorumlite/runtime'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 
-/** After a peer has installed a snapshot, it needs the following log until it has caught up. It may make no progress for so long. */
+/**
+ * After a peer has installed a snapshot, the following log is kept until it has caught up, or has
+ * made no progress for this long.
+ */
 const CATCH_UP_MS = 60_000
-/** Assumed if the free space is not known. */
+/** The disk space that the log for peers may take if the free space is not known. */
 const SPARE_BYTES = 2 ** 30
 const MARK_MS = 1_000
 
@@ -17,13 +20,16 @@ type RetentionLimits = Pick<
 
 interface Hold {
   readonly nodeId: number
-  /** The peer has everything up to here. */
+  /** The peer needs only the entries after this index. */
   index: number
-  /** Infinity while the snapshot is being sent. */
+  /** When the hold expires unless the peer makes progress; Infinity while the snapshot is sent. */
   endMs: number
 }
 
-/** Decides how much of the log is kept after a checkpoint: for followers that lag, for peers that receive a snapshot, and for streams of commits. */
+/**
+ * Decides how much of the log is kept after a checkpoint: for followers that lag, for peers that
+ * receive a snapshot, and for streams of commits.
+ */
 export class LogRetention {
   readonly #storage: GroupStorage
   readonly #raft: RawNode
@@ -31,9 +37,12 @@ export class LogRetention {
   readonly #limits: RetentionLimits
   readonly #diskSpace: DiskSpace
   readonly #holds = new Set<Hold>()
-  /** What was applied when, by this node's clock. The first one is at least `commitHistoryMs` old, or from the start. */
+  /**
+   * Samples of the applied index, with the time by this node's clock. The first sample is at least
+   * `commitHistoryMs` old, or dates from the start of the node.
+   */
   readonly #marks: { readonly atMs: number; readonly index: number }[] = []
-  /** When the log that was only kept as history has expired. */
+  /** When the entries expire that the last checkpoint has kept only for streams of commits. */
   #dueAtMs = Infinity
 
   constructor(
@@ -50,7 +59,9 @@ export class LogRetention {
     this.#limits = limits
   }
 
-  /** Whether a checkpoint would delete log that the last one has kept as history. */
+  /**
+   * Whether a checkpoint would now delete entries that the last one kept for streams of commits.
+   */
   get isDue(): boolean {
     return this.#clock.nowMs() >= this.#dueAtMs
   }
@@ -63,7 +74,10 @@ export class LogRetention {
     while (marks.length > 1 && atMs - marks[1]!.atMs >= this.#limits.commitHistoryMs) marks.shift()
   }
 
-  /** Keeps the entries after `index` while `send` sends a snapshot of that index to the peer, and until the peer has caught up. */
+  /**
+   * Keeps the entries after `index` while `send` sends a snapshot of that index to the peer, and
+   * until the peer has caught up.
+   */
   async during(nodeId: number, index: number, send: () => Promise<void>): Promise<void> {
     const hold: Hold = { nodeId, index, endMs: Infinity }
     this.#holds.add(hold)
@@ -76,7 +90,9 @@ export class LogRetention {
     }
   }
 
-  /** Deletes entries that neither a restart nor a peer needs, after a checkpoint at this log index. */
+  /**
+   * Deletes entries that neither a restart nor a peer needs, after a checkpoint at this log index.
+   */
   async truncate(checkpointIndex: number): Promise<void> {
     const storage = this.#storage
     const { trailingEntries, trailingBytes, keptEntriesMax } = this.#limits
@@ -91,7 +107,10 @@ export class LogRetention {
     if (cut >= storage.firstIndex()) await storage.compact(cut)
   }
 
-  /** The index after which peers need the log; Infinity if none does. `trailing`: the log after this index is kept in any case. */
+  /**
+   * Returns the index after which peers need the log; Infinity if none does. The log after the
+   * index `trailing` is kept in any case, so a peer that has reached it needs no hold any more.
+   */
   neededFrom(trailing: number): number {
     let neededFrom = Infinity
     for (const hold of this.#holds) {
@@ -108,7 +127,10 @@ export class LogRetention {
     return neededFrom
   }
 
-  /** A peer that receives a snapshot, or catches up after one, and still needs the entry with this index. */
+  /**
+   * Returns a peer that receives a snapshot, or catches up after one, and still needs the entry
+   * with this index.
+   */
   peerThatNeeds(index: number): number | undefined {
     const nowMs = this.#clock.nowMs()
     const needs = (hold: Hold): boolean =>
@@ -123,7 +145,10 @@ export class LogRetention {
     return Math.max(oldest.index, this.#storage.indexBeforeBytes(commitHistoryBytes, end))
   }
 
-  /** The log for peers may be as large as the space that stays free above the reserve: it takes half of what there was. */
+  /**
+   * Returns the index after which the disk has room to keep the log for peers. That log may be as
+   * large as the space that is still free above the reserve, so it takes half of what there was.
+   */
   #affordableFrom(end: number): number {
     const { freeBytes, reserveBytes } = this.#diskSpace
     const spareBytes = freeBytes === undefined ? SPARE_BYTES : freeBytes - reserveBytes

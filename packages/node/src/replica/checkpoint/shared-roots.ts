@@ -4,10 +4,15 @@ import type { SqlClient } from '@quorumlite/sql'
 import type { GroupStorage } from '@quorumlite/storage'
 import { StateMachine } from '../state-machine/state-machine.ts'
 
-/** While reads use the roots of older checkpoints, the SQL worker is asked again after this time. */
+/**
+ * While reads use the roots of older checkpoints, the SQL worker is asked at this interval which
+ * roots it still uses.
+ */
 const LIST_INTERVAL_MS = 2_000
 
-/** The tables of the last checkpoint. A node that has just joined has none. */
+/**
+ * Returns the state machine of the last checkpoint, or an empty one if the node has just joined.
+ */
 export function readState({ checkpoint }: GroupStorage, clusterId: Uint8Array): StateMachine {
   return checkpoint
     ? StateMachine.decode(checkpoint.state)
@@ -15,15 +20,18 @@ export function readState({ checkpoint }: GroupStorage, clusterId: Uint8Array): 
 }
 
 /**
- * Gives the roots of checkpoints to the SQL worker, and keeps their blocks for as long as it uses
- * them. It gets roots only by commands, which it runs in order. So its answer to `listRoots` covers
- * all that were sent before the question.
+ * Gives the roots of checkpoints to the SQL worker, and protects their blocks from the garbage
+ * collection for as long as the worker uses them. The worker gets roots only by commands, which it
+ * runs in order. So its answer to `listRoots` covers all roots that were sent before that request.
  */
 export class SharedRoots {
   readonly #storage: GroupStorage
   readonly #sql: SqlClient
   readonly #clock: Clock
-  /** Each stays until the answer to a later question than `asked`. */
+  /**
+   * The protected roots. `asked` is the number of `listRoots` requests at the time they were added.
+   * They are released when a later request is answered.
+   */
   #retained: { readonly asked: number; readonly roots: Disposable | undefined }[] = []
   #asked = 0
   #unanswered = 0
@@ -35,12 +43,15 @@ export class SharedRoots {
     this.#clock = clock
   }
 
-  /** Roots may be released in a moment. */
+  /** Whether a `listRoots` request is unanswered, so that roots may be released in a moment. */
   get isListing(): boolean {
     return this.#unanswered > 0
   }
 
-  /** Replaces the databases of the SQL worker by those of the last checkpoint, whose tables `state` has. Reads no page. */
+  /**
+   * Replaces the databases of the SQL worker by those of the last checkpoint, without reading a
+   * page. The argument has to be the state of that checkpoint.
+   */
   openDatabases({ databases, appliedIndex }: StateMachine): Promise<void> {
     const sql = this.#sql
     const pinned = this.#storage.pinCheckpoint()
@@ -56,7 +67,10 @@ export class SharedRoots {
     return this.#list()
   }
 
-  /** Ends a pin. The last checkpoint has written these databases from it. */
+  /**
+   * Releases the versions that were pinned for a checkpoint, and gives the SQL worker the new roots
+   * of the databases that the checkpoint has `written`.
+   */
   unpin(pin: number, written: readonly number[]): Promise<void> {
     const pinned = this.#storage.pinCheckpoint()
     this.#retained.push({ asked: this.#asked, roots: pinned })
@@ -72,7 +86,10 @@ export class SharedRoots {
     if (this.#clock.nowMs() >= this.#nextListMs) void this.#list()
   }
 
-  /** Never rejects. After a refusal everything stays retained: the databases are opened again, or the node ends. */
+  /**
+   * Asks the SQL worker which roots it uses, and releases the others. Never rejects. If the worker
+   * refuses, all roots stay protected: the databases are then opened again, or the node ends.
+   */
   async #list(): Promise<void> {
     const asked = ++this.#asked
     this.#nextListMs = Infinity

@@ -20,10 +20,16 @@ type Content = Pick<PagesChunk, 'catalog' | 'catalogContinues' | 'runs' | 'last'
 
 const NO_BYTES = new Uint8Array(0)
 const NO_CORRUPT_PAGES = new Map<number, Set<number>>()
-/** Bounds a chunk of databases that have few changes or none. */
+/**
+ * A chunk has at most this many runs of pages. That bounds its size if many databases have few
+ * changes or none.
+ */
 const RUNS_MAX = 256
 
-/** The catalog is encoded at once. Pages are read from disk when their chunk is needed. */
+/**
+ * Returns the chunks of the answer. The catalog is encoded at once, while pages are read from disk
+ * only when their chunk is needed.
+ */
 export function checkpointChunks(
   pinned: PinnedCheckpoint,
   request: PagesRequest,
@@ -57,7 +63,10 @@ export function checkpointChunks(
   return chunks()
 }
 
-/** Only the tables that are named here leave the cluster. Recorded results, members and join tokens do not. */
+/**
+ * Returns the part of the state that a client gets. Only the fields that are named here leave the
+ * cluster; recorded results, members and join tokens do not.
+ */
 function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number): ReplicatedState {
   const { clusterVersion, databasePagesMax, voterTarget, roleSettings, principals } = state
   const empty = decodeReplicatedState(new StateMachine(state.clusterId, state.timelineId).encode())
@@ -78,7 +87,7 @@ async function* readRuns(
   database: DatabaseState,
   index: number,
 ): AsyncGenerator<PageRun> {
-  // A range, because a peer without any is not told of holes.
+  // The coverage gets a range, because `diffPages` reports no absent pages for an empty coverage.
   const ranges = [{ through: { database: database.id, pgno: database.pageCount }, index }]
   const diff = diffPages(pinned, {
     coverage: { ranges, rest: index },
@@ -99,7 +108,9 @@ async function* readRuns(
   }
 }
 
-/** Pairs of a first number and a count. */
+/**
+ * Turns ascending numbers into a flat list of pairs: the first number of a range, and its length.
+ */
 function toRanges(numbers: readonly number[]): number[] {
   const ranges: number[] = []
   for (const [i, number] of numbers.entries()) {

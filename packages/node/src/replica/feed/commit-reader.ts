@@ -12,34 +12,43 @@ import type { CommitHistory, Effect } from '../apply/commit-history.ts'
 import type { Database } from '../state-machine/database-catalog.ts'
 
 export interface CommitSelection {
-  /** False: notices. */
+  /** Whether the client wants the pages of commits. If false, it gets only notices of them. */
   readonly pages: boolean
-  /** Called with a database, or with the target of a draft; with undefined for settings of the cluster. */
+  /**
+   * Whether the client wants the changes of this database. For a draft, the argument is its target.
+   * For settings of the cluster, it is undefined.
+   */
   readonly includes: (database: Database | undefined) => boolean
 }
 
 export interface CommitBatch {
   readonly records: CommitRecord[]
-  /** `full`: more can be read at once. `unstored`: the next entry is not in the log of this node yet. */
+  /**
+   * Why the batch has ended. `current`: all effects were read. `full`: more can be read at once.
+   * `unstored`: the next entry is not in the log of this node yet.
+   */
   readonly end: 'current' | 'full' | 'unstored'
 }
 
-/** Bounds the time of one batch, also if it selects nothing. */
+/** A batch examines at most this many effects, which bounds its time even if it selects none. */
 const EFFECTS_MAX = 2_048
-/** About what a record takes besides its data. */
+/** The approximate size of a record without its data. */
 const RECORD_BYTES = 48
 const NO_BYTES = new Uint8Array(0)
 const EMPTY = { name: '', data: NO_BYTES, database: undefined, draftOf: 0, others: [] } as const
 
-/** Reads the history from one position on, in batches of about one chunk. It holds no part of the log. */
+/**
+ * Reads the commit history from one position on, in batches of about one chunk. A reader does not
+ * keep the log from being truncated.
+ */
 export class CommitReader {
   readonly #history: CommitHistory
   readonly #selection: CommitSelection
-  /** All effects up to here were read. */
+  /** All effects up to this log index were read. */
   #index: number
-  /** Of the next effect, those that were read. */
+  /** How many fragments of the next effect were already read. */
   #fragments = 0
-  /** Consecutive entries, kept during one batch. */
+  /** A cache of consecutive log entries, which is kept during one batch. */
   #entries: readonly Entry[] = []
 
   constructor(history: CommitHistory, after: number, selection: CommitSelection) {
@@ -52,7 +61,10 @@ export class CommitReader {
     return this.#index
   }
 
-  /** @throws QuorumliteError POSITION_TOO_OLD */
+  /**
+   * Reads the next batch.
+   * @throws QuorumliteError POSITION_TOO_OLD if the next commits are no longer kept
+   */
   read(appliedIndex: number): CommitBatch {
     if (this.#index < this.#history.floor) throw this.#tooOld(this.#history.floor)
     const records: CommitRecord[] = []
@@ -105,7 +117,11 @@ export class CommitReader {
     return { ...EMPTY, kind, index, timeMs, databaseId, sequence, name: owner!.name, tables }
   }
 
-  /** An entry can be applied before this node has stored it, while the log still has the one that it replaces. */
+  /**
+   * Reads the pages of an entry from the log. Returns undefined if it is not there yet: an entry
+   * can be applied before this node has stored it, while the log still has the one that it
+   * replaces.
+   */
   #readPages(index: number, term: number): Uint8Array | undefined {
     const { log } = this.#history
     if (index < log.firstIndex()) throw this.#tooOld(log.firstIndex() - 1)
@@ -127,7 +143,10 @@ export class CommitReader {
   }
 }
 
-/** Clients see a provisional database when it is confirmed. */
+/**
+ * Returns the kind of notice for an effect, if any. For clients, a provisional database is created
+ * when it is confirmed.
+ */
 function noticeKindOf({ detail }: Effect): 'created' | 'changed' | 'dropped' | undefined {
   if (!detail) return 'changed'
   if (detail.confirms) return 'created'
@@ -138,7 +157,9 @@ function noticeKindOf({ detail }: Effect): 'created' | 'changed' | 'dropped' | u
   return kind === 'dropped' ? kind : undefined
 }
 
-/** Keeps the last change of each database, with the tables of all. */
+/**
+ * Merges the `changed` notices of each database into its last one, which gets the tables of all.
+ */
 function merge(notices: readonly CommitRecord[]): CommitRecord[] {
   const changes = new Map<number, { last: CommitRecord; lists: Set<TableList> }>()
   for (const notice of notices) {

@@ -9,14 +9,16 @@ import type { ApplyResult, StateMachine } from '../state-machine/state-machine.t
 export interface DatabaseRebuildOptions {
   readonly storage: GroupStorage
   readonly sql: SqlClient
-  /** Continues to apply entries during the rebuild. */
+  /** The node's live state machine, which continues to apply entries during the rebuild. */
   readonly state: StateMachine
   readonly queue: ApplyQueue
   readonly checkpointer: Checkpointer
   readonly clock: Clock
 }
 
-/** Log bytes replayed without interruption, so that heartbeats are not delayed. */
+/**
+ * At most this many bytes of log are replayed without a break, so that heartbeats are not delayed.
+ */
 const REPLAYED_BYTES = 1 << 20
 
 /**
@@ -64,12 +66,18 @@ export class DatabaseRebuild {
     }
   }
 
-  /** Called if the SQL worker finds corruption again, or if a snapshot replaces the databases. */
+  /**
+   * Makes `run` fail with this cause. Called if the SQL worker finds corruption again, if a
+   * snapshot replaces the databases, or if the node stops.
+   */
   stop(cause: Error): void {
     this.#stop?.(cause)
   }
 
-  /** The last replay step and the end of this function are in one tick, so that no entry is applied in between. */
+  /**
+   * Opens the last checkpoint, and replays the log until it has caught up with the live state. The
+   * last check and the return are in one tick, so that no entry is applied in between.
+   */
   async #load(assertRunning: () => void): Promise<void> {
     const { storage, state, queue, checkpointer, clock } = this.#options
     const replayed = readState(storage, state.clusterId)
@@ -99,7 +107,10 @@ export class DatabaseRebuild {
     }
   }
 
-  /** The SQL worker processes commands in order: it answers this one when everything before it has succeeded. */
+  /**
+   * Waits for the answer to a command that does nothing. The SQL worker processes commands in
+   * order, so the answer shows that all earlier ones have succeeded.
+   */
   async #verify(): Promise<void> {
     await this.#options.sql.request({ kind: 'scrubMemory', pagesMax: 0 }, 'scrubbed')
   }

@@ -5,20 +5,26 @@ import { decodeReplicatedState, storedDatabases, type CorruptPages } from '@quor
 /** What a peer has to send in place of the damaged blocks of the last checkpoint. */
 export interface LocatedDamage {
   readonly corrupt: readonly CorruptPages[]
-  /** The ranges below damaged map blocks. They have to be deleted before their pages can be written. */
+  /**
+   * The page ranges below damaged map blocks. A range has to be deleted before its pages can be
+   * written again.
+   */
   readonly lost: readonly RangeWrite[]
-  /** They are too many to be listed in a request. */
+  /** Whether the damaged pages are too many to be listed in a request, so that all are fetched. */
   readonly needsAllPages: boolean
-  /** False if all blocks match their CRCs. A page may still differ from its hash. */
+  /**
+   * Whether damage was found. If all blocks match their CRCs, this is false, although a page may
+   * still differ from its hash.
+   */
   readonly isConfirmed: boolean
 }
 
 const LISTED_PAGES_MAX = 32_768
 
 /**
- * Finds the damaged blocks at the positions where reads have failed, without reading all pages. Page
- * 0 stands for any map block of a database. Forks may share a damaged block, so all databases are
- * examined at these page numbers.
+ * Finds the damaged blocks at the positions where reads have failed, without reading all pages.
+ * Page 0 stands for any map block of a database. Forks may share a damaged block, so all databases
+ * are examined at these page numbers.
  */
 export async function locateDamage(
   storage: GroupStorage,
@@ -68,7 +74,10 @@ async function* findInMap(map: PageMap): AsyncGenerator<DamagedBlockError> {
   }
 }
 
-/** Reads the map blocks above these pages, and the pages that follow in the same map block if `reads` says so. */
+/**
+ * Yields the damaged blocks near these pages. It reads the map blocks above each page, and those
+ * pages from there to the end of the same map block for which `reads` returns true.
+ */
 async function* findNear(
   map: PageMap,
   pgnos: readonly number[],

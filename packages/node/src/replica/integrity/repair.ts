@@ -22,7 +22,9 @@ import { locateDamage, type LocatedDamage } from './disk-damage.ts'
 
 /** Fetches the pages of a peer's checkpoint, in place of those on disk. */
 export interface PeerPages {
-  /** `isWanted` is checked before the transfer starts and while it waits. */
+  /**
+   * `isWanted` is checked before the transfer starts and while it waits. False aborts the transfer.
+   */
   fetch(nodeId: number, damage: LocatedDamage, isWanted: () => boolean): Promise<void>
 }
 
@@ -46,11 +48,17 @@ export interface RepairOptions {
   readonly onFailure: (cause: unknown) => void
 }
 
-/** Between two attempts with all sources. */
+/** The pause before the repair tries all sources again. */
 const RETRY_MS = 2_000
-/** Each attempt interrupts a node that serves without its damaged pages, so the pauses double up to this. */
+/**
+ * If the node serves although pages are damaged on disk, each attempt to repair them interrupts its
+ * service. So the pauses between such attempts double, up to this limit.
+ */
 const RETRY_MS_MAX = 10 * 60_000
-/** Further damaged pages are found again when these are repaired. */
+/**
+ * No more damaged pages are noted once this many are known. Further ones are found again after
+ * these are repaired.
+ */
 const DAMAGED_PAGES_MAX = 4_096
 
 const REMEDY =
@@ -61,11 +69,11 @@ type Source = Pick<RepairedEvent, 'from' | 'nodeId'>
 
 /**
  * Repairs the databases when the SQL worker finds corruption: from this node's disk, whose pages
- * have hashes of their own, or from a peer. Meanwhile this node answers no requests. Its log is
- * intact, so it still follows the leader, votes and acknowledges entries.
+ * have hashes of their own, or from a peer. Meanwhile this node answers no requests that need the
+ * databases. Its log is intact, so it still follows the leader, votes and acknowledges entries.
  *
- * Damaged blocks on disk are repaired in the same way, from a peer. While no peer has them, the node
- * serves, and only statements that need them fail.
+ * Damaged blocks on disk are repaired in the same way, from a peer. While no peer has them, the
+ * node serves, and only statements that need them fail.
  */
 export class Repair {
   readonly #options: RepairOptions
@@ -73,18 +81,27 @@ export class Repair {
   #isRunning = false
   #isStarted = false
   #isStopped = false
-  /** Ends what the repair waits for. */
+  /** Interrupts the pause or the transfer that the repair is waiting for. */
   #wake: (() => void) | undefined
   #startedMs = 0
-  /** Corruption was found while a snapshot was being installed, perhaps in the pages of that snapshot. */
+  /**
+   * Whether corruption was found while a snapshot was being installed. It may then be in the pages
+   * of that snapshot.
+   */
   #isNewSnapshotCorrupt = false
-  /** The pages that a peer sent to complete those on disk were corrupt: the next transfer has all pages. */
+  /**
+   * Set if the rebuild has failed even with the pages that a peer has sent. The next transfer then
+   * fetches all pages.
+   */
   #needsAllPages = false
   /** Pages that could not be read from disk, by `keyOf`. */
   readonly #damaged = new Map<string, PagePosition>()
-  /** Pages that were corrupt in memory. They may be damaged on disk, too. */
+  /** Pages that were corrupt in memory, and that may be damaged on disk, too. */
   #suspects: readonly PagePosition[] = []
-  /** While the node serves without damaged pages. */
+  /**
+   * Set while damaged pages wait for the next attempt to repair them. `checkedIndex` is the index
+   * of the checkpoint in which the damage was last checked.
+   */
   #waiting: { timer: Timer; checkedIndex: number | undefined } | undefined
   #failedAttempts = 0
   #retryAtMs = 0
@@ -120,7 +137,10 @@ export class Repair {
     return this.#damaged.has(keyOf(page))
   }
 
-  /** These pages cannot be read from disk; page 0 stands for a map block. `isReported`: by `reportDiskDamage`. */
+  /**
+   * Starts the repair of pages that cannot be read from disk; page 0 stands for a map block.
+   * `isReported` says that the caller has already called `reportDiskDamage` for them.
+   */
   onDamaged(pages: readonly PagePosition[], isReported = false): void {
     const added = pages.filter((page) => !this.isKnown(page))
     const hasRoom = this.#damaged.size < DAMAGED_PAGES_MAX
@@ -143,7 +163,7 @@ export class Repair {
     onEvent({ kind: 'repaired', message, ...event })
   }
 
-  /** The leader's snapshot has replaced the databases. */
+  /** Called when the leader's snapshot has replaced the databases, which may complete a repair. */
   onSnapshotInstalled(): void {
     const { databases, queue, state, raft } = this.#options
     if (!databases.corruption) return
@@ -175,7 +195,9 @@ export class Repair {
     return `${what} of database '${name}' is damaged on disk${more}`
   }
 
-  /** Starts the repair of the damaged pages if a peer may have them. */
+  /**
+   * Starts the repair of the damaged pages if a peer may have them. Otherwise checks again later.
+   */
   #repairOrWait(checkedIndex?: number): void {
     const { databases, network, sql, clock, state } = this.#options
     this.#waiting?.timer.cancel()
@@ -201,7 +223,10 @@ export class Repair {
     this.#waiting = { timer, checkedIndex }
   }
 
-  /** Writes, a drop or a snapshot may have replaced the damaged blocks. */
+  /**
+   * Checks whether the damage still exists, and continues the repair if so. Writes, a drop or a
+   * snapshot may have replaced the damaged blocks.
+   */
   async #checkDamaged(): Promise<void> {
     const { storage } = this.#options
     const index = storage.checkpoint?.index
@@ -225,7 +250,7 @@ export class Repair {
     this.#options.onEvent({ kind: 'repairFailed', message: `${why}. ${REMEDY}` })
   }
 
-  /** The SQL worker has discarded its databases. */
+  /** Called when the SQL worker has found corruption, and has discarded its databases. */
   #onCorruption({ failure, pages, isUnreadable }: Corruption): void {
     const { databases, rebuild } = this.#options
     const { message } = failureToError(failure)
@@ -237,7 +262,9 @@ export class Repair {
     else this.#start()
   }
 
-  /** Fails all requests, so that clients repeat them at other nodes, and gives up the leadership. */
+  /**
+   * Fails all requests, so that clients repeat them at other nodes, and gives up the leadership.
+   */
   #stopServing(why: string): void {
     const { databases, queue, writes, sql, readIndexes, published, stepDown, clock } = this.#options
     this.#startedMs = clock.nowMs()
@@ -286,7 +313,10 @@ export class Repair {
     this.#wake?.()
   }
 
-  /** Returns whether the node serves again. */
+  /**
+   * Tries to repair the databases from the disk, and then from each peer. Returns whether the node
+   * serves again.
+   */
   async #tryAllSources(): Promise<boolean> {
     const { rebuild, storage, clock, raft } = this.#options
     const locate = (pages: readonly PagePosition[]) => locateDamage(storage, pages)
@@ -306,7 +336,8 @@ export class Repair {
         const needsAllPages = this.#needsAllPages || damage.needsAllPages
         await this.#fetch(nodeId, { ...damage, needsAllPages })
         this.#forget(damaged)
-        // If the rebuild fails, no page on disk can be trusted.
+        // If the following rebuild fails, no page on disk can be trusted. `#finish` resets the
+        // flag.
         this.#needsAllPages = true
         await rebuild.run()
       })
@@ -315,7 +346,8 @@ export class Repair {
     const why = this.#lastError
     if (damaged.length === 0 || !(await rebuilds())) return false
     this.#reportFailure(`${this.#describe(damaged)}, and statements that need it fail: ${why}`)
-    // Nodes that are being repaired refuse each other, so their pauses differ.
+    // The pause depends on the node id, because nodes that are being repaired at the same time
+    // refuse each other's requests.
     const pauseMs = RETRY_MS * 2 ** this.#failedAttempts++ * (1 + (raft.id % 8))
     this.#retryAtMs = clock.nowMs() + Math.min(pauseMs, RETRY_MS_MAX)
     return this.#finish(undefined)
@@ -331,7 +363,10 @@ export class Repair {
       .toSorted((a, b) => Number(b === leader) - Number(a === leader) || a - b)
   }
 
-  /** The transfer may wait for a snapshot that is being received. It is cancelled when that one is installed. */
+  /**
+   * Fetches pages from a peer. The transfer may have to wait for a snapshot that is being received,
+   * and is cancelled when that snapshot is installed.
+   */
   async #fetch(nodeId: number, damage: LocatedDamage): Promise<void> {
     let isWanted = true
     const fetched = this.#options.peerPages.fetch(nodeId, damage, () => isWanted)
@@ -358,7 +393,7 @@ export class Repair {
     }
   }
 
-  /** Without a source, damaged pages remain. */
+  /** Lets the node serve again. `source` is undefined if the damaged pages remain unrepaired. */
   #finish(source: Source | undefined): true {
     const { databases, leader, clock } = this.#options
     databases.onRestored()

@@ -9,7 +9,9 @@ import type { DatabaseAvailability } from '../checkpoint/database-availability.t
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { Repair } from './repair.ts'
 
-/** The last page on disk that was checked, across restarts. */
+/**
+ * Stores the last page on disk that was checked, so that the scrubber continues after a restart.
+ */
 export interface ScrubPosition {
   read(): PagePosition | undefined
   store(after: PagePosition | undefined): Promise<void>
@@ -28,9 +30,15 @@ export interface ScrubberOptions {
   readonly onFailure: (cause: unknown) => void
 }
 
-/** Pages checked at a time, in memory and on disk. Takes half a millisecond in memory and some milliseconds on disk. */
+/**
+ * The number of pages that are checked at a time, both in memory and on disk. A slice takes half a
+ * millisecond in memory and some milliseconds on disk.
+ */
 const SLICE_PAGES = 256
-/** A restart repeats at most so many slices: a minute at the default rate, or a cycle of less data. */
+/**
+ * The position is stored after this many slices, so a restart repeats at most that many. That is a
+ * minute at the default rate, or one cycle if there is less data.
+ */
 const UNSTORED_SLICES_MAX = 64
 
 /**
@@ -47,7 +55,7 @@ export class Scrubber {
   /** The last page on disk that was checked. */
   #after: PagePosition | undefined
   #unstoredSlices = 0
-  /** The blocks of this cycle, so that those of forks are read once. */
+  /** The blocks that were checked in this cycle, so that blocks that forks share are read once. */
   #checked = new BlockSet()
   #isRewriting = false
   readonly #scrubbed = { memoryPagesScrubbed: 0, diskPagesScrubbed: 0 }
@@ -71,7 +79,10 @@ export class Scrubber {
     this.#timer?.cancel()
   }
 
-  /** Repairs pages on disk. Those that are in memory need no peer: their hashes are checked before they are written. */
+  /**
+   * Repairs corrupt pages on disk. Pages that are in memory need no peer: they are written again,
+   * after their hashes are checked. If any is not in memory, `Repair` takes over.
+   */
   async rewrite(pages: readonly PagePosition[]): Promise<void> {
     const { clock, repair, checkpointer } = this.#options
     const corrupt = pages.filter((page) => !repair.isKnown(page))
@@ -97,7 +108,7 @@ export class Scrubber {
       if (!databases.corruption) await this.#checkMemory()
       if (!databases.corruption && !this.#isRewriting) await this.#checkDisk()
     } catch (cause) {
-      // `Repair` handles corruption in memory.
+      // Corruption in memory (DIVERGED) is no failure here, since `Repair` handles it.
       const code = cause instanceof QuorumliteError ? cause.code : undefined
       if (code !== 'DIVERGED' && code !== 'CLOSED' && !this.#isStopped) onFailure(cause)
     }
@@ -133,7 +144,10 @@ export class Scrubber {
     void this.rewrite(corrupt)
   }
 
-  /** Nothing is stored for a cycle so short that restarts do not matter. */
+  /**
+   * Moves on to the next slice, and stores the position from time to time. Nothing is stored if a
+   * cycle is so short that restarts do not matter.
+   */
   async #advance(next: PagePosition | undefined): Promise<void> {
     const { position } = this.#options
     this.#after = next

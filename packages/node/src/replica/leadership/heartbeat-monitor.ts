@@ -13,7 +13,10 @@ export interface HeartbeatMonitorOptions {
   readonly timing: RaftTiming
 }
 
-/** A leader may be silent for half an election timeout, and this many times the longest recent gap between its messages. */
+/**
+ * A leader may be silent for half an election timeout, plus this many times the longest recent gap
+ * between its messages.
+ */
 const GAP_FACTOR = 3
 const GAP_HALF_LIFE_MS = 30_000
 
@@ -25,12 +28,17 @@ const GAP_HALF_LIFE_MS = 30_000
 export class HeartbeatMonitor {
   readonly #options: HeartbeatMonitorOptions
   readonly #gap: PeakDuration
-  /** The sender of the last message; 0 if this node has led since. */
+  /**
+   * The leader from which the last message came; 0 if there is none, or this node has led since.
+   */
   #leader = 0
   #contactMs = -Infinity
-  /** Grows by at most one tick at a time, because messages of the leader may be waiting after a pause of this process. */
+  /**
+   * How long the leader has been silent. The value grows by at most one tick at a time, because
+   * messages of the leader may be waiting to be read after a pause of this process.
+   */
   #silentMs = 0
-  /** For a timeout that ends between two ticks. */
+  /** Reports the leader when its timeout ends between two ticks. */
   #timer: Timer | undefined
 
   constructor(options: HeartbeatMonitorOptions) {
@@ -64,7 +72,7 @@ export class HeartbeatMonitor {
   #onContact(): void {
     const { raft, clock, timing } = this.#options
     const nowMs = clock.nowMs()
-    // Limited, so that a long partition is forgotten as soon as a short one.
+    // The gap is capped, so that a long partition is forgotten as soon as a short one.
     const gapMs = Math.min(nowMs - this.#contactMs, timing.electionTimeoutMs)
     if (raft.leader === this.#leader) this.#gap.record(gapMs)
     this.#leader = raft.leader

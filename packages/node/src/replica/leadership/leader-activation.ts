@@ -3,10 +3,16 @@ import type { DatabaseAvailability } from '../checkpoint/database-availability.t
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 
-/** The first leader of a new cluster creates it, so that `connect()` needs no further setup. */
+/**
+ * The first leader of a new cluster creates this database, so that `connect()` needs no further
+ * setup.
+ */
 const DEFAULT_DATABASE = 'main'
 
-/** Opens this node for writes when it leads and has applied an entry of its own term, and closes it when the term ends. */
+/**
+ * Opens this node for writes when it leads and has applied an entry of its own term, and closes it
+ * when the term ends.
+ */
 export class LeaderActivation {
   readonly #raft: RawNode
   readonly #state: StateMachine
@@ -25,18 +31,24 @@ export class LeaderActivation {
     this.#databases = databases
   }
 
-  /** Called after entries were applied. With an entry of its own term, the leader knows all outcomes of its predecessors. */
+  /**
+   * Called after entries were applied. With an entry of its own term, the leader knows all outcomes
+   * of its predecessors.
+   */
   activate(): void {
     const { role, term } = this.#raft
     const isReady = role === 'leader' && this.#state.appliedTerm === term
     if (!isReady || this.#writes.term > 0 || this.#databases.corruption) return
     this.#writes.beginTerm(term)
     if (!this.#state.databases.isNew) return
-    // If the term ends first, the next leader creates it.
+    // If the term ends first, the next leader creates the database.
     this.#writes.createInternally(DEFAULT_DATABASE).catch(() => undefined)
   }
 
-  /** Called before anything is proposed: what was executed in a term must be proposed in the same term. */
+  /**
+   * Ends the term of the write service if this node has lost the leadership. Called before anything
+   * is proposed, because what was executed in a term must be proposed in the same term.
+   */
   endIfLost(): void {
     const isLeader = this.#raft.role === 'leader'
     const { term, isBusy } = this.#writes

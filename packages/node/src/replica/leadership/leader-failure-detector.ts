@@ -2,9 +2,15 @@ import type { RawNode } from '@quorumlite/raft'
 import { randomBetween, type Clock, type Random, type Timer } from '@quorumlite/runtime'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 
-/** Spreads the campaigns of followers that detect the same failure. */
+/**
+ * A campaign is delayed by a random time up to this, so that followers that detect the same failure
+ * do not campaign at the same moment.
+ */
 const JITTER_MS = 50
-/** Time for an election before this node campaigns again. Doubled each time, since disks, networks and processors may be slow. */
+/**
+ * This node allows at least this time for an election before it campaigns again. The time doubles
+ * with each attempt, since disks, networks and processors may be slow.
+ */
 const ELECTION_MS = 100
 
 /**
@@ -19,7 +25,7 @@ export class LeaderFailureDetector {
   readonly #random: Random
   readonly #loop: Pick<ReadyLoop, 'wake'>
   #timer: Timer | undefined
-  /** The suspected leader; 0: none. */
+  /** The node id of the suspected leader; 0 if none is suspected. */
   #failedLeader = 0
   #term = 0
   #electionMs = ELECTION_MS
@@ -32,7 +38,9 @@ export class LeaderFailureDetector {
     this.#loop = loop
   }
 
-  /** Called repeatedly for as long as this node seems to have failed. */
+  /**
+   * Reports that the node `nodeId` seems to have failed. Called repeatedly for as long as it does.
+   */
   suspect(nodeId: number): void {
     if (nodeId === this.#raft.leader) {
       this.#failedLeader = nodeId
@@ -67,7 +75,10 @@ export class LeaderFailureDetector {
     this.#loop.wake()
   }
 
-  /** A new term means that another node has won the pre-vote, and so can expect a majority. */
+  /**
+   * Whether another node is campaigning. A new term means that it has won the pre-vote, and so can
+   * expect a majority.
+   */
   #isOtherCandidateRunning(): boolean {
     const { id, term, vote } = this.#raft.status()
     const isNewTerm = term !== this.#term

@@ -4,7 +4,10 @@ import type { StatusRequest } from '@quorumlite/wire'
 
 const WAIT_MAX_MS = 10_000
 
-/** Status requests that wait until a leader is known (long poll), so that clients need not repeat them during an election. */
+/**
+ * Status requests that wait until a leader is known (long poll), so that clients need not repeat
+ * them during an election.
+ */
 export class LeaderWaiters {
   readonly #raft: RawNode
   readonly #clock: Clock
@@ -15,7 +18,10 @@ export class LeaderWaiters {
     this.#clock = clock
   }
 
-  /** Calls `respond` as soon as there is a leader other than `unreachableLeaderId`, at the latest after `waitForLeaderMs`. */
+  /**
+   * Calls `respond` as soon as there is a leader other than `unreachableLeaderId`, at the latest
+   * after `waitForLeaderMs`.
+   */
   wait({ waitForLeaderMs = 0, unreachableLeaderId = 0 }: StatusRequest, respond: () => void): void {
     if (waitForLeaderMs === 0 || this.#hasLeader(unreachableLeaderId)) return respond()
     const finish = (): void => {
@@ -35,7 +41,10 @@ export class LeaderWaiters {
     for (const check of this.#waiting) check()
   }
 
-  /** `excluded`: a leader that the client cannot reach, which does not count unless it is this node. */
+  /**
+   * Whether a leader is known. `excluded` is a leader that the client cannot reach, which does not
+   * count unless it is this node.
+   */
   #hasLeader(excluded: number): boolean {
     const { id, leader } = this.#raft
     return leader !== 0 && (leader === id || leader !== excluded)

@@ -22,9 +22,12 @@ export interface LeadershipTransferOptions {
   readonly limits: Pick<NodeLimits, 'transferDrainMs'>
 }
 
-/** Longer than an election timeout, after which the Raft node gives a transfer up. */
+/**
+ * How long to wait for the target to take over. This is longer than an election timeout, after
+ * which the Raft node gives the transfer up.
+ */
 const TRANSFER_TIMEOUT_MS = 3_000
-/** Short, because clients wait meanwhile. */
+/** The interval for checking whether writes have finished. It is short, because clients wait. */
 const DRAIN_POLL_MS = 1
 
 /** Gives the leadership to another voter without failing writes. */
@@ -36,9 +39,10 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Transfers the leadership to a voter; 0: to the one with the highest match index. Waits for open
-   * transactions, then holds new writes back and waits for those in flight; each for at most
-   * `transferDrainMs`. If the transfer fails, this node continues as the leader.
+   * Transfers the leadership to the voter `target` or, if that is 0, to the voter with the highest
+   * match index. First waits for open transactions, then holds new writes back and waits for those
+   * in flight. Each wait takes at most `transferDrainMs`. If the transfer fails, this node
+   * continues as the leader.
    */
   transfer(target: number): Promise<void> {
     const { adminQueue, raft, state, writes, messages, limits } = this.#options
@@ -58,9 +62,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * For a node that stops: tries each other voter, after it has waited at most `drainMs` for open
-   * transactions. Does nothing on a follower, and never throws. It does not wait for changes of
-   * members, which the next leader continues.
+   * Gives up the leadership before the node stops. Waits at most `drainMs` for open transactions,
+   * and then tries each other voter. Does nothing on a follower, and never throws. It does not wait
+   * for changes of members, which the next leader continues.
    */
   async resign(drainMs: number): Promise<void> {
     const { adminQueue, raft, timing } = this.#options
@@ -68,7 +72,7 @@ export class LeadershipTransfer {
     await this.#whileDrained(drainMs, async () => {
       for (const nodeId of this.#successors()) await this.#transferTo(nodeId)
     })
-    // The successor may need the vote of this node.
+    // This node stays until the election is decided, because the successor may need its vote.
     const isDecided = (): boolean => raft.leader !== 0 || !this.#reachesMajority()
     await adminQueue.waitUntil(isDecided, timing.electionTimeoutMs)
   }
@@ -91,7 +95,9 @@ export class LeadershipTransfer {
     }
   }
 
-  /** Returns why it has failed. */
+  /**
+   * Makes one attempt to transfer the leadership. Returns why it failed, or undefined on success.
+   */
   async #transferTo(nodeId: number): Promise<string | undefined> {
     const { adminQueue, raft, loop, network } = this.#options
     const leads = (): boolean => raft.role === 'leader'
@@ -105,7 +111,7 @@ export class LeadershipTransfer {
     return leads() ? 'the target did not take over in time' : undefined
   }
 
-  /** Empty on a follower. */
+  /** Returns the connected voters that could take over, the best first. Empty on a follower. */
   #successors(): number[] {
     return votersByProgress(this.#options).filter((nodeId) =>
       this.#options.network.isConnected(nodeId),
@@ -121,7 +127,9 @@ export class LeadershipTransfer {
   }
 }
 
-/** The other voters that are reachable and not stalled, the one with the highest match index first. */
+/**
+ * The other voters that are reachable and not stalled, the one with the highest match index first.
+ */
 export function votersByProgress({
   raft,
   state: { confState },

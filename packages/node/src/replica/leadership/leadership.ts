@@ -6,7 +6,10 @@ import { LeaderWaiters } from './leader-waiters.ts'
 import { type LeadershipTransferOptions, LeadershipTransfer } from './leadership-transfer.ts'
 import { type StepDownOptions, StepDown } from './step-down.ts'
 
-/** How this node gains and gives up the leadership, and detects the failure of another leader. */
+/**
+ * The components with which this node gains and gives up the leadership, and detects the failure of
+ * another leader.
+ */
 export interface Leadership {
   readonly activation: LeaderActivation
   readonly transfers: LeadershipTransfer

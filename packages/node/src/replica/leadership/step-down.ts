@@ -24,9 +24,15 @@ export interface StepDownOptions {
   readonly timing: RaftTiming
 }
 
-/** A write to the log may take an election timeout, and this many times as long as the slowest recent one. */
+/**
+ * The disk counts as hung if a write to the log takes an election timeout, plus this many times as
+ * long as the slowest recent write.
+ */
 const APPEND_FACTOR = 4
-/** If the disks of all nodes are nearly full, the leadership moves this often. */
+/**
+ * The least time between two transfers of this node because of a nearly full disk. It limits how
+ * often the leadership moves if the disks of all nodes are nearly full.
+ */
 const LOW_DISK_PAUSE_MS = 60_000
 
 /**
@@ -36,11 +42,16 @@ const LOW_DISK_PAUSE_MS = 60_000
  */
 export class StepDown {
   readonly #options: StepDownOptions
-  /** Voters to which a transfer was tried. Some cannot lead, for example if they are being demoted. */
+  /**
+   * Voters to which a transfer was tried. Some cannot lead, for example if they are being demoted.
+   */
   readonly #tried = new Set<number>()
   #nextTransferMs = 0
   #appliableIndex = 0
-  /** Ticks and not time, because a pause of this process is no fault of its disk. */
+  /**
+   * How long committed entries have waited for this node's disk. It is counted in ticks and not in
+   * time, because a pause of this process is no fault of its disk.
+   */
   #waitingTicks = 0
   #lowDiskTarget: number
   #nextLowDiskTransferMs = 0
@@ -58,7 +69,10 @@ export class StepDown {
     else if (this.#options.diskSpace.isLow) this.#transferInTurn()
   }
 
-  /** Transfers the leadership without waiting for writes in flight, to the voter with the highest match index first. */
+  /**
+   * Transfers the leadership without waiting for writes in flight, to the voter with the highest
+   * match index first.
+   */
   transferNow(): void {
     const { raft, loop, clock, timing } = this.#options
     if (raft.role !== 'leader' || clock.nowMs() < this.#nextTransferMs) return
@@ -73,11 +87,16 @@ export class StepDown {
     loop.wake()
   }
 
-  /** Without its disk this node cannot vote for a successor. If that needs the vote, this node stays, and still confirms reads. */
+  /**
+   * Whether this node is stalled and the others can elect a successor. With a stalled disk it
+   * cannot vote. So if a successor would need its vote, it stays the leader, and still confirms
+   * reads.
+   */
   #isStalledAndReplaceable(): boolean {
     const { stalls, state, timing } = this.#options
     if (stalls.stall?.part !== 'disk') return stalls.stall !== undefined
-    // Other disks may have failed at the same moment. Their nodes report that a little later.
+    // Other disks may have failed at the same moment. This node waits for one more election
+    // timeout, because their nodes report that a little later.
     if (stalls.stall.ms < (STALL_TIMEOUTS + 1) * timing.electionTimeoutMs) return false
     return votersByProgress(this.#options).length * 2 > state.confState.voters.length
   }
@@ -99,7 +118,10 @@ export class StepDown {
     return ++this.#waitingTicks * tickMs >= Math.min(timeoutMs, STALL_TIMEOUTS * electionTimeoutMs)
   }
 
-  /** Transfers the leadership to each of the other voters in turn: only the next leader knows whether its own disk has space. */
+  /**
+   * Transfers the leadership because the disk is nearly full, each time to another voter. They are
+   * tried in turn, because only the next leader knows whether its own disk has space.
+   */
   #transferInTurn(): void {
     const { writes, clock, transfers } = this.#options
     if (!writes.isOpen || this.#isTransferring) return
@@ -117,7 +139,7 @@ export class StepDown {
       .finally(() => (this.#isTransferring = false))
   }
 
-  /** The other voters that are reachable and up to date, by id. */
+  /** Returns the other voters that are reachable and up to date, sorted by node id. */
   #replicatingVoters(): number[] {
     const { peers } = this.#options.raft.status()
     return votersByProgress(this.#options)

@@ -19,13 +19,16 @@ export interface ClusterUpgradeOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** All members have to accept the new version for this time. A node that fails right after its upgrade can still be rolled back. */
+/**
+ * The version rises only after all members have accepted it for this time. Until then, a node that
+ * fails right after its upgrade can still be rolled back.
+ */
 const STABLE_MS = 10_000
 
 /**
- * On the leader: raises the cluster version when all members accept a higher one. Only open
- * connections count, since a member that is down may return with the previous release. If one does
- * so too late, it stops at the entry, which it does not know.
+ * Raises the cluster version, on the leader, when all members accept a higher one. A member has to
+ * be connected to count, since one that is down may return with the previous release. A member that
+ * is rolled back after the check stops at the entry with the new version, which it does not know.
  */
 export class ClusterUpgrade {
   readonly #options: ClusterUpgradeOptions
@@ -44,8 +47,8 @@ export class ClusterUpgrade {
     this.#acceptedSinceMs ??= clock.nowMs()
     if (clock.nowMs() - this.#acceptedSinceMs < STABLE_MS) return
     this.#acceptedSinceMs = undefined
-    // In the queue, no node joins between the check and the entry. It fails only with the
-    // leadership.
+    // The queue ensures that no node joins between the check and the entry. Errors are ignored,
+    // because the change only fails when the leadership is lost.
     adminQueue.run(() => this.#raise()).catch(() => undefined)
   }
 

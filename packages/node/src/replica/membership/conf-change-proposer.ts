@@ -41,7 +41,10 @@ export interface ConfChangeProposerOptions {
   readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
 }
 
-/** Shorter than the timeout of a client's request: the client gets the error, and repeats the request. */
+/**
+ * How long a request waits for a change of members. This is shorter than the timeout of a client's
+ * request, so the client gets the error and repeats the request.
+ */
 export const WAIT_TIMEOUT_MS = 3_000
 
 const CHANGE_TYPES = {
@@ -51,7 +54,10 @@ const CHANGE_TYPES = {
   none: ConfChangeType.remove,
 }
 
-/** Brings changes of members into the log, as configuration changes. Callers hold the `AdminQueue`. */
+/**
+ * Brings changes of members into the log, as Raft configuration changes. Callers have to run inside
+ * the `AdminQueue`.
+ */
 export class ConfChangeProposer {
   readonly #options: ConfChangeProposerOptions
 
@@ -83,7 +89,11 @@ export class ConfChangeProposer {
     )
   }
 
-  /** A node that has just failed still counts as active. So this commits an entry, and only those that acknowledge it are up. */
+  /**
+   * Commits an entry, and returns a function that tells whether a node is up, which means that it
+   * has acknowledged that entry. Raft's own view is not enough, because a node that has just failed
+   * still counts as active.
+   */
   async probe(): Promise<(nodeId: number) => boolean> {
     const { raft, state, network, messages } = this.#options
     const self = state.members.get(raft.id)
@@ -99,8 +109,8 @@ export class ConfChangeProposer {
   }
 
   /**
-   * Waits until a majority of the voters know that the change is committed. The others still use
-   * the old configuration, and might wait for votes of nodes that are gone.
+   * Waits until a majority of the voters know that the last change is committed. Voters that do not
+   * know it still use the old configuration, and might wait for votes of nodes that are gone.
    */
   async waitUntilSpread(): Promise<void> {
     const { raft, state, adminQueue } = this.#options
@@ -137,7 +147,10 @@ export class ConfChangeProposer {
     })
   }
 
-  /** Raft refuses a change until the previous one is applied and its joint configuration has ended: tries again until then. */
+  /**
+   * Proposes a change, and returns its log index. Raft refuses it until the previous change is
+   * applied and its joint configuration has ended, so this retries until then.
+   */
   async #propose(change: ConfChange): Promise<number> {
     const { raft, adminQueue, clock, limits } = this.#options
     const deadlineMs = clock.nowMs() + limits.requestTimeoutMs

@@ -6,16 +6,16 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 /** A removed node shuts down after this time without a connection to another voter. */
 const DISCONNECTED_MS = 10_000
 /**
- * A removed node shuts down this long after the first refusal at the latest. The node that refused
- * has told the other voters by then. Otherwise two removed nodes that are still connected would
- * keep each other running.
+ * A removed node shuts down at the latest this long after a member has first refused its
+ * connection. That member has told the other voters by then. Without this limit, two removed nodes
+ * that are still connected would keep each other running.
  */
 const REFUSED_MS = 60_000
 
 /**
  * Shuts a removed node down. Voters that do not know yet that the removal is committed still count
- * on its vote, and may learn of it only from this node. So it runs until a majority of the others
- * refuses its connection, which means that they know.
+ * on its vote, and may learn of the removal only from this node. So the node runs until a majority
+ * of the other voters refuses its connection, which shows that they know.
  */
 export class Decommission {
   readonly #nodeId: number
@@ -27,7 +27,7 @@ export class Decommission {
   #refusedSinceMs = Infinity
   #isExpected = false
   #isComplete = false
-  /** When another voter was connected last; undefined while this node is a member. */
+  /** When another voter was last connected; undefined while this node is a member. */
   #connectedMs: number | undefined
 
   constructor(
@@ -49,22 +49,31 @@ export class Decommission {
     return this.#isComplete
   }
 
-  /** According to the log of this node, or to another member. */
+  /** Whether this node was removed, according to its own log or to another member. */
   get isRemoved(): boolean {
     return this.#refusedSinceMs < Infinity || this.#state.members.isRemoved(this.#nodeId)
   }
 
-  /** An earlier run has learned of the removal, which the log of this node may lack. */
+  /**
+   * Continues a shutdown that an earlier run of this node has begun. That run has learned of the
+   * removal, which this node's log may lack.
+   */
   resume(): void {
     this.#refusedSinceMs = Math.min(this.#refusedSinceMs, this.#clock.nowMs())
   }
 
-  /** The node leaves at its own request, and stops by itself: its removal is no failure. */
+  /**
+   * Notes that this node leaves at its own request. It then stops by itself, and its removal is not
+   * reported as a failure.
+   */
   expectRemoval(): void {
     this.#isExpected = true
   }
 
-  /** A member has refused the connection because this node was removed. This node may not have applied that yet. */
+  /**
+   * Called when a member has refused the connection because this node was removed. This node may
+   * not have applied the removal yet.
+   */
   onRefused(nodeId: number): void {
     this.#refusedSinceMs = Math.min(this.#refusedSinceMs, this.#clock.nowMs())
     this.#refusedBy.add(nodeId)

@@ -15,25 +15,33 @@ export interface MemberObserverOptions {
   readonly messages: RaftMessageReceiver
   readonly clock: Clock
   readonly timing: RaftTiming
-  /** The list in the options of this node. */
+  /** The option `peers` of this node. */
   readonly peers: readonly string[]
 }
 
-/** A standby may lag by this much when it becomes a voter. With more, commits would wait for it. */
+/**
+ * A standby may lag by this many entries when it becomes a voter. With a larger lag, commits would
+ * wait for it.
+ */
 const PROMOTION_LAG_ENTRIES_MAX = 1_024
-/** A member is stable after this many election timeouts. */
+/**
+ * A member is stable after it has been current in the same role for this many election timeouts.
+ */
 const STABLE_TIMEOUTS = 30
 
 interface History {
   readonly role: Role
-  /** When it has answered last, or was observed first. */
+  /** When the member last answered or, if it never has, when it was first observed. */
   readonly heardMs: number
   readonly currentSinceMs: number
-  /** The commit index when it was a spare last. */
+  /** The commit index when the member was last a spare. It has to catch up at least to there. */
   readonly missedIndex: number
 }
 
-/** On the leader: keeps track of how long each member has been silent, or stable. A stalled member counts as silent since its last progress. */
+/**
+ * On the leader: keeps track of how long each member has been silent, or stable. A stalled member
+ * counts as silent since its last progress.
+ */
 export class MemberObserver {
   readonly #options: MemberObserverOptions
   #histories = new Map<number, History>()
@@ -42,7 +50,10 @@ export class MemberObserver {
     this.#options = options
   }
 
-  /** Has to be called at each tick. Empty unless this node leads. */
+  /**
+   * Returns the members as this leader sees them, or nothing unless this node leads. Has to be
+   * called at each tick.
+   */
   observe(): ObservedMember[] {
     const { raft, state, network, messages, clock, timing } = this.#options
     const histories = this.#histories

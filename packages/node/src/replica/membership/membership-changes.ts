@@ -47,16 +47,16 @@ export interface MembershipChangesOptions {
   readonly adminQueue: AdminQueue
   readonly proposer: ConfChangeProposer
   readonly observer: MemberObserver
-  /** To any other voter. */
+  /** Transfers the leadership to any other voter. */
   readonly transferLeadership: () => Promise<void>
   readonly timing: RaftTiming
   readonly writes: WriteService
   readonly network: PeerNetwork
-  /** The number of nodes according to the options of this one. */
+  /** The number of nodes in the cluster, according to this node's option `size`. */
   readonly size: number
 }
 
-/** A new leader needs some time to hear from all voters. */
+/** How long to wait for voters to answer, since a new leader needs some time to hear from all. */
 const VOTERS_TIMEOUT_MS = 2_000
 
 const REQUESTED = 'this was requested'
@@ -71,7 +71,7 @@ export class MembershipChanges {
     this.#proposer = options.proposer
   }
 
-  /** Makes the step that `plan` returns when the changes that were queued before are done. */
+  /** Waits for the changes that are already queued, then calls `plan` and executes its step. */
   execute(plan: () => MembershipStep | undefined): Promise<void> {
     return this.#run(async () => {
       const step = plan()
@@ -90,7 +90,7 @@ export class MembershipChanges {
     const { state, writes, network, size } = this.#options
     if (!writes.isOpen) throw this.#notLeader()
     const applicant = toRecordable(node, state.clusterVersion)
-    // Limits the number of addresses before they are dialled.
+    // The size check limits the number of addresses before they are dialled.
     checkSize({ ...applicant, nodeId: 0, provisional: true })
     const { addresses, protocol } = await network.checkAddresses(applicant)
     return this.#run(async () => {
@@ -124,7 +124,10 @@ export class MembershipChanges {
     })
   }
 
-  /** Resolves when the cluster tolerates the loss of any minority of its new voters. */
+  /**
+   * Changes the role of a member. Resolves when the cluster tolerates the loss of any minority of
+   * its new voters.
+   */
   async changeRole({ nodeId, role, force }: ChangeRoleRequest): Promise<void> {
     const { state } = this.#options
     if (role === 'spare') {
@@ -144,7 +147,7 @@ export class MembershipChanges {
     })
   }
 
-  /** Resolves when the machine of the node is not needed any more. */
+  /** Removes a member. Resolves when the cluster no longer needs the machine of that node. */
   async remove({ nodeId, force }: RemoveNodeRequest): Promise<void> {
     if (!force) await this.#handOverVote(nodeId, 'standby')
     return this.#run(async () => {
@@ -158,7 +161,10 @@ export class MembershipChanges {
     })
   }
 
-  /** Surplus voters become standbys in the same change. `MembershipReconciler` does everything else that the policy asks for. */
+  /**
+   * Stores the policy for roles. Surplus voters become standbys in the same change.
+   * `MembershipReconciler` does everything else that the policy asks for.
+   */
   setPolicy(request: SetPolicyRequest): Promise<void> {
     return this.#run(async () => {
       const { raft, state, timing } = this.#options
@@ -190,7 +196,10 @@ export class MembershipChanges {
     return adminQueue.run(() => (writes.isOpen ? change() : Promise.reject(this.#notLeader())))
   }
 
-  /** Under a limit of standbys, a new node gets no data before the policy needs it. */
+  /**
+   * Chooses the role of a new member. If the policy limits the number of standbys, the member
+   * begins as a spare, so that it gets no data before it is needed.
+   */
   #firstRole(member: Member): Assignment {
     const { state, timing } = this.#options
     const { nodeId } = member
@@ -201,7 +210,10 @@ export class MembershipChanges {
       : { nodeId, to: 'standby', reason: 'it is new' }
   }
 
-  /** @throws QuorumliteError UNAVAILABLE until the node has caught up */
+  /**
+   * Makes a member a voter.
+   * @throws QuorumliteError UNAVAILABLE until the member has caught up
+   */
   async #promote(member: Member): Promise<void> {
     const { raft, state, observer } = this.#options
     const { nodeId } = member
@@ -219,14 +231,15 @@ export class MembershipChanges {
   }
 
   /**
-   * Has the reconciler swap a voter for another member, if one can take its vote: the cluster then
-   * never lacks a voter.
-   * @throws QuorumliteError UNAVAILABLE while that member catches up
+   * Hands the vote of a node that is to be demoted or removed to another member, if one can take
+   * it, so that the cluster never lacks a voter. It records `fixedRole`, which makes the reconciler
+   * swap the two.
+   * @throws QuorumliteError UNAVAILABLE while the other member catches up
    */
   async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
     const { raft, state, observer, adminQueue, network, timing, transferLeadership } = this.#options
-    // A transfer waits for open transactions. The client then repeats its request at the next
-    // leader.
+    // If the leader itself gives up its vote, it first transfers the leadership, which waits for
+    // open transactions. The client then repeats its request at the next leader.
     if (nodeId === raft.id) await transferLeadership().catch(() => undefined)
     const findSuccessor = (): number | undefined => {
       const { voters } = state.confState
@@ -250,7 +263,10 @@ export class MembershipChanges {
     throw new QuorumliteError('UNAVAILABLE', message)
   }
 
-  /** The voters that remain are up, spread over their failure domains, and include the leader. */
+  /**
+   * Returns the demotions that reduce the voters to `count`. The voters that remain are up, are
+   * spread over their failure domains, and include the leader.
+   */
   async #surplusVoters(count: number): Promise<Assignment[]> {
     const { raft, state, adminQueue } = this.#options
     const { voters } = state.confState
@@ -274,7 +290,11 @@ export class MembershipChanges {
       .map((nodeId) => ({ nodeId, to: 'standby', reason: `the policy asks for ${count} voters` }))
   }
 
-  /** @throws QuorumliteError LOWER_AVAILABILITY, after it has waited for voters that may just be connecting */
+  /**
+   * Checks that the cluster tolerates as many failures without this voter as with it.
+   * @throws QuorumliteError LOWER_AVAILABILITY, after waiting for voters that may just be
+   * connecting
+   */
   async #assertAvailableWithout(nodeId: number): Promise<void> {
     const { state, adminQueue } = this.#options
     const { voters } = state.confState
@@ -282,7 +302,8 @@ export class MembershipChanges {
     const isUp = await this.#proposer.probe()
     const findRisk = (...alsoUp: number[]): string | undefined =>
       findRemovalRisk(nodeId, voters, new Set([...voters.filter(isUp), ...alsoUp]))
-    // The node itself may only be the last to acknowledge. Removing one that is down has no risk.
+    // During the wait, the node to be removed is assumed to be up, since it may only be the last to
+    // acknowledge. If it is really down, the check below finds no risk in removing it.
     if (await adminQueue.waitUntil(() => findRisk(nodeId) === undefined, VOTERS_TIMEOUT_MS)) return
     const risk = findRisk()
     if (risk !== undefined) throw new QuorumliteError('LOWER_AVAILABILITY', risk)
@@ -293,7 +314,9 @@ export class MembershipChanges {
   }
 }
 
-/** Lists of all members have to fit into a frame. */
+/**
+ * Limits the size of a member's record, because the list of all members has to fit into a frame.
+ */
 function checkSize(member: Member): void {
   const bytes = encodeMemberChange({ member, voterTarget: 0 }).length
   if (bytes <= MESSAGE_OVERHEAD_BYTES_MAX) return
@@ -301,7 +324,10 @@ function checkSize(member: Member): void {
   throw new QuorumliteError('INVALID_ARGUMENT', message)
 }
 
-/** A node that founds its cluster alone would do so again after the loss of its disk, beside the other members. */
+/**
+ * The error with which a cluster of one node refuses members. A node that founds its cluster alone
+ * would do so again after the loss of its disk, and so start a second cluster beside the others.
+ */
 function singleNode(): QuorumliteError {
   return new QuorumliteError(
     'UNAVAILABLE',

@@ -9,18 +9,24 @@ export interface ObservedMember extends Pick<
   'nodeId' | 'entry' | 'provisional' | 'failureDomain'
 > {
   readonly role: Role
-  /** A voter that has one is handing its vote over. */
+  /**
+   * The role that the member keeps whatever the policy says. A voter that has a fixed role is
+   * handing its vote over.
+   */
   readonly fixedRole: FixedRole | undefined
   readonly isLeader: boolean
-  /** Its entry is one of the leader's `peers`. */
+  /** Whether the member's `entry` is one of the addresses in the leader's option `peers`. */
   readonly isListed: boolean
-  /** For how long it has not answered this leader; 0 while it answers. */
+  /** For how long the member has not answered this leader; 0 while it answers. */
   readonly silentMs: number
-  /** It counts as silent because it makes no progress. */
+  /** Whether the member counts as silent because it makes no progress, although it answers. */
   readonly isStalled?: boolean
-  /** It answers, and has what its role needs of the log. */
+  /** Whether the member answers, and has as much of the log as its role needs. */
   readonly isCurrent: boolean
-  /** It has been current, in the same role, for so long that it is not restarting or flapping. */
+  /**
+   * Whether the member has been current, in the same role, for so long that it cannot be restarting
+   * or flapping.
+   */
   readonly isStable: boolean
 }
 
@@ -28,9 +34,12 @@ export interface MembershipPolicy extends RoleSettings {
   readonly voters: number
   /** The number of nodes that the leader's `peers` stands for. */
   readonly size: number
-  /** A member is superseded after this silence, if another one answers at its entry. */
+  /**
+   * A member counts as superseded after this much silence, if another member answers at the same
+   * entry of `peers`. That happens when a machine returns with an empty disk.
+   */
   readonly supersededMs: number
-  /** A member that has never caught up is removed after this silence. */
+  /** A member that has never caught up is removed after this much silence. */
   readonly provisionalMs: number
 }
 
@@ -52,9 +61,9 @@ type Plan = MembershipStep | undefined
 type Placed = Pick<Member, 'failureDomain'>
 
 /**
- * The next change of the members; undefined if none is needed or possible. No step lowers the
- * number of voters, or of those that answer. Repairs come first. Mere improvements wait until the
- * members are stable, and no later step undoes them.
+ * Returns the next change of the members; undefined if none is needed or possible. No step lowers
+ * the number of voters, or the number of voters that answer. Repairs come first. Mere improvements
+ * wait until the members are stable, and no later step undoes them.
  */
 export function planMembership(members: Members, policy: MembershipPolicy): Plan {
   return (
@@ -68,7 +77,10 @@ export function planMembership(members: Members, policy: MembershipPolicy): Plan
   )
 }
 
-/** The members that could get a vote beside `voters`, the best first: by how soon they can, then by their failure domain. */
+/**
+ * Returns the members that could become a voter in addition to `voters`, the best first. They are
+ * sorted by how soon they can vote, and then by how few voters share their failure domain.
+ */
 export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
   const delayOf = ({ role, isCurrent }: ObservedMember): number =>
     role === 'spare' ? 2 : isCurrent ? 0 : 1
@@ -77,7 +89,10 @@ export function candidatesFor(members: Members, voters: Members): ObservedMember
     .toSorted((a, b) => delayOf(a) - delayOf(b) || sharing(a, voters) - sharing(b, voters))
 }
 
-/** Chooses up to `count` nodes, spread evenly over their failure domains. Of equal ones, the earlier is chosen. */
+/**
+ * Chooses up to `count` nodes, spread evenly over their failure domains. Among equally good nodes,
+ * the earlier one is chosen.
+ */
 export function chooseSpread<T extends Placed>(nodes: readonly T[], count: number): T[] {
   const rankOf = (node: T): number => sharing(node, nodes.slice(0, nodes.indexOf(node)))
   const chosen = nodes.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count)
@@ -87,8 +102,8 @@ export function chooseSpread<T extends Placed>(nodes: readonly T[], count: numbe
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
   const voters = withRole(members, 'voter')
   if (voters.length >= policy.voters) return undefined
-  // A successor waits for the joint change: with both ids as voters, one machine would count twice
-  // in the size of a majority.
+  // A candidate at the entry of a silent voter is skipped, since `replaceVoter` swaps the two in
+  // one joint change. With both as voters, one machine would count twice in the size of a majority.
   const next = candidatesFor(members, voters).find(
     (candidate) => !voters.some(({ entry, silentMs }) => silentMs > 0 && entry === candidate.entry),
   )
@@ -124,8 +139,8 @@ function confirmArrival(members: Members): Plan {
 }
 
 function removeObsolete(members: Members, policy: MembershipPolicy): Plan {
-  // A removal is final. Until a member answers at every listed address, the superseded one may only
-  // have moved.
+  // A removal is final, so it has to be certain. Until a member answers at every listed address, a
+  // member that seems superseded may only have moved to another one.
   const listed = members.filter(({ isListed, silentMs }) => isListed && silentMs === 0)
   const isCertain = listed.length >= Math.max(policy.size, withRole(members, 'voter').length)
   for (const member of members.filter(({ role }) => role !== 'voter')) {
@@ -148,11 +163,14 @@ function addStandby(members: Members, { standbys, replaceAfterMs }: MembershipPo
   return next && assign(next, 'standby', 'the policy asks for more standbys')
 }
 
-/** Each swap lowers the sum of the squares of the voters per domain, so that swaps come to an end. */
+/**
+ * Swaps a voter in a crowded failure domain for a member in a less crowded one. Each swap lowers
+ * the sum of the squares of the voters per domain, so the swaps come to an end.
+ */
 function spreadVoters(members: Members): Plan {
   const voters = withRole(members, 'voter')
   if (!voters.every(({ isStable }) => isStable)) return undefined
-  // The leader keeps its vote: a crowded domain has another voter.
+  // The leader is never swapped. It need not be, since a crowded domain has another voter.
   const voter = mostCrowded(
     voters.filter(({ isLeader }) => !isLeader),
     voters,
@@ -172,7 +190,8 @@ function retireStandby(members: Members, { standbys, replaceAfterMs }: Membershi
   if (!withRole(members, 'voter').every(({ isStable }) => isStable)) return undefined
   const stable = members.filter(({ role, isStable }) => role !== 'spare' && isStable)
   const { length } = managedStandbys(stable)
-  // Otherwise it would catch up at its return, only to become a spare then.
+  // A standby that has long been silent becomes a spare now, if there are enough others. Otherwise
+  // it would catch up when it returns, only to become a spare afterwards.
   const lost = managedStandbys(members).find(({ silentMs }) => silentMs >= replaceAfterMs)
   const surplus = length > standbys ? mostCrowded(managedStandbys(stable), stable) : lost
   if (!surplus || length < standbys) return undefined
@@ -196,7 +215,9 @@ function assign({ nodeId }: ObservedMember, to: Assignment['to'], reason: string
   return { kind: 'assign', nodeId, to, reason }
 }
 
-/** Whether the entry of a silent member now belongs to exactly one other node, which has caught up. */
+/**
+ * Whether the entry of a silent member now belongs to exactly one other node, which has caught up.
+ */
 function isSuperseded(member: ObservedMember, members: Members, policy: MembershipPolicy): boolean {
   if (member.silentMs < policy.supersededMs) return false
   const [holder, another] = members.filter(
@@ -209,7 +230,10 @@ function withRole(members: Members, wanted: Role): Members {
   return members.filter(({ role }) => role === wanted)
 }
 
-/** Fixed standbys cannot replace a voter, so they do not count for the policy. */
+/**
+ * Returns the standbys that count for the policy. Standbys with a fixed role do not, because they
+ * cannot replace a voter.
+ */
 function managedStandbys(members: Members): Members {
   return withRole(members, 'standby').filter(({ fixedRole }) => !fixedRole)
 }
@@ -218,7 +242,10 @@ function mostCrowded(members: Members, group: Members): ObservedMember | undefin
   return members.toSorted((a, b) => sharing(a, group) - sharing(b, group)).at(-1)
 }
 
-/** How many nodes of `group` are in the failure domain of a node. Nodes without one count as one domain. */
+/**
+ * How many nodes of `group` are in the failure domain of a node. Nodes without one count as one
+ * domain.
+ */
 function sharing({ failureDomain }: Placed, group: readonly Placed[]): number {
   return group.filter((other) => other.failureDomain === failureDomain).length
 }

@@ -10,7 +10,7 @@ export interface MembershipReconcilerOptions {
   readonly state: StateMachine
   readonly observer: MemberObserver
   readonly changes: MembershipChanges
-  /** The number of nodes according to the options of this one. */
+  /** The number of nodes in the cluster, according to this node's option `size`. */
   readonly size: number
   readonly timing: RaftTiming
   readonly limits: Pick<NodeLimits, 'joinExpiryMs'>
@@ -30,7 +30,7 @@ export class MembershipReconciler {
     this.#isChanging = true
     void this.#options.changes
       .execute(() => this.#plan())
-      // The next tick, or the next leader, plans again.
+      // A failed step is ignored: the next tick, or the next leader, plans again.
       .catch(() => undefined)
       .finally(() => {
         this.#isChanging = false

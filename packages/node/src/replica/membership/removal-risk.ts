@@ -1,6 +1,6 @@
 /**
- * Says what would happen if a voter was removed while others are down. Undefined if the cluster
- * then tolerates as many further failures as before.
+ * Describes the risk of removing a voter while others are down. Returns undefined if the cluster
+ * would tolerate as many further failures as before.
  */
 export function findRemovalRisk(
   nodeId: number,
@@ -20,7 +20,7 @@ export function findRemovalRisk(
     : `${without} the cluster would tolerate the loss of ${after} more nodes instead of ${before}, ${why}`
 }
 
-/** The number of voters that may fail in addition. Negative: there is no majority. */
+/** Returns how many more voters may fail. The number is negative if there is no majority now. */
 export function toleratedFailures(voters: readonly number[], up: ReadonlySet<number>): number {
   const majority = Math.floor(voters.length / 2) + 1
   return voters.filter((voter) => up.has(voter)).length - majority

@@ -6,14 +6,23 @@ import type { MemberTable } from '../state-machine/member-table.ts'
 
 /** Unless the policy is set, a cluster maintains at most this many voters. */
 export const DEFAULT_VOTERS_MAX = 5
-/** An even number tolerates no more failures than the odd one below it. */
+/**
+ * The allowed numbers of voters. An even number tolerates no more failures than the odd one below
+ * it.
+ */
 const VOTER_COUNTS = [3, 5, 7]
-/** Longer than a usual restart. */
+/**
+ * By default, a silent member is replaced after this many election timeouts, which is longer than a
+ * usual restart.
+ */
 const REPLACE_TIMEOUTS = 10
 /** A new leader has heard from all nodes that run after this many election timeouts. */
 export const CONTACT_TIMEOUTS = 2
 
-/** The number of voters for a cluster that is founded with `size` nodes. An even size is rounded up, so that all founders vote. */
+/**
+ * The number of voters for a cluster that is founded with `size` nodes. An even size is rounded up,
+ * so that all founders vote.
+ */
 export function voterTargetFor(size: number): number {
   return Math.min(size % 2 === 0 ? size + 1 : size, DEFAULT_VOTERS_MAX)
 }
@@ -23,7 +32,7 @@ export function roleSettingsOf({ roleSettings }: MemberTable, timing: RaftTiming
   return roleSettings ?? { standbys: MEMBERS_MAX, replaceAfterMs }
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+/** @throws QuorumliteError INVALID_ARGUMENT if `voters` or `replaceAfterMs` is not allowed */
 export function checkPolicy(
   voters: number,
   { replaceAfterMs }: RoleSettings,

@@ -19,7 +19,7 @@ export interface SpareModeOptions extends PeerRequester {
   readonly messages: RaftMessageReceiver
   readonly readIndexes: ReadIndexBatcher
   readonly published: PublishedIndex
-  /** As this node has stored them before its start. */
+  /** The members as this node had stored them before its start. */
   readonly knownMembers: readonly KnownMember[]
   readonly onMembersChanged: (view: ClusterView) => void
 }
@@ -30,12 +30,13 @@ export type ClusterView = Pick<StateMachine, 'members' | 'confState' | 'clusterV
 const POLL_MS = 2_000
 
 /**
- * The state of a spare is old or empty, because it gets no entries. So it refuses reads, and asks
- * other nodes for the members. Both last until it has caught up after a promotion.
+ * Manages this node while it is a spare. A spare gets no entries, so its state is old or empty. It
+ * therefore refuses reads, and asks other nodes for the list of members. The mode lasts until the
+ * node has caught up after a promotion.
  */
 export class SpareMode {
   readonly #options: SpareModeOptions
-  /** Defined while the mode is active. */
+  /** The members as last learned while this node is a spare. Undefined when the mode has ended. */
   #view: ClusterView | undefined
   #viewIndex = 0
   #isCatchingUp = false
@@ -58,12 +59,15 @@ export class SpareMode {
     return this.#view !== undefined || this.#options.messages.isSpare === true
   }
 
-  /** The most recent members that this node knows, in any role. */
+  /** The most recent members that this node knows, whether or not it is a spare. */
   get view(): ClusterView {
     return this.#view ?? this.#options.state
   }
 
-  /** For requests that need the replicated state. The driver sends them to another node. */
+  /**
+   * The error for requests that need the replicated state; undefined unless this node is a spare.
+   * The driver sends such requests to another node.
+   */
   get refusal(): QuorumliteError | undefined {
     return this.isActive ? spareRefusal(this.#options.raft.id) : undefined
   }
@@ -91,7 +95,9 @@ export class SpareMode {
     )
   }
 
-  /** Asks the leader. If that fails, the other members are asked in turn. */
+  /**
+   * Asks the leader for the members. If that fails, the next polls ask the other members in turn.
+   */
   async #poll(): Promise<void> {
     const { raft, network, clock } = this.#options
     const { peers } = network

@@ -23,13 +23,13 @@ export interface ClusterPurgeOptions extends PeerRequester {
   readonly spareFeeds: SpareFeeds
 }
 
-/** A silent member must not delay the rounds of the others. */
+/** How long a round waits for a member's answer, so that a silent one does not delay the others. */
 const ANSWER_MS = 2_000
 
 /**
- * The part of the leader in a purge. The client asks for one round after the other, so a new leader
- * continues without knowing the earlier ones. The leader asks the members because a spare answers
- * no client with a token.
+ * The leader's part of a purge. The client asks for one round after the other, so a new leader can
+ * continue without knowing the earlier rounds. The members are asked by the leader and not by the
+ * client, because a spare answers no client that has only a token.
  */
 export class ClusterPurge {
   readonly #options: ClusterPurgeOptions
@@ -38,16 +38,22 @@ export class ClusterPurge {
     this.#options = options
   }
 
-  /** Resolves with the position that identifies the purge. @throws QuorumliteError NOT_LEADER, UPGRADE_REQUIRED */
+  /**
+   * Begins a purge by erasing the recorded results. Resolves with the log position of that entry,
+   * which identifies the purge.
+   * @throws QuorumliteError NOT_LEADER, UPGRADE_REQUIRED
+   */
   async begin(): Promise<LogPosition> {
     const { state, writes, reads } = this.#options
-    // Only a leader knows the present cluster version. Other nodes refuse the entry.
+    // The version is checked only on a leader, since no other node knows the present one. On other
+    // nodes, `proposeInternal` refuses the entry.
     if (writes.isOpen) requireClusterVersion(state, PURGE_CLUSTER_VERSION, 'a purge')
     return reads.positionAt(await writes.proposeInternal({ kind: 'eraseResults', value: {} }))
   }
 
   /**
-   * Has all members continue, and resolves with their progress. `advanceOwn` does that for this node.
+   * Tells all members to continue the purge, and resolves with their progress. `advanceOwn` does
+   * that for this node.
    *
    * @throws QuorumliteError NOT_LEADER, TIMELINE_CHANGED, INVALID_ARGUMENT
    */

@@ -13,30 +13,33 @@ export interface NodePurgeOptions {
   readonly retention: LogRetention
   readonly spare: SpareMode
   readonly clock: Clock
-  /** Directories with former data of this node, which only its operator may delete. */
+  /** Lists the directories with former data of this node, which only its operator may delete. */
   readonly listSetAside: () => Promise<readonly string[]>
 }
 
 export type PurgeProgress = Pick<MemberPurge, 'state' | 'reason' | 'needsLog'>
 
-/** Yields the reason why it has not ended, after each step and while it waits. */
+/** The work of a purge. After each step, and while it waits, it yields why it is not finished. */
 type Steps<Result = void> = AsyncGenerator<string, Result>
 
 interface Job {
   readonly index: number
-  /** The node is a spare that has never had a database, so it needs no log. */
+  /** Whether the node is a spare that has never had a database, so that it needs no log. */
   readonly isEmpty: boolean
   readonly steps: Steps
   state: 'working' | 'purged' | 'failed'
   reason: string
 }
 
-/** The work pauses when no request has come for so long: the caller has given up. */
+/** The work pauses when no request has come for this long, because the caller has given up. */
 const IDLE_MS = 15_000
-/** A pause of its own duration follows each step, so that appends get half of the disk. */
+/**
+ * Each step is followed by a pause as long as the step, within these bounds, so that appends to the
+ * log get half of the disk's time.
+ */
 const PAUSE_MS_MIN = 20
 const PAUSE_MS_MAX = 1_000
-/** Followers and streams of commits have so long to read the entries that the purge deletes. */
+/** Followers and streams of commits get this long to read the entries that the purge deletes. */
 const LOG_GRACE_MS = 2_000
 
 const USERS_OF_OLD_PAGES = {
@@ -58,7 +61,10 @@ export class NodePurge {
     this.#options = options
   }
 
-  /** Begins or continues the work in the background. A purge at a later index includes an earlier one. */
+  /**
+   * Begins or continues the purge up to `index` in the background, and returns its progress. A
+   * purge at a later index includes an earlier one.
+   */
   advance(index: number): PurgeProgress {
     const { state, storage, spare, clock } = this.#options
     const isEmpty =
@@ -74,7 +80,7 @@ export class NodePurge {
     return { state: job.state, reason: job.reason, needsLog }
   }
 
-  /** Runs one step at a time, also when a job is replaced. */
+  /** Runs the steps of the job. Only one step runs at a time, even when the job is replaced. */
   async #run(): Promise<void> {
     const { clock } = this.#options
     this.#isRunning = true
@@ -102,21 +108,23 @@ export class NodePurge {
         yield `node ${peer} needs its old log after a snapshot`
       await storage.compact(lastOldIndex)
       if (await purge.removeOldJournal()) break
-      // An append of several records had begun in an old file.
+      // An old journal file is still needed, because an append of several records had begun in it.
       yield 'it is deleting its old log'
       lastOldIndex = storage.lastIndex()
     }
     await this.#finish(purge)
   }
 
-  /** Such a node may have received a part of a snapshot. */
+  /**
+   * Purges a spare that has never had a database. It may still have received part of a snapshot.
+   */
   async *#purgeEmpty(): Steps {
     const purge = this.#options.storage.beginPurge()
     yield* erasePages(purge)
     await this.#finish(purge)
   }
 
-  /** Ends when the last checkpoint has at least this index. */
+  /** Waits until the last checkpoint has at least this index, and writes one if necessary. */
   async *#checkpoint(index: number): Steps {
     const { state, storage, snapshots } = this.#options
     while (state.appliedIndex < index)
@@ -126,7 +134,7 @@ export class NodePurge {
       try {
         using _pinned = await snapshots.pinCheckpoint(index, { reusesLast: true })
       } catch (error) {
-        // A large commit, a repair or a snapshot delays the checkpoint.
+        // These errors only mean that a large commit, a repair or a snapshot delays the checkpoint.
         const code = error instanceof QuorumliteError && error.code
         if (code !== 'UNAVAILABLE' && code !== 'DIVERGED') throw error
       }

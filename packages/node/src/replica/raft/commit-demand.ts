@@ -1,11 +1,15 @@
 import type { Clock } from '@quorumlite/runtime'
 
-/** Several heartbeats, each of which a follower answers. */
+/**
+ * A follower's demand lasts this long after its last frame. That covers several heartbeats, each of
+ * which the follower answers.
+ */
 const DEMAND_MS = 1_000
 
 /**
- * Whether clients wait for commits on followers. The leader then does not defer the commit index,
- * which costs two messages for each follower when writes come one at a time.
+ * Tracks whether clients wait for commits on followers, as live queries do. The leader then sends a
+ * new commit index at once, instead of deferring it to the next entries. That costs two messages
+ * for each follower when writes come one at a time.
  */
 export class CommitDemand {
   readonly #clock: Clock
@@ -16,7 +20,7 @@ export class CommitDemand {
     this.#clock = clock
   }
 
-  /** This node says so in its Raft frames. */
+  /** Whether a client of this node waits for commits. The node says so in its Raft frames. */
   get isOwn(): boolean {
     return this.#holders > 0
   }
@@ -25,7 +29,7 @@ export class CommitDemand {
     return this.#peersUntilMs > -Infinity && this.#clock.nowMs() < this.#peersUntilMs
   }
 
-  /** A client of this node waits for commits, until the result is disposed. */
+  /** Notes that a client of this node waits for commits, until the result is disposed. */
   hold(): Disposable {
     this.#holders++
     return { [Symbol.dispose]: () => void this.#holders-- }

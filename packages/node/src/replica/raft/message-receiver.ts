@@ -47,18 +47,26 @@ export class RaftMessageReceiver {
     return this.#options.loop.demand.hold()
   }
 
-  /** Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none. */
+  /**
+   * Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none.
+   */
   get stalenessMs(): number {
     const { raft, clock } = this.#options
     return raft.role === 'leader' ? 0 : clock.nowMs() - this.#lastLeaderContactMs
   }
 
-  /** Whether the last heartbeat has said that this node gets no entries; undefined before the first one. */
+  /**
+   * Whether the leader's last heartbeat said that this node is a spare, which gets no entries.
+   * Undefined before the first heartbeat.
+   */
   get isSpare(): boolean | undefined {
     return this.#options.raft.role === 'leader' ? false : this.#isSpare
   }
 
-  /** For how long a member had stood still according to its last frame; 0 unless it was stalled. */
+  /**
+   * For how long a member had made no progress according to its last frame; 0 unless it was
+   * stalled.
+   */
   stalledMsOf(nodeId: number): number {
     return this.#stalledMs.get(nodeId) ?? 0
   }
@@ -66,7 +74,7 @@ export class RaftMessageReceiver {
   onFrame(nodeId: number, frame: Uint8Array): void {
     const { group, network, loop } = this.#options
     const decoded = decodeOrUndefined(frame)
-    // Later frames of this stream cannot be trusted either.
+    // After a frame that cannot be decoded, later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
     if (decoded.group !== group) return
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
@@ -79,7 +87,8 @@ export class RaftMessageReceiver {
       try {
         this.#step(message)
       } catch (cause) {
-        // The answer to a message may read the log. The transport is no place for a disk error.
+        // Answering a message may read the log, which can fail. A disk error has to fail the
+        // replica, instead of being thrown into the transport.
         return this.#options.onFailure(cause)
       }
     }
@@ -114,7 +123,10 @@ function decodeOrUndefined(frame: Uint8Array): ReturnType<typeof decodeRaftFrame
   }
 }
 
-/** Throws if the entry cannot be decoded. Once it is in the log, such an entry would end the node at every start. */
+/**
+ * Throws if the entry cannot be decoded. Once it is in the log, such an entry would end the node at
+ * every start.
+ */
 function checkEntry({ type, data }: Entry): void {
   if (type === EntryType.confChange) {
     const change = decodeConfChange(data)

@@ -2,7 +2,10 @@ import type { RawNode } from '@quorumlite/raft'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 
-/** For requests that need the leader: NOT_LEADER with its addresses or, if it is not known, NO_LEADER. */
+/**
+ * Returns the error for a request that needs the leader: NOT_LEADER with the leader's addresses, or
+ * NO_LEADER if no other node is known to lead.
+ */
 export function notLeader({ id, leader: leaderId }: RawNode, state: StateMachine): QuorumliteError {
   const leader = state.members.get(leaderId)
   if (!leader || leaderId === id) {

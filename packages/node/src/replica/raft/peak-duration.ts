@@ -1,6 +1,9 @@
 import type { Clock } from '@quorumlite/runtime'
 
-/** The longest of recent durations. It follows a longer one at once, and halves with each `halfLifeMs` after that. */
+/**
+ * Tracks the longest of recent durations. The peak rises to a longer duration at once, and then
+ * halves with each `halfLifeMs`.
+ */
 export class PeakDuration {
   readonly #clock: Clock
   readonly #halfLifeMs: number

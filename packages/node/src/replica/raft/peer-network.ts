@@ -34,15 +34,21 @@ export interface PeerNetworkOptions {
   readonly self: HandshakeSide
   /** The cluster secret. */
   readonly key: SecretRing
-  /** Called with the peer id of a stranger that fails to prove it. */
+  /** Called with the stream of a peer that fails to prove the cluster secret. */
   readonly onWrongProof: (channel: Channel) => void
 }
 
-/** Connections of this node to the other members: one for Raft messages with each of them, and streams for snapshots. */
+/**
+ * Connections of this node to the other members: one for Raft messages with each of them, and
+ * streams for snapshots.
+ */
 export class PeerNetwork {
   readonly #options: PeerNetworkOptions
   #members = new MemberTable()
-  /** Where members were seen last. The table may lack them or have old addresses: it changes only while there is a leader. */
+  /**
+   * The addresses at which members were last found. The member table may lack these members or have
+   * old addresses for them, because it changes only while there is a leader.
+   */
   readonly #located = new Map<number, Peer>()
   readonly #rotated = new RotatedKeys()
   /** Open streams to and from members, with their node ids. */
@@ -51,7 +57,7 @@ export class PeerNetwork {
   readonly #refusing = new Set<number>()
   readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
   readonly #otherTimelineListeners: ((peer: Peer) => void)[] = []
-  /** Undefined before `connect`: recovery replays the log without peers. */
+  /** Undefined before `connect`, because a starting node replays its log without peers. */
   #connections: PeerConnections | undefined
   #isClosed = false
 
@@ -67,7 +73,9 @@ export class PeerNetwork {
     return this.#options.key
   }
 
-  /** Accepts connections of other members from now on, and dials those that `setMembers` has named. */
+  /**
+   * Accepts connections of other members from now on, and dials those that `setMembers` has named.
+   */
   async connect(events: PeerConnectionsOptions['events']): Promise<void> {
     const { transport, clock, random, self, key, onWrongProof } = this.#options
     const connections = await createPeerConnections({
@@ -111,7 +119,10 @@ export class PeerNetwork {
     }
   }
 
-  /** Calls `listener` when a dial of a member fails because one side has another key than the other expects. */
+  /**
+   * Calls `listener` when a dial of a member fails because one side has another key than the other
+   * expects.
+   */
   onWrongPeer(listener: (peer: Peer) => void): void {
     this.#wrongPeerListeners.push(listener)
   }
@@ -127,20 +138,22 @@ export class PeerNetwork {
     return isOtherTimeline ? this.#otherTimelineListeners : []
   }
 
-  /** Accepts the new key of a member instead of its old one, if that has signed it. */
+  /**
+   * Accepts the new key of a member instead of its old one, if the old key has signed the new one.
+   */
   learnKeys({ nodeId, successions }: KeyHistory): void {
     const peer = this.#peer(nodeId)
     if (peer && this.#rotated.learn(peer, successions)) this.setMembers(this.#members)
   }
 
-  /** The peer id that a member has now, which its record may not have yet. */
+  /** Returns the peer id that a member has now, which the member table may not have yet. */
   currentKeyOf(member: Peer): string {
     return member.nodeId === this.#options.self.nodeId
       ? this.peerId
       : this.#rotated.update(member).peerId
   }
 
-  /** Dials a member at these addresses before its recorded ones. */
+  /** Notes where a member was found. These addresses are dialled before its recorded ones. */
   locate(peer: Peer): void {
     this.#located.set(peer.nodeId, peer)
     this.setMembers(this.#members)
@@ -158,7 +171,7 @@ export class PeerNetwork {
     return [...peers.values()].map((peer) => this.#rotated.update(peer))
   }
 
-  /** The node ids of `peers`, which are much cheaper to list. */
+  /** The node ids of `peers`. Listing only the ids is much cheaper than building `peers`. */
   get peerNodeIds(): Set<number> {
     const nodeIds = new Set(this.#located.keys())
     for (const { nodeId } of this.#members.all()) nodeIds.add(nodeId)
@@ -176,7 +189,10 @@ export class PeerNetwork {
     return new QuorumliteError('WRONG_PEER', `${remotePeer} is not the key of node ${nodeId}`)
   }
 
-  /** Returns an error if the other end claims to be a member whose key it lacks. Otherwise the stream ends when that key is retired. */
+  /**
+   * Registers a stream of a member, so that it is aborted when the member's key is retired. Returns
+   * an error if the other end claims to be a member but does not have that member's key.
+   */
   #bindToKey(nodeId: number, channel: Channel): QuorumliteError | undefined {
     if (nodeId === 0) return undefined
     this.#streams.set(channel, nodeId)
@@ -185,10 +201,10 @@ export class PeerNetwork {
   }
 
   /**
-   * Returns the addresses of a node, beginning with one at which this node has reached it, and the
-   * protocol version used there.
+   * Dials a node that wants to join or has moved. Returns its addresses, beginning with one at
+   * which this node has reached it, and the protocol version used there.
    *
-   * @throws QuorumliteError UNAVAILABLE if it has addresses and answers at none
+   * @throws QuorumliteError UNAVAILABLE if the node has addresses and answers at none of them
    */
   async checkAddresses({
     peerId,
@@ -197,7 +213,8 @@ export class PeerNetwork {
     if (peerId === this.peerId || addresses.length === 0)
       return { addresses, protocol: PROTOCOL_VERSION }
     const dials = addresses.map(async (address) => {
-      // With a peer id, the transport would use the connection that the other node has opened.
+      // The address is dialled without its peer id. With one, the transport would use the
+      // connection that the other node has opened, which says nothing about the address.
       const { channel, version } = await this.#open(
         withoutPeer(address),
         DISCOVERY_PROTOCOL,
@@ -228,7 +245,9 @@ export class PeerNetwork {
     return this.#connections?.isConnected(nodeId) ?? false
   }
 
-  /** What a node has said about itself. Undefined while it is not connected. */
+  /**
+   * Returns what a node has said about itself in the handshake; undefined unless it is connected.
+   */
   remoteOf(nodeId: number): HandshakeSide | undefined {
     return this.#connections?.remoteOf(nodeId)
   }
@@ -272,7 +291,10 @@ export class PeerNetwork {
     return { channel, version }
   }
 
-  /** Has the other end of an incoming stream prove the cluster secret, or with `findToken` a token. Rejects, having closed it, if it fails. */
+  /**
+   * Runs the handshake of an incoming stream. The other end has to prove the cluster secret or, if
+   * `findToken` is given, a token. If it fails to, the stream is closed and the promise rejects.
+   */
   async admit(channel: Channel, findToken?: FindToken): Promise<HandshakeResult> {
     const { transport, self, key, clock, random } = this.#options
     return acceptHandshake(channel, {
@@ -301,11 +323,17 @@ export class PeerNetwork {
   }
 }
 
-/** New keys that members have proven to this node. The member table has them only after a leader has recorded them. */
+/**
+ * The new keys that members have proven to this node. The member table has such a key only after a
+ * leader has recorded it.
+ */
 class RotatedKeys {
   readonly #nodes = new Map<number, { readonly retired: Set<string>; readonly current: string }>()
 
-  /** Follows the valid successions from the current key of a peer. Returns whether there was one. */
+  /**
+   * Follows the chain of validly signed key changes that begins at the peer's current key. Returns
+   * whether the key has changed.
+   */
   learn({ nodeId, peerId }: Peer, successions: readonly KeySuccession[]): boolean {
     const retired = this.#nodes.get(nodeId)?.retired ?? new Set()
     let current = peerId
@@ -318,7 +346,7 @@ class RotatedKeys {
     return current !== peerId
   }
 
-  /** The peer with its current key, also in its addresses. */
+  /** Returns the peer with its current key, which also replaces the peer id in its addresses. */
   update(peer: Peer): Peer {
     const keys = this.#nodes.get(peer.nodeId)
     const peerId = keys?.retired.has(peer.peerId) ? keys.current : peer.peerId

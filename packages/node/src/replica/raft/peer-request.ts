@@ -1,3 +1,6 @@
+// Lets this node ask another member a single question over the client protocol, such as for its
+// status. Each request opens a stream of its own.
+
 import type { Clock } from '@quorumlite/runtime'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import {
@@ -18,7 +21,10 @@ export interface PeerRequester {
 
 const ANSWER_TIMEOUT_MS = 5_000
 
-/** Sends one request to another member, as its client. @throws the failure that it answers */
+/**
+ * Sends one request to another member over the client protocol, and returns the answer.
+ * @throws QuorumliteError if the member answers with a failure, or does not answer
+ */
 export async function requestPeer(
   { group, network, clock }: PeerRequester,
   nodeId: number,
@@ -35,7 +41,10 @@ export async function requestPeer(
   }
 }
 
-/** @throws QuorumliteError TIMEOUT, UNAVAILABLE */
+/**
+ * Resolves with the next frame of the stream.
+ * @throws QuorumliteError TIMEOUT if none arrives in time, UNAVAILABLE if the stream closes first
+ */
 export function receiveFrame(channel: Channel, clock: Clock): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(ANSWER_TIMEOUT_MS, () =>

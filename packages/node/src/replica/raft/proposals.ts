@@ -7,24 +7,30 @@ import type { ApplyResult } from '../state-machine/state-machine.ts'
 /** An entry that this leader wants in the log, or the entries of a fragmented commit. */
 export interface Proposal {
   readonly payload: Uint8Array | FragmentSource
-  /** Proposals with the same key keep their order. Undefined: any order. */
+  /** Proposals with the same key keep their order. A proposal without a key may pass any other. */
   readonly orderingKey?: number | undefined
   /** The speculative commit that the entry makes durable. */
   readonly execution?: Execution | undefined
-  /** All of it is in the log of this node, but not durable yet. */
+  /** Called when all entries of the proposal are in this node's log, before they are durable. */
   readonly onAppended?: (() => void) | undefined
   readonly onApplied: (entry: Entry, result: ApplyResult) => void
-  /** The term ended first. The entry may still be committed, but this node does not follow it any more. */
+  /**
+   * Called if the term ends before the proposal is applied. The entry may still be committed, but
+   * this node no longer tracks it.
+   */
   readonly onLost?: (() => void) | undefined
 }
 
 /** The entries of a fragmented commit, which are encoded one after the other. */
 export interface FragmentSource {
-  /** The next entry; undefined while there is none. The source wakes the Ready loop when that changes. */
+  /**
+   * Returns the next entry, or undefined while none is ready. The source wakes the Ready loop when
+   * one becomes ready.
+   */
   peek(): { readonly payload: Uint8Array; readonly last: boolean } | undefined
-  /** The entry that `peek` returned is in the log. */
+  /** Called when the entry that `peek` returned is in the log. */
   onProposed(): void
-  /** One of the entries, but not the last, is applied. */
+  /** Called when one of the entries, other than the last, is applied. */
   onFragmentApplied(): void
 }
 
@@ -33,12 +39,13 @@ interface AppendedProposal extends Omit<Proposal, 'payload' | 'orderingKey'> {
 }
 
 /**
- * The proposals of this leader: queued until the Raft node accepts them, then kept by log index
- * until they are applied. All of them end with the term, because followers do not forward
+ * Keeps the proposals of this leader: in a queue until the Raft node accepts them, then by log
+ * index until they are applied. All of them end with the term, because followers do not forward
  * proposals.
  *
- * Fragmented commits let proposals of other databases pass. Only one of them is proposed at a time,
- * so that the log has positions without an open commit: checkpoints and snapshots need one.
+ * Proposals for other databases may pass a fragmented commit. Only one fragmented commit is
+ * proposed at a time, so that the log has positions at which none is incomplete. Checkpoints and
+ * snapshots need such a position.
  */
 export class Proposals {
   readonly #raft: RawNode
@@ -54,12 +61,12 @@ export class Proposals {
     this.#wake = wake
   }
 
-  /** Whether everything that was proposed is applied. */
+  /** Whether all proposals have been applied. */
   get isEmpty(): boolean {
     return this.#queue.length === 0 && this.#appended.size === 0
   }
 
-  /** Proposals that are not in the log yet. */
+  /** The number of proposals that are not in the log yet. */
   get queued(): number {
     return this.#queue.length
   }
@@ -69,17 +76,20 @@ export class Proposals {
     this.#wake()
   }
 
-  /** Follows an entry of this term that is in the log already. */
+  /** Tracks an entry of this term that is already in the log, until it is applied or lost. */
   follow(
     index: number,
     { execution, onAppended, onApplied, onLost }: Omit<Proposal, 'payload' | 'orderingKey'>,
   ): void {
-    // Without the payload: the log has it.
+    // The payload is not kept here, since the log has it.
     this.#appended.set(index, { term: this.#raft.term, execution, onApplied, onLost })
     onAppended?.()
   }
 
-  /** Proposes what the Raft node accepts. The rest waits: too much is uncommitted, or the leadership is being transferred. */
+  /**
+   * Passes queued proposals to the Raft node. Those that it does not accept stay in the queue,
+   * which happens if too much is uncommitted or the leadership is being transferred.
+   */
   flush(): void {
     if (this.#queue.length === 0) return
     const queue = this.#queue
@@ -103,7 +113,10 @@ export class Proposals {
     }
   }
 
-  /** Removes and returns the proposal that made this entry. An entry of another term has replaced the proposed one. */
+  /**
+   * Removes and returns the proposal that made this entry, if any. If the entry has another term,
+   * it has replaced the proposed one, and the proposal is reported as lost.
+   */
   take(entry: Entry): AppendedProposal | undefined {
     const proposal = this.#appended.get(entry.index)
     if (!proposal) return undefined
@@ -113,7 +126,7 @@ export class Proposals {
     return undefined
   }
 
-  /** The term has ended. */
+  /** Reports all proposals as lost. Called when the term has ended. */
   clear(): void {
     this.#clearQueue()
     const lost = this.#appended.entries()
@@ -128,7 +141,7 @@ export class Proposals {
     for (const proposal of lost) proposal.onLost?.()
   }
 
-  /** Returns whether all of it is in the log. */
+  /** Appends as much of the proposal as is ready. Returns whether all of it is in the log. */
   #propose(proposal: Proposal): boolean {
     const { payload } = proposal
     if (isUint8Array(payload)) {

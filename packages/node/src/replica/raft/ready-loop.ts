@@ -23,25 +23,36 @@ import { PeakDuration } from './peak-duration.ts'
  * when writes come one at a time.
  */
 const COMMIT_SHARE_DELAY_MS = 5
-/** While more writes are pending, the next entries are waited for at most this many times as long. */
+/**
+ * While more writes are pending, the leader waits for the next entries for up to this many times
+ * `COMMIT_SHARE_DELAY_MS`.
+ */
 const COMMIT_SHARE_DELAYS = 4
-/** Long, because checkpoints and other programs slow a disk down at intervals of minutes. */
+/**
+ * The half-life of the peak duration of log writes. It is long, because checkpoints and other
+ * programs slow a disk down at intervals of minutes.
+ */
 const APPEND_HALF_LIFE_MS = 120_000
 
 /** What the replica does for the Raft node. Every call is made within a turn of the loop. */
 export interface ReadyHandlers {
-  /** Called at the beginning of a turn: hands waiting proposals and read requests to the Raft node. */
+  /**
+   * Called at the beginning of a turn: hands waiting proposals and read requests to the Raft node.
+   */
   propose(): void
-  /** Whether pending requests will probably become entries. */
+  /** Returns whether pending requests will probably become entries. */
   expectsEntries(): boolean
   onSoftState(state: SoftState): void
-  /** Messages to one peer. They may be lost. */
+  /** Sends messages to one peer. The messages may be lost. */
   send(to: NodeId, messages: readonly Message[]): void
-  /** The peer needs a snapshot. */
+  /** Starts sending a snapshot to the peer that `message` is addressed to. */
   sendSnapshot(message: Message): void
-  /** Committed entries, in log order. */
+  /** Applies committed entries, which arrive in log order. */
   apply(entries: readonly Entry[]): void
-  /** Calls `acknowledge` when more entries may be applied: until then, the Raft node hands out only a limited amount. */
+  /**
+   * Calls `acknowledge` when more entries may be applied. Until then, the Raft node hands out only
+   * a limited amount of committed entries.
+   */
   whenApplied(acknowledge: () => void): void
   onReadStates(states: readonly ReadState[]): void
   onDroppedReads(contexts: readonly number[]): void
@@ -73,7 +84,10 @@ export class ReadyLoop {
   #committed = 0
   #shareTimer: Timer | undefined
 
-  /** `onFailure` is called at most once: a write failed, or a handler threw. The loop has stopped then. */
+  /**
+   * `onFailure` is called at most once, if a write fails or a handler throws. The loop has stopped
+   * by then.
+   */
   constructor(
     raft: RawNode,
     storage: GroupStorage,
@@ -101,7 +115,10 @@ export class ReadyLoop {
     this.wake()
   }
 
-  /** The state of the Raft node has changed, or there is something to propose: runs one turn at the end of this tick. */
+  /**
+   * Schedules one turn of the loop with `setImmediate`. Called when the state of the Raft node has
+   * changed, or there is something to propose.
+   */
   wake(): void {
     const handlers = this.#handlers
     if (!handlers || this.#turn || this.#stopped) return
@@ -129,7 +146,8 @@ export class ReadyLoop {
     this.#committed = commit
     this.#shareTimer?.cancel()
     if (role !== 'leader' || this.#stopped) return
-    // The commit of further entries is near, and will be shared.
+    // Sending the commit index is deferred unless a client waits for it on a follower. It is also
+    // deferred if further entries are about to be committed, since that commit will be sent.
     if (commit < this.#raft.lastIndex || !this.demand.isOfPeers)
       return this.#shareCommitAfter(COMMIT_SHARE_DELAYS, handlers)
     this.#raft.shareCommit()
@@ -180,7 +198,10 @@ export class ReadyLoop {
     for (const { data } of entries) this.#writtenBytes.add(data.length)
   }
 
-  /** The snapshot is installed first, since the entries follow it in the log. Undefined if there is nothing to write. */
+  /**
+   * Writes the snapshot, entries and hard state to disk. The snapshot is installed first, since the
+   * entries follow it in the log. Returns undefined if there is nothing to write.
+   */
   #write(
     { snapshot, entries, hardState, mustSync }: Ready,
     handlers: ReadyHandlers,

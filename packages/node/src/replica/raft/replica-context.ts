@@ -14,11 +14,14 @@ export interface ReplicaContext {
   readonly timing: RaftTiming
   readonly metrics: MetricRegistry
   readonly onEvent: NodeEventListener
-  /** Fails the replica. For a component that cannot continue. */
+  /** Fails the replica. A component calls this when it cannot continue. */
   readonly onFailure: (cause: unknown) => void
 }
 
-/** The options of some components, without the context and what is `Built` together with them. */
+/**
+ * The parameters of a factory that builds several components: their combined `Options`, without the
+ * fields of the context and without the components that the factory builds itself (`Built`).
+ */
 export type Collaborators<Options, Built extends keyof Options> = Omit<
   Options,
   Built | keyof ReplicaContext

@@ -1,12 +1,15 @@
 import type { Clock } from '@quorumlite/runtime'
 
-/** Longer than a round of a purge, each of which renews the feed. */
+/**
+ * How long a spare gets the log after `renew`. This is longer than one round of a purge, and each
+ * round renews the time.
+ */
 const FEED_MS = 5_000
 
 /**
- * On the leader: the spares that get the log for a while, as a standby does. A spare with old data
- * needs that for a purge. It cannot just delete its data, since Raft relies on the entries that it
- * has acknowledged.
+ * Tracks, on the leader, which spares get the log for a while, as a standby does. A spare with old
+ * data needs the log for a purge. It cannot just delete its data, since Raft relies on the entries
+ * that it has acknowledged.
  */
 export class SpareFeeds {
   readonly #clock: Clock

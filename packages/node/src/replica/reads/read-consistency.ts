@@ -11,7 +11,7 @@ export interface ReadRequirement {
   readonly consistency: Consistency
   /** For `session`: the log position that the client has seen. */
   readonly minimum?: LogPosition | undefined
-  /** For `stale`: how long ago this node may have heard from a leader. 0: any time. */
+  /** For `stale`: the longest allowed time since this node heard from a leader; 0 for no limit. */
   readonly stalenessMaxMs: number
 }
 
@@ -29,17 +29,23 @@ export interface ReadConsistencyOptions {
   /** The Raft term of this node. */
   readonly term: () => number
   readonly stalls: Pick<StallDetector, 'behindMs' | 'blockage' | 'refusal'>
-  /** Whether the cluster has no other member: a read then waits here, however long it takes. */
+  /**
+   * Whether the cluster has no other member. A read then waits here until its deadline, since there
+   * is no other node to ask.
+   */
   readonly isAlone: () => boolean
-  /** Since this node heard from a leader: 0 on the leader, Infinity if it never did. */
+  /** The time since this node heard from a leader: 0 on the leader, Infinity if it never did. */
   readonly stalenessMs: () => number
-  /** Set while corrupted pages are repaired. */
+  /** Returns the error for reads while corrupt pages are repaired; undefined otherwise. */
   readonly outOfService: () => QuorumliteError | undefined
-  /** Set while this node is a spare. */
+  /** Returns the error for reads while this node is a spare; undefined otherwise. */
   readonly refusal: () => QuorumliteError | undefined
 }
 
-/** Bounds how long waiting reads are kept, whatever timeout the client sends: a client that is gone cannot be detected. */
+/**
+ * A waiting read is kept for at most this long, whatever timeout the client sends, because a client
+ * that is gone cannot be detected.
+ */
 const TIMEOUT_MS_MAX = 60_000
 
 /** Makes reads wait until this node is as recent as they require. */
@@ -51,10 +57,10 @@ export class ReadConsistency {
   }
 
   /**
-   * Calls `run` as soon as the published state of this node satisfies the requirement, or `onError` if
-   * it does not in time. It fails after an election timeout, so that the client asks another node:
-   * with NO_LEADER if there is no contact to a leader, otherwise with UNAVAILABLE or NODE_STALLED.
-   * Thousands of reads can become due together, so both calls go through `schedule`.
+   * Calls `run` as soon as the published state of this node satisfies the requirement, or `onError`
+   * if it does not in time. The read fails after an election timeout, so that the client asks
+   * another node: with NO_LEADER if there is no contact to a leader, otherwise with UNAVAILABLE or
+   * NODE_STALLED. Thousands of reads can become due together, so both calls go through `schedule`.
    * @throws QuorumliteError STALE, NODE_STALLED, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
@@ -106,7 +112,10 @@ export class ReadConsistency {
     return { group, timelineId: state.timelineId, index, term: term() }
   }
 
-  /** @throws QuorumliteError INVALID_ARGUMENT, TIMELINE_CHANGED */
+  /**
+   * @throws QuorumliteError INVALID_ARGUMENT for a position of another group, TIMELINE_CHANGED for
+   * one of another timeline
+   */
   assertSameTimeline({ group, timelineId }: LogPosition): void {
     const { state, group: ownGroup } = this.#options
     if (group !== ownGroup)
@@ -115,7 +124,10 @@ export class ReadConsistency {
       throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }
 
-  /** Checks after each election timeout whether the read should go to another node. */
+  /**
+   * Calls `run` when `index` is published. After each election timeout, it checks whether the read
+   * should fail, so that the client asks another node.
+   */
   #whenPublished(
     index: number,
     deadlineMs: number,
@@ -160,7 +172,10 @@ export class ReadConsistency {
     if (refusal) throw refusal
   }
 
-  /** Also for stale reads: this node hears from the leader, so its client would never notice. */
+  /**
+   * Throws if this node has stopped applying entries. This also applies to stale reads: the node
+   * still hears from the leader, so their clients would never notice that the data gets old.
+   */
   #assertAdvances(): void {
     const { stalls, isAlone, timing } = this.#options
     if (stalls.blockage) throw stalls.blockage
@@ -184,14 +199,17 @@ export class ReadConsistency {
   }
 }
 
-/** @throws QuorumliteError UNAVAILABLE, which drivers retry, until a new cluster has its default database */
+/**
+ * @throws QuorumliteError UNAVAILABLE, which drivers retry, until a new cluster has its default
+ * database
+ */
 export function assertFormed({ databases }: StateMachine): void {
   if (!databases.isNew) return
   const message = 'the cluster is new, and this node does not have its first database yet'
   throw new QuorumliteError('UNAVAILABLE', message)
 }
 
-/** For a read whose index was not published in time. */
+/** The error for a read whose index was not published in time. */
 function notReached(index: number, published: number): QuorumliteError {
   return new QuorumliteError('TIMEOUT', `this node is at ${published} and did not reach ${index}`)
 }

@@ -8,10 +8,16 @@ interface WaitingRead {
   readonly fail: (error: QuorumliteError) => void
 }
 
-/** After this time without a response, the messages of a round are considered lost and its reads join the next round. */
+/**
+ * After this time without a response, the messages of a round are considered lost and its reads
+ * join the next round.
+ */
 const ROUND_TIMEOUT_MS = 500
 
-/** For this time, new reads wait for the end of the current round and share the next one, to save messages to the followers. */
+/**
+ * For this time, new reads wait for the end of the current round and share the next one, to save
+ * messages to the followers.
+ */
 const SHARED_ROUND_MS = 5
 
 /**
@@ -29,13 +35,13 @@ export class ReadIndexBatcher {
     { readonly startedMs: number; readonly reads: WaitingRead[] }
   >()
   #nextContext: number
-  /** Start of the current round, -Infinity if there is none. */
+  /** When the current round began; -Infinity if there is none. */
   #startedMs = -Infinity
 
   /**
-   * `firstContext` must be random: contexts must not repeat those of an earlier run of this node.
-   * `timeoutMs` is how long a read waits for its confirmation: after an election timeout, another
-   * node is more likely to have a leader.
+   * `firstContext` must be random, because the contexts that identify rounds must not repeat those
+   * of an earlier run of this node. `timeoutMs` is how long a read waits for its confirmation:
+   * after an election timeout, another node is more likely to have a leader.
    */
   constructor(raft: RawNode, clock: Clock, firstContext: number, timeoutMs: number) {
     this.#raft = raft
@@ -50,12 +56,18 @@ export class ReadIndexBatcher {
     return pending
   }
 
-  /** Calls `run` with an index that is not lower than that of any write that was acknowledged before this call. */
+  /**
+   * Calls `run` with an index that is not lower than that of any write that was acknowledged before
+   * this call.
+   */
   enqueue(run: (index: number) => void, fail: (error: QuorumliteError) => void): void {
     this.#waiting.push({ deadlineMs: this.#clock.nowMs() + this.#timeoutMs, run, fail })
   }
 
-  /** Begins a round for all waiting reads, unless one has just begun. Called in each turn of the Ready loop. */
+  /**
+   * Begins a round for all waiting reads, unless one has just begun. Called in each turn of the
+   * Ready loop.
+   */
   flush(): void {
     if (this.#waiting.length === 0 || this.#clock.nowMs() < this.#startedMs + SHARED_ROUND_MS)
       return
@@ -66,7 +78,10 @@ export class ReadIndexBatcher {
     this.#waiting = []
   }
 
-  /** Returns whether reads wait for the next round. */
+  /**
+   * Runs the reads of the rounds that were confirmed. Returns whether reads wait for the next
+   * round.
+   */
   onReadStates(states: readonly ReadState[]): boolean {
     for (const { context, index } of states) {
       const round = this.#rounds.get(context)
@@ -78,12 +93,18 @@ export class ReadIndexBatcher {
     return this.#waiting.length > 0
   }
 
-  /** The leader changed before it responded: the reads of these rounds join the next one. */
+  /**
+   * Moves the reads of these rounds to the next one, because the leader changed before it
+   * responded.
+   */
   onDroppedReads(contexts: readonly number[]): void {
     for (const context of contexts) this.#requeue(context)
   }
 
-  /** Called every tick. Repeats rounds whose messages were lost, and fails reads that have timed out. */
+  /**
+   * Called every tick. Repeats rounds whose messages were lost, and fails reads that have timed
+   * out.
+   */
   expire(): void {
     const nowMs = this.#clock.nowMs()
     for (const [context, round] of this.#rounds) {
@@ -112,7 +133,7 @@ export class ReadIndexBatcher {
   }
 }
 
-/** The client retries on another node. */
+/** The error for a read that no leader has confirmed. The client retries on another node. */
 export function noLeader(nodeId: number, timeoutMs: number): QuorumliteError {
   const message = `node ${nodeId} has had no leader with a majority for ${timeoutMs} ms`
   return new QuorumliteError('NO_LEADER', message)

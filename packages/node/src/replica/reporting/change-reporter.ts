@@ -19,10 +19,13 @@ export interface ChangeReporterOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** The message of an older change of roles has its age. */
+/** If a change of roles is older than this when it is reported, the message says its age. */
 const RECENT_MS = 10_000
 
-/** Reports changes of leader, roles, members, connections and disk space. It compares states, so a replay of the log reports nothing old. */
+/**
+ * Reports changes of the leader, roles, members, connections and disk space as events. It compares
+ * states, so a replay of the log reports nothing old.
+ */
 export class ChangeReporter {
   readonly #options: ChangeReporterOptions
   readonly #elections: Counter
@@ -50,7 +53,9 @@ export class ChangeReporter {
     this.#checkDisk()
   }
 
-  /** The changes of roles in a snapshot are history. */
+  /**
+   * Called after a snapshot was installed. The changes of roles in it are old, and not reported.
+   */
   onSnapshot(): void {
     this.#rolesIndex = this.#options.state.appliedIndex
   }
@@ -81,7 +86,7 @@ export class ChangeReporter {
       const age = ageMs < RECENT_MS ? '' : ` (${Math.round(ageMs / 1000)} s ago)`
       onEvent({ kind: 'roleChanged', message: describeRoleChange(change) + age, ...change })
     }
-    // One entry can have several changes.
+    // The index advances only after the loop, because one entry can have several changes.
     if (startIndex < Infinity) this.#rolesIndex = state.appliedIndex
   }
 

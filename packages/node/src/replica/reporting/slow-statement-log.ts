@@ -22,13 +22,16 @@ const STATEMENTS_MAX = 32
 const EXPLAINING_MAX = 4
 const EXPLAIN_TIMEOUT_MS = 2_000
 const PLAN_LINES_MAX = 32
-/** Others have no plan, and compiling a PRAGMA can have effects. */
+/**
+ * Matches the statements that have a query plan. Others are not explained, also because compiling a
+ * PRAGMA can have effects.
+ */
 const HAS_PLAN = /^[; ]*(select|with|insert|replace|update|delete)\b/i
 
 /**
- * Keeps the recent slow statements of this node, and reports each run as an event. The plan is an
- * ordinary query to the SQL worker, so it has the limits of a query, and cannot disturb the
- * transaction that was slow.
+ * Keeps the recent slow statements of this node, and reports each slow run as an event. The query
+ * plan is fetched by an ordinary query to the SQL worker, so it has the limits of a query, and
+ * cannot disturb the transaction that was slow.
  */
 export class SlowStatementLog {
   readonly #options: SlowStatementLogOptions
@@ -40,7 +43,7 @@ export class SlowStatementLog {
     options.sql.on('slowStatement', (report) => this.#onReport(report))
   }
 
-  /** The most recent one first. */
+  /** The recent slow statements, the most recent one first. */
   get statements(): readonly SlowStatement[] {
     return this.#statements
   }
@@ -99,7 +102,10 @@ export class SlowStatementLog {
   }
 }
 
-/** The columns are described at https://sqlite.org/eqp.html. */
+/**
+ * Turns the rows of EXPLAIN QUERY PLAN into indented lines. The columns are described at
+ * https://sqlite.org/eqp.html.
+ */
 function formatPlan(rows: readonly SqlValue[][]): string[] {
   const depths = new Map<unknown, number>()
   return rows.slice(0, PLAN_LINES_MAX).map(([id, parent, , detail]) => {

@@ -17,7 +17,10 @@ export interface MetricSources extends StatusSources {
   readonly readIndexes: ReadIndexBatcher
 }
 
-/** Registers the metrics that are read from the state of components. They cost nothing until they are collected. */
+/**
+ * Registers the metrics that are read from the state of components. They cost nothing until they
+ * are collected.
+ */
 export function registerStateMetrics(sources: MetricSources): void {
   registerRaft(sources)
   registerPeers(sources)

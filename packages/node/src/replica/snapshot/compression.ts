@@ -13,7 +13,10 @@ export interface Compression {
   decompress(codec: Codec, bytes: Uint8Array, bytesMax: number): Promise<Uint8Array>
 }
 
-/** Available from Node 22.15 on. The type declarations are those of the oldest supported version, which has no zstd. */
+/**
+ * The zstd functions of `node:zlib`, which exist from Node 22.15 on. They are declared here because
+ * the type declarations are those of the oldest supported Node, which has no zstd.
+ */
 interface ZstdModule {
   readonly zstdCompress?: (bytes: Uint8Array, options: object, done: Done) => void
   readonly zstdDecompress?: (bytes: Uint8Array, options: object, done: Done) => void
@@ -29,7 +32,7 @@ const ZSTD = zstdCompress &&
 const deflate = promisify<Uint8Array, zlib.ZlibOptions, Uint8Array>(zlib.deflateRaw)
 const inflate = promisify<Uint8Array, zlib.ZlibOptions, Uint8Array>(zlib.inflateRaw)
 
-/** The fastest level: compression is to shorten the transfer. */
+/** The fastest compression level, since the only aim is to shorten the transfer. */
 const LEVEL = 1
 
 /** Compresses in the thread pool of libuv, without blocking the thread of the replica. */

@@ -23,12 +23,15 @@ export interface PageChunk {
 }
 
 const HASH_BYTES = 8
-/** A compressed chunk has to be smaller than this share of its size. */
+/** A chunk is sent compressed only if that is smaller than this share of its original size. */
 const COMPRESSED_RATIO = 7 / 8
-/** Chunks that are sent uncompressed after one that did not get smaller. */
+/** After a chunk that did not compress well, this many are sent without trying to compress them. */
 const SKIPPED_CHUNKS = 15
 
-/** Encodes chunks, compressed with a codec that both nodes support unless that does not make them smaller. */
+/**
+ * Encodes chunks, compressed with a codec that both nodes support unless that does not make them
+ * smaller.
+ */
 export class PageChunkEncoder {
   readonly #compression: Compression
   readonly #codec: Codec
@@ -77,7 +80,10 @@ export class PageChunkEncoder {
   }
 }
 
-/** Returns the changes in the order of their pages. @throws QuorumliteError MALFORMED if the chunk does not match its checksum */
+/**
+ * Decodes a chunk, and returns its changes in the order of their page numbers.
+ * @throws QuorumliteError MALFORMED if the chunk is invalid or does not match its checksum
+ */
 export async function decodeChunk(
   chunk: SnapshotPages,
   compression: Compression,
@@ -89,7 +95,7 @@ export async function decodeChunk(
     throw malformed(`pages ${pgno} to ${throughPgno} cannot be shared with database ${source}`)
   }
   const count = pageNumbers.length
-  // The count decides how much memory the decompression may take.
+  // The count is limited, because it decides how much memory the decompression may take.
   if (count > SNAPSHOT_FRAME_PAGES_MAX) throw malformed(`a chunk has ${count} pages`)
   if (changedIndexes.length !== count || hashes.length !== count * HASH_BYTES) {
     throw malformed(`${count} page numbers with ${hashes.length} bytes of hashes`)

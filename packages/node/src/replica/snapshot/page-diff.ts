@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/wire'
 import type { PageChunk } from './page-chunk-codec.ts'
 
-/** Numbers of absent pages, and shared ranges, in one frame. */
+/** A chunk has at most this many numbers of absent pages and shared ranges together. */
 const NUMBERS_PER_CHUNK = 4_096
 const PGNO_MAX = 0xffff_ffff
 
@@ -17,9 +17,9 @@ export interface ChangesRequest {
   readonly coverage: Coverage
   /** Corrupt pages of the peer, by database: they are sent in any case. */
   readonly corrupt: ReadonlyMap<number, ReadonlySet<number>>
-  /** Those of the checkpoint, in the order of their ids. */
+  /** The databases of the checkpoint, in the order of their ids. */
   readonly databases: readonly Database[]
-  /** Those of its state. */
+  /** The recent adoptions of drafts, from the state of the checkpoint. */
   readonly adoptions?: readonly Adoption[] | undefined
   /** The peer understands shared ranges. */
   readonly sharesRanges: boolean
@@ -27,23 +27,27 @@ export interface ChangesRequest {
 
 type Database = Pick<DatabaseState, 'id' | 'pageCount' | 'createdIndex' | 'family'>
 
-/** An earlier database that may have the same blocks, with its subtree at the place that is compared. */
+/**
+ * An earlier database that may have the same blocks, with its subtree at the place that is
+ * compared.
+ */
 interface Relative {
   readonly map: PageMap
   readonly tree: Subtree | undefined
 }
 
 /**
- * The difference between a checkpoint and the pages of a peer: changed pages, ranges that a fork
- * shares with an earlier database, and numbers of pages that do not exist. Unchanged pages are not
- * read. The peer's claims are not checked here: it verifies the checksums of all databases before
- * it installs the result.
+ * Yields the difference between a checkpoint and the pages of a peer: changed pages, ranges that a
+ * fork shares with an earlier database, and numbers of pages that do not exist. Unchanged pages are
+ * not read. What the peer claims to have is not checked here, because the peer verifies the
+ * checksums of all databases before it installs the result.
  */
 export async function* diffPages(
   pinned: PinnedCheckpoint,
   request: ChangesRequest,
 ): AsyncGenerator<PageChunk> {
-  // A fork has most in common with its source, or with the fork before it.
+  // A fork is compared with the first and the latest database of its family, because it has most in
+  // common with its source or with the fork before it.
   const families = new Map<number, readonly [first: PageMap, latest?: PageMap]>()
   for (const database of request.databases) {
     const map = pinned.mapOf(database.id)
@@ -92,7 +96,9 @@ class DatabaseDiff {
     yield await this.#take()
   }
 
-  /** `trees` are siblings, by their slots. */
+  /**
+   * Walks sibling subtrees of the page map. `trees` is indexed by their slots in the parent block.
+   */
   async *#visit(
     trees: readonly (Subtree | undefined)[],
     relativesAt: (slot: number) => readonly Relative[],
@@ -110,7 +116,10 @@ class DatabaseDiff {
     }
   }
 
-  /** Returns false if the children of the subtree have to be compared. */
+  /**
+   * Adds to the chunk what the peer needs of a subtree: nothing, a shared range, or its one page.
+   * Returns false if the children of the subtree have to be compared instead.
+   */
   #add(tree: Subtree, relatives: readonly Relative[]): boolean {
     const lastPgno = Math.min(this.#map.lastPgno(tree), this.#database.pageCount)
     if (!this.#isCurrent(tree, lastPgno)) {
@@ -127,10 +136,12 @@ class DatabaseDiff {
     const { firstPgno, depth, pages } = tree
     if (depth === 0 ? this.#corrupt?.has(firstPgno) : this.#hasCorrupt(firstPgno, lastPgno))
       return false
-    // A deletion leaves no changed index.
+    // A subtree with missing pages never counts as current, because deleting a page does not raise
+    // the changed index.
     if (pages !== lastPgno - firstPgno + 1) return false
     let covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
-    // Adopted pages keep their index. A peer that stood before the adoption has them only in the draft.
+    // Adopted pages keep the index at which the draft got them. A peer whose position is between
+    // the beginning and the adoption has them only in the draft, so it needs them again.
     for (const { beginIndex, adoptIndex } of this.#adoptions)
       if (covered >= beginIndex && covered < adoptIndex) covered = beginIndex - 1
     return this.#changedIndexOf(tree) <= covered
@@ -141,12 +152,18 @@ class DatabaseDiff {
     return false
   }
 
-  /** A fork keeps the indexes of its source, but a peer that has not applied its creation has none of its pages. */
+  /**
+   * The index of the last change, but at least that of the database's creation. A fork keeps the
+   * indexes of its source, yet a peer that has not applied its creation has none of its pages.
+   */
   #changedIndexOf({ changedIndex }: { readonly changedIndex: number }): number {
     return Math.max(changedIndex, this.#database.createdIndex)
   }
 
-  /** The range may reach beyond the last page, so that the peer shares the map blocks there, too. */
+  /**
+   * Adds a subtree as a range that is shared with `source`. The range may reach beyond the last
+   * page, so that the peer shares the map blocks there, too.
+   */
   #share(tree: Subtree, source: number): void {
     const throughPgno = Math.min(this.#map.lastPgno(tree), PGNO_MAX)
     const last = this.#shared.at(-1)
@@ -182,7 +199,10 @@ class DatabaseDiff {
   }
 }
 
-/** A map of a lower depth lies in the first slot. */
+/**
+ * Returns the children of a relative's subtree at this depth. A smaller map does not reach that
+ * depth, and counts as the child in the first slot.
+ */
 async function childrenOf(
   { map, tree }: Relative,
   depth: number,

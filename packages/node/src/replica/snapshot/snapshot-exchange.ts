@@ -17,11 +17,14 @@ export interface SnapshotExchangeOptions
   readonly applier: Applier
 }
 
-/** The entries of one commit usually arrive within this time. */
+/**
+ * How long to wait for a commit boundary. The entries of one commit usually arrive within this
+ * time.
+ */
 const COMMIT_BOUNDARY_TIMEOUT_MS = 1_000
 const PIN_ATTEMPTS = 8
 
-/** Snapshots that this node sends, and the one that it receives and installs. */
+/** The entry point for snapshots: it sends them to peers, and receives and installs them. */
 export class SnapshotExchange {
   readonly #options: SnapshotExchangeOptions
   readonly #sender: SnapshotSender
@@ -37,12 +40,12 @@ export class SnapshotExchange {
     return this.#options.receiver.progress
   }
 
-  /** Progress of the snapshot that is being sent to this node. */
+  /** Returns the progress of the snapshot that is being sent to the node `nodeId`, if any. */
   sending(nodeId: number): SnapshotProgress | undefined {
     return this.#sender.progress(nodeId)
   }
 
-  /** The Raft node asks for a snapshot to be sent. */
+  /** Starts sending the snapshot that the Raft node asks for with this message. */
   send(message: Message): void {
     this.#sender.send(message)
   }
@@ -51,7 +54,12 @@ export class SnapshotExchange {
     return this.#installer.install(snapshot, hardState)
   }
 
-  /** For streams of pages: writes a checkpoint, and pins it if it has at least this index. @throws QuorumliteError UNAVAILABLE, DIVERGED */
+  /**
+   * Writes a checkpoint and pins it, for a stream of pages or a purge. It tries again until the
+   * checkpoint has at least the index `indexMin`. With `reusesLast`, the last checkpoint is used if
+   * it is recent enough.
+   * @throws QuorumliteError UNAVAILABLE, DIVERGED
+   */
   async pinCheckpoint(
     indexMin: number,
     { reusesLast }: { readonly reusesLast?: boolean } = {},
@@ -67,12 +75,12 @@ export class SnapshotExchange {
     throw new QuorumliteError('UNAVAILABLE', 'this node cannot write a checkpoint at the moment')
   }
 
-  /** Reading a pinned checkpoint has failed. */
+  /** Called when reading a pinned checkpoint has failed. Starts the repair of a damaged block. */
   onReadFailed(cause: unknown): void {
     if (cause instanceof DamagedBlockError) this.#options.repair.onDamaged([cause])
   }
 
-  /** The connection to a peer has closed. */
+  /** Aborts the snapshot that is being sent to a peer whose connection has closed. */
   onDisconnected(nodeId: number): void {
     this.#sender.abort(nodeId)
   }
@@ -91,7 +99,8 @@ export class SnapshotExchange {
     if (first.kind !== 'offer' && first.kind !== 'request') throw unexpected(first, 'offer')
     if (first.value.group !== group) throw malformed(`there is no group ${first.value.group}`)
     if (first.kind === 'request') return this.#sender.serve(stream, first.value)
-    // An offer replaces the present transfer, and keeps out those of lower terms.
+    // An implausibly high term is refused, because an offer replaces the present transfer and keeps
+    // out offers of lower terms.
     if (!raft.isTermInRange(first.value.term))
       throw malformed(`a snapshot of term ${first.value.term}`)
     return receiver.accept(stream, first.value)
@@ -104,7 +113,7 @@ export class SnapshotExchange {
    */
   async #refreshCheckpoint(): Promise<void> {
     const { checkpointer, clock, storage, state, applier } = this.#options
-    // The peer can wait for a second, but writes must not become slow.
+    // The checkpoint keeps its pauses: the peer can wait a second, but writes must not become slow.
     const isUrgent = false
     await checkpointer.idle({ isUrgent })
     await new Promise<void>((resolve) => {

@@ -16,7 +16,9 @@ export interface SnapshotInstallerOptions {
   readonly queue: ApplyQueue
   readonly repair: Pick<Repair, 'onSnapshotInstalled'>
   readonly onEvent: NodeEventListener
-  /** The state machine has the state of the snapshot; its databases are not opened yet. */
+  /**
+   * Called when the state machine has the state of the snapshot, before its databases are opened.
+   */
   readonly onStateRestored: () => void
 }
 

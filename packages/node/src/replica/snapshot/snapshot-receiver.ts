@@ -38,7 +38,10 @@ export interface SnapshotReceiverOptions {
   readonly compression: Compression
 }
 
-/** A snapshot that is complete on disk, beside the present state, and that the Raft node has not accepted yet. */
+/**
+ * A snapshot that is complete on disk, beside the present state, and that the Raft node has not
+ * accepted yet.
+ */
 export interface StagedSnapshot {
   readonly metadata: SnapshotMetadata
   readonly state: Uint8Array
@@ -51,17 +54,29 @@ interface Begin extends SnapshotBegin {
   readonly databases: readonly DatabaseState[]
 }
 
-/** Longer than any disk write that the Raft node may wait for before it accepts or ignores a snapshot. */
+/**
+ * How long a staged snapshot waits to be installed. This is longer than any disk write that the
+ * Raft node may wait for before it accepts or ignores a snapshot.
+ */
 const ACCEPT_TIMEOUT_MS = 30_000
-/** The sender first writes a checkpoint. */
+/** The timeout for the first frame. It is long, because the sender first writes a checkpoint. */
 const BEGIN_TIMEOUT_MS = 10 * 60_000
-/** Without progress. Commits that the peer knows of reach this node with the next entries or heartbeats. */
+/**
+ * A repair waits this long without progress for this node to apply the log up to the fetched
+ * checkpoint. Commits that the peer knows of reach this node with the next entries or heartbeats.
+ */
 const APPLY_TIMEOUT_MS = 30_000
 const POLL_MS = 20
-/** The tables of a snapshot are collected in memory. The limits of sessions and databases keep them far below this. */
+/**
+ * The limit for the encoded state machine of a snapshot, which is collected in memory. The limits
+ * on sessions and databases keep a real one far below this.
+ */
 const STATE_BYTES_MAX = 2 ** 29
 
-/** The sender's newest checkpoint is older than the state of this node or its staged pages. */
+/**
+ * The sender has refused, because its newest checkpoint is older than the state of this node or its
+ * staged pages.
+ */
 class SnapshotRefused extends QuorumliteError {
   readonly newestIndex: number
 
@@ -82,10 +97,12 @@ export class SnapshotReceiver implements PeerPages {
   readonly #options: SnapshotReceiverOptions
   #current: { readonly term: number; readonly stream: SnapshotStream } | undefined
   #staged: StagedSnapshot | undefined
-  /** Ends with the last transfer that was started. */
+  /** Resolves when the last queued transfer has ended. */
   #tail: Promise<void> = Promise.resolve()
   #progress: TransferProgress | undefined
-  /** The pages on disk turned out to be corrupt: the next transfer has to bring all pages. */
+  /**
+   * Set if the pages on disk turned out to be corrupt, so the next transfer has to bring all pages.
+   */
   #needsAllPages = false
   #resumed = 0
 
@@ -116,9 +133,9 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Replaces the pages on disk by those of a peer's checkpoint, to repair them. Log and tables
-   * stay. Resolves when the pages are durable and the log continues from them. No checkpoint may
-   * run meanwhile.
+   * Replaces the pages on disk by those of a peer's checkpoint, to repair them. The log and the
+   * running state machine stay as they are. Resolves when the pages are durable and the log
+   * continues from them. No checkpoint may run meanwhile.
    */
   async fetch(nodeId: number, damage: LocatedDamage, isWanted: () => boolean): Promise<void> {
     const { network, clock } = this.#options
@@ -173,7 +190,7 @@ export class SnapshotReceiver implements PeerPages {
     { corrupt, lost }: LocatedDamage,
     isWanted: () => boolean,
   ): Promise<void> {
-    // Any snapshot that a leader offers replaces this transfer.
+    // With term 0, any snapshot that a leader offers replaces this transfer.
     this.#current = { term: 0, stream }
     const { storage, clock } = this.#options
     const staging = await this.#openStaging()
@@ -216,7 +233,8 @@ export class SnapshotReceiver implements PeerPages {
 
   /**
    * Compares the roots with the checksums of the snapshot. On a mismatch the staged pages are
-   * deleted, and the next transfer brings all pages. `answered`: the sender has got the result.
+   * deleted, and the next transfer brings all pages. If the stream `answered` is given, the result
+   * is sent to the sender on it.
    */
   async #verify(
     staging: SnapshotStaging,
@@ -232,7 +250,10 @@ export class SnapshotReceiver implements PeerPages {
     throw new QuorumliteError('DIVERGED', mismatch)
   }
 
-  /** The log can only continue from the pages when it has the entry of their checkpoint. */
+  /**
+   * Waits until this node has applied the entry at `index`. Its log can only continue from the
+   * fetched pages when it has the entry of their checkpoint.
+   */
   async #waitUntilApplied(index: number, isWanted: () => boolean): Promise<void> {
     const { clock, state } = this.#options
     for (let reached = -1, deadlineMs = 0; state.appliedIndex < index;) {
@@ -245,10 +266,10 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Staged pages may be newer than any checkpoint that the present leader can send: it cannot write
-   * one while a fragmented commit is open, and the rest of that commit may need this node. Without
-   * the staged pages, its last checkpoint is recent enough. They are also useless with a damaged
-   * page map.
+   * Deletes the staged pages of a failed transfer if they would make the next one fail too. That is
+   * so if their page map is damaged, or if they are newer than the sender's last checkpoint, which
+   * would be recent enough without them. The sender may be unable to write a newer checkpoint: it
+   * cannot while a fragmented commit is open, and the rest of that commit may need this node.
    */
   async #discardIfUseless(staging: SnapshotStaging, cause: unknown): Promise<void> {
     if (cause instanceof DamagedBlockError) {
@@ -259,7 +280,10 @@ export class SnapshotReceiver implements PeerPages {
     if (cause.newestIndex >= this.#options.state.appliedIndex) await staging.abort()
   }
 
-  /** Resolves when the snapshot is installed, or when the Raft node has no use for it. */
+  /**
+   * Passes a staged snapshot to the Raft node. Resolves when the snapshot is installed, or when the
+   * Raft node has no use for it.
+   */
   #offerToRaft(
     stream: SnapshotStream,
     { from, term }: SnapshotOffer,
@@ -312,7 +336,8 @@ export class SnapshotReceiver implements PeerPages {
       if (frame.kind !== 'pages') throw unexpected(frame, 'pages')
       const { database, throughPgno, pageNumbers, data } = frame.value
       const changes = await decodeChunk(frame.value, this.#options.compression)
-      // Before a later database shares these pages.
+      // The database is complete. Pages beyond its end are deleted now, before a later database
+      // shares its pages.
       if (throughPgno === pageCounts.get(database)) {
         changes.push({ database, pgno: throughPgno + 1, throughPgno: Infinity })
       }
@@ -351,7 +376,7 @@ async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
     chunks.push((await stream.expect('begin')).state)
   }
   const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
-  // Throws if this version cannot read the tables, before any page is transferred.
+  // Decoding throws if this release cannot read the state, before any page is transferred.
   const tables = decodeReplicatedState(state)
   const { appliedIndex: index, appliedTerm: term, confState } = tables
   if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
@@ -360,7 +385,10 @@ async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
   return { ...first.value, state, databases: storedDatabases(tables) }
 }
 
-/** Reads no page: a damaged one is found when it is read or scrubbed, as at any other time. */
+/**
+ * Describes the first database whose root does not have the snapshot's checksum. No page is read: a
+ * damaged one is found when it is read or scrubbed, as at any other time.
+ */
 function findMismatch(
   staging: SnapshotStaging,
   databases: readonly DatabaseState[],
@@ -388,12 +416,14 @@ function behind(index: number, appliedIndex: number): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', message)
 }
 
-/** Errors with a message of their own, and failed assertions. */
+/**
+ * Whether an error is passed on as it is, because it is a `QuorumliteError` or a failed assertion.
+ */
 function isExplained(cause: unknown): boolean {
   return cause instanceof QuorumliteError || (cause as Error).name === 'AssertionError'
 }
 
-/** A stream may break with any error of the network. */
+/** Wraps the error of a broken stream, which may be any error of the network. */
 function transferFailed(nodeId: number, cause: unknown): QuorumliteError {
   const why = cause instanceof Error ? cause.message : String(cause)
   return new QuorumliteError('UNAVAILABLE', `node ${nodeId} sent no pages: ${why}`, { cause })

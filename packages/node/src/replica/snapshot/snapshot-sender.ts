@@ -40,9 +40,14 @@ export interface SnapshotSenderOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** The peer installs the snapshot before it answers. */
+/**
+ * The timeout for the peer's final answer. It is long, because the peer first installs the
+ * snapshot.
+ */
 const ANSWER_TIMEOUT_MS = 10 * 60_000
-/** A failing transfer is repeated several times a second, but reported once in this time. */
+/**
+ * A failing transfer is repeated several times a second, but reported only once in this interval.
+ */
 const REPORT_INTERVAL_MS = 60_000
 
 interface Failure {
@@ -57,7 +62,10 @@ interface Failure {
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions
-  /** Writes a checkpoint of what is applied now, if possible. Resolves when no checkpoint is running. */
+  /**
+   * Writes a checkpoint of what is applied now, if possible. Resolves when no checkpoint is
+   * running.
+   */
   readonly #refreshCheckpoint: () => Promise<void>
   readonly #rateLimit: RateLimit
   readonly #transfers = new Map<number, TransferProgress>()
@@ -75,7 +83,9 @@ export class SnapshotSender {
     return this.#transfers.get(nodeId)?.status
   }
 
-  /** The Raft node asks for a snapshot to be sent to this peer. */
+  /**
+   * Starts sending a snapshot that the Raft node asks for, unless one is being sent to that peer.
+   */
   send({ to: nodeId, term }: Message): void {
     if (this.#transfers.has(nodeId)) return
     const progress = new TransferProgress(nodeId, this.#options.clock)
@@ -98,14 +108,15 @@ export class SnapshotSender {
     } finally {
       if (this.#transfers.get(from) === progress) {
         this.#transfers.delete(from)
-        // Meanwhile `send` has ignored requests of the Raft node: this makes it ask again.
+        // During this transfer, `send` has ignored the Raft node's requests for this peer.
+        // Reporting a failure makes the Raft node ask again.
         this.#report(from, 'failed')
       }
       void stream.channel.close()
     }
   }
 
-  /** The connection to the peer has closed. */
+  /** Aborts the transfer to a peer whose connection has closed. */
   abort(nodeId: number): void {
     const error = new QuorumliteError('ABORTED', 'the connection to the peer has closed')
     this.#channels.get(nodeId)?.abort(error)
@@ -192,8 +203,8 @@ export class SnapshotSender {
     const { sharesRanges } = want
     const { adoptions } = state
     const request = { coverage: coverageOf(want), corrupt, databases, adoptions, sharesRanges }
-    // A peer that lags by more than `trailingEntries` would need another snapshot: then the
-    // transfer takes no more pauses.
+    // The transfer takes no more pauses once the log has grown by `trailingEntries`, because a peer
+    // that lags by more would need another snapshot.
     const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)
     const startIndex = storage.lastIndex()
     let pagesSent = 0
@@ -210,7 +221,10 @@ export class SnapshotSender {
     if (!accepted) throw refused(reason)
   }
 
-  /** Pins a checkpoint as new as possible, and not older than the peer's own state: what follows it comes from the log. */
+  /**
+   * Pins a checkpoint that is as new as possible, and not older than the peer's own state. The peer
+   * gets everything after it from the log.
+   */
   async #pinCheckpoint(stream: SnapshotStream, newestIndex: number): Promise<PinnedCheckpoint> {
     const { storage, databases } = this.#options
     await this.#refreshCheckpoint()
@@ -224,7 +238,10 @@ export class SnapshotSender {
   }
 }
 
-/** The tables may be larger than a frame: they are sent in chunks, of which only the last one is shorter. */
+/**
+ * Sends the encoded state machine. It may be larger than a frame, so it is sent in chunks. A chunk
+ * that is shorter than `STATE_CHUNK_BYTES` marks the end.
+ */
 async function sendState(
   stream: SnapshotStream,
   { checkpoint }: PinnedCheckpoint,

@@ -8,16 +8,22 @@ import {
   type SnapshotFrames,
 } from '@quorumlite/wire'
 
-/** A peer that neither accepts nor sends a frame for this long has failed, even if its connection is open. */
+/**
+ * A peer that neither accepts nor sends a frame for this long has failed, even if its connection is
+ * open.
+ */
 const STALLED_AFTER_MS = 30_000
 
 /**
- * The tables of a snapshot may be larger than a frame. They are sent as several `begin` frames with
- * this much each, of which only the last one has less.
+ * The encoded state machine of a snapshot may be larger than a frame. It is sent as several `begin`
+ * frames with this many bytes each, and a shorter one marks the end.
  */
 export const STATE_CHUNK_BYTES: number = 4 << 20
 
-/** Reads and writes the frames of a snapshot stream. The stream is paused while received frames are not read. */
+/**
+ * Reads and writes the frames of a snapshot stream. The stream is paused while received frames are
+ * not read.
+ */
 export class SnapshotStream {
   readonly channel: Channel
   readonly #clock: Clock
@@ -67,7 +73,7 @@ export class SnapshotStream {
     return frame.value as SnapshotFrames[K]
   }
 
-  /** Resolves with the size of the frame when the next one may be sent. */
+  /** Sends a frame. Resolves with its size in bytes when the next one may be sent. */
   async send(frame: SnapshotFrame): Promise<number> {
     const bytes = encodeSnapshotFrame(frame)
     const { channel } = this

@@ -11,7 +11,7 @@ export class TransferProgress {
   pagesDone = 0
   pagesTotal = 0
   bytes = 0
-  /** Sections that earlier, broken transfers have left. */
+  /** How many earlier, broken transfers this one continues. */
   resumed: number
 
   constructor(nodeId: number, clock: Clock, resumed = 0) {
@@ -21,7 +21,10 @@ export class TransferProgress {
     this.resumed = resumed
   }
 
-  /** All pages of this database up to `pgno` are transferred. Databases come one after the other. */
+  /**
+   * Notes that all pages of this database up to `pgno` are transferred. Databases are sent one
+   * after the other.
+   */
   onReached(database: number, pgno: number): void {
     if (database !== this.#database) {
       this.#database = database

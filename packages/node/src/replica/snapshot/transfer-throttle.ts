@@ -22,11 +22,11 @@ export class RateLimit {
   }
 }
 
-/** Rate of a transfer while clients write, in compressed bytes, ... */
+/** The rate of a transfer while clients write, in compressed bytes. */
 const BYTES_PER_SECOND = 8 << 20
-/** ... unless the transfer would then take longer than this. */
+/** The rate is raised if the transfer would otherwise take longer than this many seconds. */
 const SECONDS_MAX = 45
-/** A pause that took too long is made up for by at most this much. */
+/** If the transfer falls behind its rate, it skips pauses to make up for at most this much time. */
 const BEHIND_MS_MAX = 100
 
 /** Slows one transfer down while clients write. */
@@ -36,7 +36,10 @@ export class TransferThrottle {
   readonly #bytesPerSecond: number
   #nextMs: number
 
-  /** `lateLog`: log entries during the transfer after which it takes no more pauses. `bytesMax`: its size at most. */
+  /**
+   * The transfer takes no more pauses once the log has grown by more than `lateLog` entries.
+   * `bytesMax` is the largest size that the transfer can have.
+   */
   constructor(clock: Clock, lateLog: number, bytesMax: number) {
     this.#clock = clock
     this.#throttle = new BackgroundThrottle(clock, lateLog)
@@ -44,7 +47,10 @@ export class TransferThrottle {
     this.#nextMs = clock.nowMs()
   }
 
-  /** Called after each chunk. Resolves when the next one may be sent. `log`: entries since the transfer started. */
+  /**
+   * Called after each chunk. Resolves when the next one may be sent. `log` is the number of entries
+   * that were appended since the transfer started.
+   */
   async onSent(bytes: number, log: number): Promise<void> {
     const nowMs = this.#clock.nowMs()
     const chunkMs = (bytes * 1_000) / this.#bytesPerSecond

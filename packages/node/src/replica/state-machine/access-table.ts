@@ -13,25 +13,34 @@ import {
 } from '@quorumlite/wire'
 import type { DatabaseCatalog } from './database-catalog.ts'
 
-/** Immutable: a change of its grants replaces the object, so that open streams can compare the two. */
+/**
+ * A named user with its grants. The object is immutable: a change of the grants replaces it, so
+ * that open streams can compare the old object with the new one.
+ */
 export interface Principal {
-  /** Log index of the entry that created it. Unlike a name, it is never used again. */
+  /** The log index of the entry that created the principal. Unlike a name, it is never reused. */
   readonly id: number
   readonly name: string
-  /** By the name of a database, or `ALL_DATABASES`. */
+  /** The principal's roles, by the name of a database or by `ALL_DATABASES`. */
   readonly grants: ReadonlyMap<string, AccessRole>
 }
 
 type AccessState = Pick<ReplicatedState, 'principals' | 'tokens'>
 
-/** Principals with their grants, and the verifiers of their tokens. Changes only when entries are applied. */
+/**
+ * Principals with their grants, and the verifiers of their tokens. Changes only when entries are
+ * applied.
+ */
 export class AccessTable {
   readonly #principals = new Map<string, Principal>()
   readonly #tokens = new Map<string, TokenState>()
   #grantCount = 0
   #revision = {}
 
-  /** Another object after each change, and for each table. */
+  /**
+   * An object whose identity differs after each change, and between two tables. Callers compare it
+   * to notice changes.
+   */
   get revision(): object {
     return this.#revision
   }
@@ -40,12 +49,12 @@ export class AccessTable {
     return this.#principals.get(name)
   }
 
-  /** It may be expired. */
+  /** Returns the token with this id, even if it has expired. */
   token(id: string): TokenState | undefined {
     return this.#tokens.get(id)
   }
 
-  /** Returns an error if the change was not made. `index` is that of its entry. */
+  /** Applies the change of the entry at `index`. Returns an error if the change was not made. */
   apply(
     { kind, value }: AccessChange,
     index: number,
@@ -86,18 +95,24 @@ export class AccessTable {
     }
   }
 
-  /** Deletes the grants for a dropped database: the next one of this name may belong to another tenant. */
+  /**
+   * Deletes the grants for a dropped database, because the next database with this name may belong
+   * to another tenant.
+   */
   onDropped(database: string): void {
     this.#revision = {}
     for (const principal of this.#principals.values()) this.#deleteGrant(principal, database)
   }
 
-  /** Deletes the join token of a new member. It could otherwise fetch later secrets, also after its removal. */
+  /**
+   * Deletes the join token of a new member. With the token, the node could otherwise fetch later
+   * cluster secrets, even after its removal.
+   */
   onJoined(peerId: string): void {
     this.#deleteTokens(({ claimedBy }) => claimedBy === peerId)
   }
 
-  /** Without the verifiers. */
+  /** Returns the principals and tokens as clients see them, without the verifiers of the tokens. */
   list(): AccessList {
     const { principals, tokens } = this.encode()
     return {
@@ -139,7 +154,7 @@ export class AccessTable {
       return new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${database}'`)
     }
     const old = this.#principals.get(name)
-    // A role can be lowered also in a full table.
+    // Changing an existing grant adds no record, so a role can be lowered even in a full table.
     const refusal = old?.grants.has(database) ? undefined : this.#capacityRefusal(old ? 1 : 2)
     if (!refusal)
       this.#put({ id: old?.id ?? index, name, grants: new Map(old?.grants).set(database, role) })
@@ -160,7 +175,10 @@ export class AccessTable {
     this.#principals.set(name, principal)
   }
 
-  /** Also deletes tokens that had expired a day before, so that short-lived ones do not fill the table. */
+  /**
+   * Adds a token. Also deletes the tokens that expired at least a day before its creation, so that
+   * short-lived tokens do not fill the table.
+   */
   #addToken(token: TokenState): QuorumliteError | undefined {
     if (this.#tokens.has(token.id))
       return new QuorumliteError('INVALID_ARGUMENT', `token ${token.id} exists already`)
@@ -177,7 +195,7 @@ export class AccessTable {
   #capacityRefusal(added: number): QuorumliteError | undefined {
     const count = this.#principals.size + this.#grantCount + this.#tokens.size
     if (count + added <= ACCESS_RECORDS_MAX) return undefined
-    // The text is replicated state, and so the same in each release.
+    // This message becomes part of the replicated state, so it must be the same in each release.
     const message = `the cluster has ${count} principals, grants and tokens (limit accessRecordsMax)`
     return new QuorumliteError('TOO_MANY_ACCESS_RECORDS', message)
   }

@@ -1,6 +1,12 @@
+// Reads the header of a commit's encoded pages, so that the state machine learns the new size and
+// checksum of a database without applying any page.
+
 import { checksumAt, unknownFormat } from '@quorumlite/wire'
 
-/** Fields that are read from encoded page records without decoding them (wasm/include/quorumlite.h, Entries). */
+/**
+ * Fields that are read from encoded page records without decoding them (wasm/include/quorumlite.h,
+ * Entries).
+ */
 export interface CommitHeader {
   readonly pageCount: number
   /** XOR of page hashes after the commit, 16 hex digits. */
@@ -14,7 +20,10 @@ const PAGE_COUNT_OFFSET = 4
 const RECORD_COUNT_OFFSET = 8
 const CHECKSUM_AFTER_OFFSET = 24
 
-/** Undefined if the bytes are too short to be page records. @throws QuorumliteError FORMAT_VERSION */
+/**
+ * Reads the header of encoded page records. Returns undefined if the bytes are too short for one.
+ * @throws QuorumliteError FORMAT_VERSION if the records have an unknown format
+ */
 export function readCommitHeader(pages: Uint8Array): CommitHeader | undefined {
   if (pages.length < HEADER_BYTES) return undefined
   const format = pages[0] ?? 0
@@ -30,7 +39,10 @@ export function readRecordCount(pages: Uint8Array): number {
   return readUint32(pages, RECORD_COUNT_OFFSET)
 }
 
-/** Faster than a DataView: called for each commit on each node. */
+/**
+ * Reads a little-endian number. This runs for each commit on each node, and is faster than creating
+ * a DataView.
+ */
 function readUint32(bytes: Uint8Array, offset: number): number {
   let value = 0
   for (let i = offset + 3; i >= offset; i--) value = value * 256 + (bytes[i] as number)

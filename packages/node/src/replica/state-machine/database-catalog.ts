@@ -12,18 +12,24 @@ import {
 export interface Database {
   readonly id: number
   readonly name: string
-  /** Number of commits that changed it. A commit that was executed on another sequence number is rejected. */
+  /**
+   * The number of commits that have changed the database. A commit is rejected if it was executed
+   * when the database had another sequence number.
+   */
   sequence: number
-  /** XOR of the hashes of its pages, 16 hex digits. */
+  /** The XOR of the hashes of the database's pages, as 16 hex digits. */
   checksum: string
   pageCount: number
-  /** Log index of the entry that created it. */
+  /** The log index of the entry that created the database. */
   readonly createdIndex: number
-  /** Id of the database that it was copied from, directly or through other copies; its own id if it is no copy. */
+  /**
+   * The id of the database that this one was copied from, directly or through other copies. A
+   * database that is no copy has its own id here.
+   */
   readonly family: number
-  /** Its own size limit in pages; 0: the default limit of the cluster. */
+  /** The database's own size limit in pages; 0 if the default limit of the cluster applies. */
   pagesMax: number
-  /** It was created for a load, which may still fail. */
+  /** Whether the database was created for a load that may still fail. Clients do not see it yet. */
   provisional?: boolean | undefined
 }
 
@@ -32,14 +38,18 @@ export interface Draft extends Database {
   readonly target: number
 }
 
-/** Of one database. Beyond it the oldest are merged, which only makes snapshots larger. */
+/**
+ * The catalog remembers this many adoptions of drafts for each database. Beyond that, the oldest
+ * two are merged, which only makes snapshots larger.
+ */
 const ADOPTIONS_MAX = 4
 const NONE: readonly Draft[] = []
 
 /**
- * The databases of a group, by id and by name. Changes only when entries are applied. Ids are never
- * reused. Drafts are left out wherever a method does not name them. A provisional database has
- * an id and pages, but is neither listed nor found by its name until its first commit.
+ * The databases of a group, by id and by name. The catalog changes only when entries are applied,
+ * and never reuses an id. Methods ignore drafts unless their name or comment mentions them. A
+ * provisional database has an id and pages, but is neither listed nor found by its name until its
+ * first commit.
  */
 export class DatabaseCatalog {
   readonly #byId = new Map<number, Database>()
@@ -50,7 +60,7 @@ export class DatabaseCatalog {
   #endedDrafts = NONE
   #nextId = 1
   #pageCount = 0
-  /** Limit of databases without their own, in pages; 0: not set. */
+  /** The size limit in pages for databases that have none of their own; 0 if it is not set. */
   pagesMax = 0
   /** Follows from the cluster version: all members can store databases that exceed their memory. */
   allowsLarge = false
@@ -59,7 +69,7 @@ export class DatabaseCatalog {
     return this.#nextId
   }
 
-  /** The first leader has not created the default database yet. */
+  /** Whether the first leader has yet to create the default database. */
   get isNew(): boolean {
     return this.#nextId === 1
   }
@@ -68,12 +78,12 @@ export class DatabaseCatalog {
     return this.#byId.size
   }
 
-  /** Pages of all databases. Pages that copies share are counted for each of them. */
+  /** The number of pages of all databases. A page that copies share is counted for each copy. */
   get pageCount(): number {
     return this.#pageCount
   }
 
-  /** By name. */
+  /** The provisional databases, by name. */
   get provisional(): ReadonlyMap<string, Database> {
     return this.#provisional
   }
@@ -106,7 +116,10 @@ export class DatabaseCatalog {
       if (draft.target === database.id) this.endDraft(draft)
   }
 
-  /** Adds a draft with the content of `target`, or with one page of `blankChecksum`. */
+  /**
+   * Adds a draft for `target`. If `blankChecksum` is given, the draft is a blank database of one
+   * page with that checksum. Otherwise it has the content of `target`.
+   */
   beginDraft(target: Database, blankChecksum: string | undefined, createdIndex: number): Draft {
     const id = this.#nextId++
     const { checksum, pageCount, family } = blankChecksum
@@ -118,7 +131,7 @@ export class DatabaseCatalog {
     return draft
   }
 
-  /** The entry at `adoptIndex` gives `target` the content of the draft. */
+  /** Gives `target` the content of the draft, by the entry at `adoptIndex`. */
   adopt(target: Database, draft: Draft, adoptIndex: number): void {
     this.change(target, draft.pageCount, draft.checksum)
     const adoption = { database: target.id, beginIndex: draft.createdIndex, adoptIndex }
@@ -139,7 +152,10 @@ export class DatabaseCatalog {
     for (const draft of this.#drafts.values()) this.endDraft(draft)
   }
 
-  /** Drafts that were adopted or dropped since the last call. Their pages can be dropped. */
+  /**
+   * Returns the drafts that were adopted or dropped since the last call, so that the caller can
+   * drop their pages.
+   */
   takeEndedDrafts(): readonly Draft[] {
     const ended = this.#endedDrafts
     this.#endedDrafts = NONE
@@ -150,7 +166,7 @@ export class DatabaseCatalog {
     return this.#drafts.get(id)
   }
 
-  /** A commit has changed the pages of a database or of a draft. */
+  /** Records a commit that has changed the pages of a database or of a draft. */
   change(database: Database, pageCount: number, checksum: string): void {
     if (database.name !== '') this.#pageCount += pageCount - database.pageCount
     if (database.provisional) this.confirm(database)
@@ -167,7 +183,7 @@ export class DatabaseCatalog {
     return this.#byName.get(name)
   }
 
-  /** Limit of databases without their own, in pages. */
+  /** The size limit in pages that applies to databases that have none of their own. */
   get defaultPagesMax(): number {
     return this.pagesMax || (this.allowsLarge ? DATABASE_PAGES_MAX : DATABASE_PAGES_DEFAULT)
   }
@@ -181,7 +197,7 @@ export class DatabaseCatalog {
     return this.#byId.values()
   }
 
-  /** All that have pages: databases and drafts, in the order of their ids. */
+  /** Returns everything that has pages, both databases and drafts, in the order of their ids. */
   stored(): Database[] {
     return [...this.#byId.values(), ...this.#drafts.values()].sort((a, b) => a.id - b.id)
   }
@@ -195,7 +211,7 @@ export class DatabaseCatalog {
     return [...this.#byId.values()].map((database) => ({ ...database }))
   }
 
-  /** What clients see. */
+  /** Returns the databases that clients see, which excludes provisional ones. */
   list(): DatabaseState[] {
     return this.encode().filter(({ provisional }) => !provisional)
   }

@@ -3,8 +3,8 @@ import { decodeRecordedResult, encodeRecordedResult } from '@quorumlite/wire'
 const NOT_KEPT = encodeRecordedResult({ kind: 'resultNotKept', limit: 'purge' })
 
 /**
- * A recorded result without what may have come from a database: rows with their columns, and the texts of an error.
- * The outcome stays, so the write still runs only once.
+ * Returns a recorded result without anything that may have come from a database: rows with their
+ * columns, and the texts of an error. The outcome stays, so the write still runs only once.
  */
 export function erasedResult(encoded: Uint8Array): Uint8Array {
   const result = decodeRecordedResult(encoded)

@@ -4,16 +4,19 @@ import type { Fragment } from '@quorumlite/wire'
 export interface FragmentedCommit {
   readonly database: number
   readonly commitId: number
-  /** Sequence number of the database at the first fragment. Another commit in between makes this one invalid. */
+  /**
+   * The sequence number of the database at the first fragment. If another commit changes it before
+   * the last fragment, the fragmented commit is invalid.
+   */
   readonly sequence: number
   /** Log indexes of the fragments, in order. */
   readonly indexes: number[]
 }
 
 /**
- * Open fragmented commits, at most one for each database. Their pages are not kept here: they are
- * in the log, and staged by the SQL worker. A checkpoint while a commit is open would lose its
- * first fragments.
+ * The fragmented commits that are open (begun and not complete), at most one for each database.
+ * Their pages are not kept here: they are in the log, and staged by the SQL worker. A checkpoint
+ * that was written while a commit is open would lose the commit's first fragments.
  */
 export class FragmentedCommits {
   readonly #commits = new Map<number, FragmentedCommit>()
@@ -27,14 +30,20 @@ export class FragmentedCommits {
     return first
   }
 
-  /** Called with the term of each entry. The leader of an earlier term cannot complete its commits any more. */
+  /**
+   * Called with the term of each entry. A new term discards all open commits, because the leader of
+   * an earlier term can no longer complete them.
+   */
   enterTerm(term: number): void {
     if (term === this.#term) return
     this.#term = term
     for (const database of this.#commits.keys()) this.discard(database)
   }
 
-  /** Returns the commit that the fragment belongs to; undefined if that commit can never be completed. */
+  /**
+   * Adds a fragment, and returns the commit that it belongs to. Returns undefined if that commit
+   * can never be completed.
+   */
   add(fragment: Fragment, index: number, sequence: number): FragmentedCommit | undefined {
     const { database, commitId, ordinal } = fragment
     if (ordinal === 0) {
@@ -51,7 +60,10 @@ export class FragmentedCommits {
     return undefined
   }
 
-  /** The open commit of this database, if it has all `count` fragments and no other commit came in between. */
+  /**
+   * Returns the open commit of this database, if it has all `count` fragments and no other commit
+   * came in between.
+   */
   find(
     database: number,
     wanted: { readonly commitId: number; readonly count: number; readonly sequence: number },
@@ -72,7 +84,10 @@ export class FragmentedCommits {
     if (this.#commits.delete(database)) this.#discarded.push(database)
   }
 
-  /** Databases whose open commit was discarded since the last call. Their staged pages can be dropped. */
+  /**
+   * Returns the databases whose open commit was discarded since the last call, so that the caller
+   * can drop their staged pages.
+   */
   takeDiscarded(): readonly number[] {
     if (this.#discarded.length === 0) return NONE
     const discarded = this.#discarded

@@ -8,16 +8,18 @@ import {
   type RoleSettings,
 } from '@quorumlite/wire'
 
-/** Older changes of roles are forgotten. */
+/** The table keeps this many changes of roles, and forgets older ones. */
 const ROLE_CHANGES_MAX = 64
 
-/** Members of the group, removed nodes and the next node id. Changes only when entries are applied. */
+/**
+ * Members of the group, removed nodes and the next node id. Changes only when entries are applied.
+ */
 export class MemberTable {
   /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */
   voterTarget = 1
-  /** Undefined until the policy is set. */
+  /** The policy for standbys and for replacing silent members. Undefined until a policy is set. */
   roleSettings: RoleSettings | undefined
-  /** The oldest first. */
+  /** The most recent changes of roles, the oldest first. */
   roleChanges: readonly RoleChange[] = []
   readonly #members = new Map<number, Member>()
   readonly #removed = new Set<number>()
@@ -31,7 +33,7 @@ export class MemberTable {
     return this.#members.get(nodeId)
   }
 
-  /** @throws QuorumliteError NOT_A_MEMBER */
+  /** @throws QuorumliteError NOT_A_MEMBER if no member has this id */
   require(nodeId: number): Member {
     const member = this.#members.get(nodeId)
     if (member) return member
@@ -56,7 +58,7 @@ export class MemberTable {
     this.#nextNodeId = Math.max(this.#nextNodeId, member.nodeId + 1)
   }
 
-  /** Applies the context of the configuration change at `index`. */
+  /** Applies the member record and policy that the configuration change at `index` carries. */
   apply(
     { member, voterTarget, roleSettings, roleChanges = [] }: MemberChange,
     index: number,
@@ -88,7 +90,10 @@ export class MemberTable {
 /** A node as it presents itself to the cluster. */
 export type Applicant = Omit<Member, 'nodeId' | 'provisional'>
 
-/** A key with another data directory is another node: it does not have the votes and log entries of the first. */
+/**
+ * Whether both have the same key and the same data directory. The same key with another directory
+ * is another node, because it does not have the votes and log entries of the first.
+ */
 export function isSameNode(a: Applicant, b: Applicant): boolean {
   return a.peerId === b.peerId && a.storageId === b.storageId
 }
@@ -100,7 +105,10 @@ export function toRecordable(applicant: Applicant, clusterVersion: number): Appl
   return recordable
 }
 
-/** Whether the record of a member has the key, name, entry, addresses and failure domain that its node has now. */
+/**
+ * Whether the record of a member has the key, name, entry, addresses and failure domain that its
+ * node has now.
+ */
 export function isUpToDate(member: Member, node: Applicant): boolean {
   return (
     member.addresses.toSorted().join() === node.addresses.toSorted().join() &&

@@ -11,13 +11,16 @@ import { erasedResult } from './erased-result.ts'
 
 export interface CompletedRequest {
   readonly sequenceNumber: number
-  /** Log index of the entry that completed it. */
+  /** The log index of the entry that completed the request. */
   readonly index: number
   /** An encoded RecordedResult. */
   readonly result: Uint8Array
 }
 
-/** The common result of coalesced writes: requests with consecutive sequence numbers that one entry completed. */
+/**
+ * The common result of coalesced writes: requests with consecutive sequence numbers that one entry
+ * completed.
+ */
 export class CoalescedResult {
   readonly first: number
   readonly count: number
@@ -33,7 +36,10 @@ export class CoalescedResult {
     this.result = result
   }
 
-  /** The result of one request. Decodes the list at the first call, because clients rarely ask for a single one. */
+  /**
+   * Returns the result of the request with this sequence number. The list is only decoded at the
+   * first call, because clients rarely ask for a single result.
+   */
   at(number: number): CompletedRequest {
     this.#results ??= decodeResultList(this.result, this.count)
     return {
@@ -48,11 +54,14 @@ export type RequestLookup =
   /** No result is recorded: the request may run. */
   | { readonly kind: 'new' }
   | { readonly kind: 'completed'; readonly request: CompletedRequest }
-  /** Below the low watermark: it was completed and its result deleted. It must never run again. */
+  /**
+   * The sequence number is below the low watermark: the request was completed and its result
+   * deleted. It must never run again.
+   */
   | { readonly kind: 'belowWatermark' }
   | { readonly kind: 'unknownSession' }
 
-/** What the sessions of one client hold. */
+/** How many sessions one client has, and how many bytes their recorded results take. */
 export interface ClientUsage {
   readonly peer: string
   sessions: number
@@ -62,7 +71,7 @@ export interface ClientUsage {
 interface Session {
   readonly id: number
   readonly client: ClientUsage
-  /** The id of its principal; 0 for the cluster secret. */
+  /** The id of the principal that opened the session; 0 for a client with the cluster secret. */
   readonly owner: number
   readonly ttlMs: number
   lastActiveMs: number
@@ -76,12 +85,12 @@ const BELOW_WATERMARK: RequestLookup = { kind: 'belowWatermark' }
 const UNKNOWN_SESSION: RequestLookup = { kind: 'unknownSession' }
 
 /**
- * Results of completed requests, by session and sequence number. They make writes exactly-once
- * (Ongaro's dissertation, section 6.3). The table changes only when entries are applied, and
- * sessions expire by the log clock, so it is the same on every node.
+ * Stores the results of completed requests, by session and sequence number, so that each write runs
+ * exactly once (Ongaro's dissertation, section 6.3). The table changes only when entries are
+ * applied, and sessions expire by the log clock, so it is the same on every node.
  */
 export class SessionTable {
-  /** The number of sessions of each principal, without those of the cluster secret. */
+  /** The number of sessions of each principal. Clients with the cluster secret are not counted. */
   readonly byOwner: Tally<number> = new Tally()
   readonly #sessions = new Map<number, Session>()
   readonly #clients = new Map<string, ClientUsage>()
@@ -108,7 +117,7 @@ export class SessionTable {
     return this.#resultBytes
   }
 
-  /** By peer id. */
+  /** The usage of each client, by its peer id. */
   get clients(): ReadonlyMap<string, Readonly<ClientUsage>> {
     return this.#clients
   }
@@ -122,7 +131,7 @@ export class SessionTable {
     return this.#sessions.get(id)?.owner
   }
 
-  /** `id`: the index of the entry that opens the session. */
+  /** Opens a session. Its `id` is the index of the entry that opens it. */
   open(
     id: number,
     { ttlMs, peer, owner = 0, replacesUnused }: OpenSession,
@@ -172,7 +181,9 @@ export class SessionTable {
     return completed ? { kind: 'completed', request: requestOf(completed, number) } : NEW
   }
 
-  /** Whether `count` requests from this sequence number on are all `new`. */
+  /**
+   * Whether all `count` requests from this sequence number on may still run: see `RequestLookup`.
+   */
   areNew(sessionId: number, number: number, count: number): boolean {
     const session = this.#sessions.get(sessionId)
     if (!session || number < session.lowWatermark) return false
@@ -182,7 +193,10 @@ export class SessionTable {
     return true
   }
 
-  /** The result of coalesced writes that begin with this sequence number; undefined if they were not completed together. */
+  /**
+   * Returns the result of the coalesced writes that begin with this sequence number; undefined if
+   * they were not completed together.
+   */
   findCoalesced(sessionId: number, number: number): CoalescedResult | undefined {
     const session = this.#sessions.get(sessionId)
     if (!session || number < session.lowWatermark) return undefined
@@ -192,7 +206,10 @@ export class SessionTable {
       : undefined
   }
 
-  /** Records the result of `new` requests, and deletes results that the client acknowledges with them. */
+  /**
+   * Records the result of requests that had none, and deletes the earlier results that their low
+   * watermark acknowledges.
+   */
   complete({ request, result, count }: RequestOutcome, index: number, logClockMs: number): void {
     const { sequenceNumber } = request
     const session = this.#sessions.get(request.session)
@@ -205,7 +222,10 @@ export class SessionTable {
     this.#raiseWatermark(session, request.lowWatermark)
   }
 
-  /** Sessions do not record the databases of their writes, so this applies to all results. */
+  /**
+   * Erases the rows and error texts of recorded results, for a purge. Sessions do not record which
+   * database a write has used, so this applies to all results.
+   */
   eraseResults(): void {
     for (const session of this.#sessions.values()) {
       for (const [number, stored] of session.completed.entries()) {
@@ -307,7 +327,10 @@ function requestOf(result: CompletedRequest | CoalescedResult, number: number): 
   return result instanceof CoalescedResult ? result.at(number) : result
 }
 
-/** Coalesced writes share their bytes, which are freed with the last of them. */
+/**
+ * The bytes that count for one sequence number. Coalesced writes share their bytes, which count for
+ * the last write, because they are freed with it.
+ */
 function bytesOf(stored: CompletedRequest | CoalescedResult, number: number): number {
   const isShared = stored instanceof CoalescedResult && number < stored.first + stored.count - 1
   return isShared ? 0 : stored.result.length

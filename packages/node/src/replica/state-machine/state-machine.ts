@@ -53,7 +53,9 @@ export type ApplyResult =
       readonly kind: 'committed'
       readonly database: Database
       readonly pages: Uint8Array | undefined
-      /** Set if the commit is fragmented: then `pages` is only the header that completes it. */
+      /**
+       * Set if the commit is fragmented. `pages` is then only the header that completes the commit.
+       */
       readonly fragmented: FragmentedCommit | undefined
     }
   /** One more fragment of a commit that is larger than an entry. */
@@ -62,16 +64,21 @@ export type ApplyResult =
       readonly fragmented: FragmentedCommit
       readonly pages: Uint8Array
     }
-  /** Here and in `copied` and `committed`, `database` may be a draft. */
+  /** A database was created. Here, and in `copied` and `committed`, `database` may be a draft. */
   | { readonly kind: 'created'; readonly database: Database; readonly page1: Uint8Array }
-  /** `database` has the content that `source` has at this entry. */
+  /** `database` was created with the content that `source` has at this entry. */
   | { readonly kind: 'copied'; readonly database: Database; readonly source: Database }
-  /** `database` has the content of the draft, which has ended. */
+  /** `database` now has the content of the draft, and the draft has ended. */
   | { readonly kind: 'adopted'; readonly database: Database; readonly draft: Draft }
   | { readonly kind: 'dropped'; readonly database: Database }
-  /** Size limit of one database (0 pages: it has none of its own), or with database 0 the default limit. */
+  /**
+   * The size limit of a database was set; 0 pages mean that it has none of its own. Database 0
+   * stands for the default limit.
+   */
   | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
-  /** The preconditions failed. The entry is a no-op on every node, and the request is not recorded. */
+  /**
+   * The preconditions failed. The entry is a no-op on every node, and the request is not recorded.
+   */
   | { readonly kind: 'rejected'; readonly reason: RejectionReason }
   | { readonly kind: 'configured'; readonly confState: ConfState }
 
@@ -119,12 +126,12 @@ export class StateMachine {
   logClockMs = 0
   /** Milliseconds since 1970: the time of the last applied entry that has one, or 0. */
   timeMs = 0
-  /** Where the last terms began, the oldest first. It is empty before cluster version 4. */
+  /** Where the most recent terms began, the oldest first. Empty before cluster version 4. */
   termStarts: readonly TermStart[] = []
   /** The log and the state use only formats of this version. It never decreases. */
   clusterVersion: number = FIRST_CLUSTER_VERSION
 
-  /** An empty state. */
+  /** Creates an empty state. */
   constructor(clusterId: Uint8Array, timelineId: Uint8Array) {
     this.clusterId = clusterId
     this.timelineId = timelineId
@@ -136,7 +143,10 @@ export class StateMachine {
     return state
   }
 
-  /** Replaces the whole state by an encoded one, in place: components keep their reference to this object. */
+  /**
+   * Replaces the whole state by an encoded one, in place: components keep their reference to this
+   * object.
+   */
   restore(bytes: Uint8Array): void {
     const state = decodeReplicatedState(bytes)
     const { databases, nextDatabaseId, databasePagesMax } = state
@@ -182,12 +192,12 @@ export class StateMachine {
     })
   }
 
-  /** Whether no fragmented commit is open: only here may a checkpoint or a snapshot be taken. */
+  /** Whether no fragmented commit is open. A checkpoint or a snapshot may only be taken then. */
   get isAtCommitBoundary(): boolean {
     return this.fragments.firstIndex === Infinity
   }
 
-  /** `payload` is passed by callers that have decoded the entry already. */
+  /** Applies one committed entry. A caller that has already decoded it passes `payload`. */
   apply(
     entry: Entry,
     applyConfChange: ApplyConfChange,
@@ -195,7 +205,8 @@ export class StateMachine {
   ): ApplyResult {
     this.fragments.enterTerm(entry.term)
     const isFirstOfTerm = entry.term !== this.appliedTerm
-    // Only the leader that began a draft has the rest of it.
+    // A new term ends all drafts, because only the leader that began a draft has its remaining
+    // pages.
     if (isFirstOfTerm) this.databases.endAllDrafts()
     let result = NONE
     if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
@@ -271,8 +282,8 @@ export class StateMachine {
       return { kind: 'rejected', reason }
     }
     if (!database) return reject('unknownDatabase')
-    // Leaders propose a commit only in the term in which they executed it. This check does not rely
-    // on that.
+    // Leaders propose a commit only in the term in which they executed it. The state machine checks
+    // that anyway, so that safety does not depend on it.
     if (commit.term !== entry.term) return reject('termMismatch')
     // The commit was executed on a state that never came to be, because an earlier entry was
     // rejected or replaced.
@@ -343,7 +354,7 @@ export class StateMachine {
   #create(entry: Entry, create: CreateDatabase): ApplyResult {
     const reason = this.#whyNotNew(create.request)
     if (reason) return { kind: 'rejected', reason }
-    // A provisional database is blank, so it can be the new one.
+    // A provisional database with this name is still blank, so it can serve as the new database.
     const blank = this.databases.provisional.get(create.name)
     if (blank && !create.provisional) this.databases.confirm(blank)
     const result = blank ? EMPTY_RESULT : this.#resultWithoutCreation(create)
@@ -354,7 +365,10 @@ export class StateMachine {
     return { kind: 'created', database, page1: create.page1.slice() }
   }
 
-  /** The copy has the content of the source at this entry, which includes all writes acknowledged before the request. */
+  /**
+   * Copies a database. The copy has the content of the source at this entry, which includes all
+   * writes that were acknowledged before the request.
+   */
   #copy(entry: Entry, copy: CopyDatabase): ApplyResult {
     const reason = this.#whyNotNew(copy.request)
     if (reason) return { kind: 'rejected', reason }
@@ -388,7 +402,10 @@ export class StateMachine {
     return { kind: 'limited', database: database?.id ?? 0, pagesMax: pagesMaxNow }
   }
 
-  /** The result of a request that must not create a database: the name is taken, or there are too many. Undefined if it may. */
+  /**
+   * Returns the result of a request that must not create a database, because the name is taken or
+   * there are too many databases. Returns undefined if the database may be created.
+   */
   #resultWithoutCreation(request: { name: string; ifNotExists: boolean }): Uint8Array | undefined {
     if (this.databases.find(request.name)) {
       return request.ifNotExists ? EMPTY_RESULT : failed('DATABASE_EXISTS', request.name)
@@ -451,7 +468,10 @@ export class StateMachine {
     return { kind: 'configured', confState: this.confState }
   }
 
-  /** Session 0 is used by internal commands, whose results are not recorded. */
+  /**
+   * Returns why the request must not run, or undefined if it may. Session 0 always may: it is used
+   * by internal commands, whose results are not recorded.
+   */
   #whyNotNew(key: RequestKey): RejectionReason | undefined {
     if (key.session === 0) return undefined
     const lookup = this.sessions.lookup(key.session, key.sequenceNumber)
@@ -480,12 +500,18 @@ export class StateMachine {
   }
 }
 
-/** Undefined for configuration changes, and for the empty entry that begins a term. */
+/**
+ * Decodes the data of an entry. Returns undefined for a configuration change, and for the empty
+ * entry that begins a term.
+ */
 export function decodePayload({ type, data }: Entry): EntryPayload | undefined {
   return type === EntryType.normal && data.length > 0 ? decodeEntryPayload(data) : undefined
 }
 
-/** An unknown change ends the node: nodes that disagree about the voters could elect two leaders. */
+/**
+ * The error for an unknown configuration change. It ends the node, because nodes that disagree
+ * about the voters could elect two leaders.
+ */
 function unknownConfChange({ index, data }: Entry): QuorumliteError {
   return new QuorumliteError(
     'FORMAT_VERSION',

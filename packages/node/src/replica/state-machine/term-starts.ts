@@ -7,7 +7,7 @@ import { TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
 interface AppliedEntry {
   readonly index: number
   readonly isFirstOfTerm: boolean
-  /** By the clock of the leader. The empty entry with which a leader begins has none. */
+  /** The entry's time by the leader's clock. The empty entry that begins a term has no time. */
   readonly timeMs: number | undefined
 }
 

@@ -4,7 +4,7 @@ import type { Replica } from '../replica.ts'
 import type { ReplicaCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
-/** The two parts of a purge: that of the leader, and that of every member. */
+/** Builds the two parts of a purge: the one that the leader runs, and the one of every member. */
 export function createPurges(
   { nodeId, group, clock, network, storage, listSetAside }: ReplicaOptions,
   { state, retention, spareFeeds }: ReplicaCore,

@@ -4,7 +4,7 @@ import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { ReplicaCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
-/** Connects the detector to the components whose progress it watches. */
+/** Builds the stall detector, connected to the components whose progress it watches. */
 export function createStallDetector(
   { nodeId, timing, onEvent }: ReplicaContext,
   { raft, state, sql, published, checkpointer, blank }: ReplicaCore,

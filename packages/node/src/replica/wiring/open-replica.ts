@@ -78,7 +78,7 @@ interface Parts {
   readonly pages: ReturnType<typeof buildPages>
 }
 
-/** Writes, reads, and messages of peers. */
+/** Builds the components that handle writes, reads and the Raft messages of peers. */
 function buildRequests(
   context: ReplicaContext,
   { network, disk, storage, openReader }: ReplicaOptions,
@@ -103,7 +103,8 @@ function buildRequests(
     blank,
     wake,
   })
-  // Contexts must not repeat those of an earlier run of this node, which may still be answered.
+  // A context identifies a read index request. The first one is random, because the answer to a
+  // request of an earlier run of this node may still arrive.
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
   const points = new PointReads({ sql, clock, openReader, onFailure })
@@ -112,7 +113,7 @@ function buildRequests(
   return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages, stalls }
 }
 
-/** Leadership and members, and the reports of their changes. */
+/** Builds the components that manage leadership and members, and that report their changes. */
 function buildCluster(
   context: ReplicaContext,
   { network, peers, size, knownMembers, onMembersChanged, onHealth }: ReplicaOptions,
@@ -186,7 +187,7 @@ function buildCluster(
   return { leadership, membership, upgrade, health, reporter }
 }
 
-/** What changes the pages of this node: committed entries, repairs and snapshots. */
+/** Builds the components that change this node's pages: by entries, repairs and snapshots. */
 function buildPages(
   context: ReplicaContext,
   { storage, network, compression, scrubPosition, onApplied, onMembersChanged }: ReplicaOptions,
@@ -265,7 +266,7 @@ function buildPages(
   return { applier, repair, scrubber, snapshots }
 }
 
-/** The order in which the components end. */
+/** Defines the order in which the components end. */
 function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): void {
   teardown.add(() => core.loop.stop())
   teardown.add(() => requests.diskSpace.stop())
@@ -316,7 +317,7 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       return snapshots.install(snapshot, hardState)
     },
   })
-  // If the SQL worker finds corruption instead, the node fails.
+  // If the SQL worker finds corruption instead of publishing, the node fails, which ends this wait.
   await whenPublished(published, state.appliedIndex)
 }
 
@@ -460,14 +461,18 @@ async function start(parts: Parts): Promise<void> {
   parts.pages.scrubber.start()
   tick(parts)
   const { voters } = state.confState
-  // No other node can win an election.
+  // The only voter need not wait for an election timeout, since no other node can win.
   if (voters.length === 1 && voters.includes(raft.id)) raft.campaign()
   await whenPublished(published, raft.commit)
-  // A removed node runs only until the others know of the removal. `Decommission` ends it.
+  // A removed node never finishes its start. It runs only until the others know of the removal, and
+  // then `Decommission` ends it.
   if (parts.cluster.membership.decommission.isRemoved) await parts.teardown.failed
 }
 
-/** Runs periodic work, now and at each interval. If the process was paused, there is one tick afterwards, not many. */
+/**
+ * Runs periodic work, now and at each interval. If the process was paused, there is one tick
+ * afterwards, not many.
+ */
 function tick(parts: Parts): void {
   const { context, options, teardown, core, requests, cluster } = parts
   if (teardown.hasBegun) return
@@ -485,7 +490,8 @@ function tick(parts: Parts): void {
   cluster.health.refresh()
   cluster.reporter.tick()
   requests.readIndexes.expire()
-  // Answers of a former leader may wait for its SQL worker without a deadline.
+  // On a former leader, answers may be waiting without a deadline for the SQL worker to publish
+  // their entries. A stalled node may never publish them, so the waits are ended.
   if (requests.stalls.stall && core.raft.role !== 'leader') core.published.abandon()
   core.published.expire(context.clock.nowMs())
   core.loop.wake()

@@ -17,7 +17,7 @@ import { SpareFeeds } from '../raft/spare-feeds.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
-/** What all other components of a replica build on. */
+/** The basic components of a replica, on which all others build. */
 export interface ReplicaCore {
   readonly sql: SqlClient
   readonly state: StateMachine
@@ -34,7 +34,10 @@ export interface ReplicaCore {
   readonly serving: { hasBegun: boolean }
 }
 
-/** Opens the last checkpoint, its databases in the SQL worker, and a Raft node that continues from there. */
+/**
+ * Opens the last checkpoint, its databases in the SQL worker, and a Raft node that continues from
+ * there.
+ */
 export async function restoreCore(
   context: ReplicaContext,
   options: ReplicaOptions,
@@ -43,7 +46,8 @@ export async function restoreCore(
   const { nodeId, clock, limits, metrics, onFailure } = context
   const { storage } = options
   const startMs = clock.nowMs()
-  // Peers can only help a node that serves requests: `Repair` handles corruption from then on.
+  // Corruption that is found during the start fails the node, because peers can only help a node
+  // that serves requests. From then on, `Repair` handles it.
   const serving = { hasBegun: false }
   sql.on('corruption', ({ failure, isUnreadable }) => {
     if (serving.hasBegun) return
@@ -75,7 +79,8 @@ export async function restoreCore(
     clock,
     limits,
     metrics,
-    // A stop waits for the running checkpoint, whose end is still reported.
+    // Unlike `context.onEvent`, this listener is also called during the teardown. A stop waits for
+    // the running checkpoint, whose end is still reported.
     onEvent: options.onEvent,
     onFailure,
   })

@@ -17,31 +17,36 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly storage: GroupStorage
   readonly disk: DiskQueue
   readonly sqlPort: Port<SqlCommand, SqlReport>
-  /** Connected by `openReplica`, once this node has recovered its state. */
+  /** `openReplica` connects the network once this node has recovered its state. */
   readonly network: PeerNetwork
   readonly compression: Compression
-  /** Entries and size of the list in the options of this node. */
+  /** The options `peers` and `size` of this node: the listed addresses and the number of nodes. */
   readonly peers: readonly string[]
   readonly size: number
-  /** As this node has stored them last. */
+  /** The members as this node last stored them on its disk. */
   readonly knownMembers: readonly KnownMember[]
-  /** An earlier run of this node has learned of its removal. */
+  /** Whether an earlier run of this node has learned that it was removed from the cluster. */
   readonly wasRemoved: boolean
-  /** The parts of the status that the replica does not know. */
+  /** Returns the parts of the node's status that the replica does not know. */
   readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
-  /** Undefined if this thread shares no memory with the SQL worker. */
+  /**
+   * Opens a reader for point reads. Undefined if this thread shares no memory with the SQL worker.
+   */
   readonly openReader: OpenReader | undefined
   readonly scrubPosition: ScrubPosition
   readonly readFreeBytes: ReadFreeBytes | undefined
-  /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
+  /** Lists the directories in which `recover --rejoin` has kept former data of this node. */
   readonly listSetAside: () => Promise<readonly string[]>
   readonly readProcessMemory: (() => ProcessMemory) | undefined
-  /** The error with which a write to disk failed, also if nothing waits for that write. */
+  /** Returns the error of a failed disk write, if any, even if nothing waits for that write. */
   readonly storageFailure: () => Error | undefined
-  /** Entries were applied, or a snapshot was installed. Called before any of it is published. */
+  /**
+   * Called after entries were applied or a snapshot was installed, before reads can see the
+   * changes.
+   */
   readonly onApplied: (state: StateMachine) => void
   readonly onMembersChanged: (view: ClusterView) => void
   readonly onHealth: (health: NodeHealth) => void
-  /** The replica has failed and is closed. Called at most once. */
+  /** Called at most once, when the replica has failed and is closed. */
   readonly onFailed: (cause: Error) => void
 }

@@ -1,3 +1,5 @@
+// Encodes the log entries with which the leader commits an executed write.
+
 import {
   encodeEntryPayload,
   type AdoptDraft,
@@ -18,15 +20,18 @@ export interface CommitEntry extends RequestOutcome {
 }
 
 interface Fragments {
-  /** 0: the entry holds the whole commit. */
+  /** The number of fragments that precede the entry; 0 if the entry holds the whole commit. */
   readonly fragments: number
-  /** Unique within the term. */
+  /** Identifies the fragments of the commit. The id is unique within the term. */
   readonly commitId: number
 }
 
 const NOT_FRAGMENTED: Fragments = { fragments: 0, commitId: 0 }
 
-/** The data of an entry that holds a whole commit or, if it is fragmented, the header that completes its fragments. */
+/**
+ * Encodes the entry for a commit. `pages` is the whole commit or, if the commit is fragmented, the
+ * header that completes its fragments.
+ */
 export function encodeCommit(
   entry: CommitEntry,
   pages: Uint8Array,
@@ -43,7 +48,7 @@ export function encodeCommit(
   return encodeEntryPayload({ logClockMs, timeMs, body })
 }
 
-/** The data of the entry that commits a complete draft. */
+/** Encodes the entry by which a database adopts a complete draft. */
 export function encodeAdoption(
   { logClockMs, timeMs, request, result }: CommitEntry,
   draft: Omit<AdoptDraft, 'request' | 'result'>,

@@ -33,7 +33,10 @@ export interface CommitProposerOptions {
   readonly wake: () => void
 }
 
-/** Called for a write whose commit was aborted before it was applied. The write left nothing behind and may run again. */
+/**
+ * Called for a write whose commit was aborted before it was applied. The write left nothing behind
+ * and may run again.
+ */
 export type Retry = (write: PendingWrite) => void
 
 /** Makes log entries of executed writes, and completes the writes when the entries are applied. */
@@ -54,18 +57,24 @@ export class CommitProposer {
     return this.#options.proposals.isEmpty
   }
 
-  /** The leader has applied all entries of its predecessors. */
+  /** Starts the log clock. Called when the leader has applied all entries of its predecessors. */
   startTerm(): void {
     this.#logClock.startTerm(this.#options.state.logClockMs)
   }
 
-  /** Drops what is not applied. Entries in the log may still be committed, but this node does not respond to them. */
+  /**
+   * Drops the proposals that are not applied. Their entries may still be committed, but this node
+   * does not respond to them.
+   */
   endTerm(): void {
     this.#options.proposals.clear()
     this.#retention.releaseAll()
   }
 
-  /** Proposes the commit of writes that ran in one transaction; with `draft`, as its adoption. */
+  /**
+   * Proposes the commit of writes that ran in one transaction. If `draft` is given, the pages are
+   * already in that draft, and the entry adopts it.
+   */
   propose(
     writes: readonly PendingWrite[],
     executed: Executed,
@@ -124,7 +133,7 @@ export class CommitProposer {
         this.#onApplied(write, applied, retry)
       })
     }
-    // Commits of a database build on each other: they keep their order.
+    // The commits of a database build on each other, so they have to keep their order.
     this.#options.proposals.enqueue({
       payload,
       orderingKey: database,
@@ -135,13 +144,16 @@ export class CommitProposer {
     })
   }
 
-  /** Lets the SQL worker produce other large results in place of this one. Such a result never shares its commit. */
+  /**
+   * Tells the SQL worker that a large result no longer takes memory, so that it may produce others.
+   * A write with such a result never shares its commit with other writes.
+   */
   releaseResult({ requestId: request, result }: Executed): void {
     if (result.length > RESULT_PART_BYTES)
       this.#options.sql.send({ kind: 'releaseResult', request })
   }
 
-  /** The outcome of a write is not committed, and its client does not get the result. */
+  /** Releases the result of a write that is not committed, and that its client does not get. */
   discardResult(write: PendingWrite, executed: Executed): void {
     this.releaseResult(executed)
     this.#resumeStream(write, executed.database)
@@ -180,7 +192,11 @@ export class CommitProposer {
     return state.clusterVersion < ENTRY_TIMES_CLUSTER_VERSION ? 0 : Math.floor(clock.wallMs())
   }
 
-  /** After a large result the writer suspends its stream, so that results are not produced faster than the client reads them. */
+  /**
+   * Lets the writer continue with a client's stream once the client has read its responses. The
+   * writer suspends a stream after a large result, so that results are not produced faster than the
+   * client reads them.
+   */
   #resumeStream({ operation }: PendingWrite, database: number): void {
     const origin = operation.kind === 'execute' ? operation.origin : undefined
     origin?.whenDrained(() =>
@@ -251,7 +267,7 @@ class LogClock {
     this.#startedAtMs = this.#clock.nowMs()
   }
 
-  /** For the next entry of this leader. */
+  /** The value of the log clock for the next entry of this leader. */
   nowMs(): number {
     return this.#baseMs + Math.max(0, Math.floor(this.#clock.nowMs() - this.#startedAtMs))
   }

@@ -2,7 +2,10 @@ import type { Clock } from '@quorumlite/runtime'
 import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { PendingWrite } from './pending-writes.ts'
 
-/** In the order in which a write passes them: SQL worker, queue of proposals, log of a majority. */
+/**
+ * The stages of a write, in order: in the SQL worker, in the queue of proposals, and on its way
+ * into the log of a majority.
+ */
 type Stage = 'execute' | 'propose' | 'replicate'
 
 /** Measures where writes spend their time on the leader. */

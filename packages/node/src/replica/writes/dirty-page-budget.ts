@@ -6,18 +6,25 @@ export interface CheckpointCount {
   readonly metrics: { readonly checkpoints: number }
 }
 
-/** Of the page memory. Twice this fits between a checkpoint that is due and the level at which all writers wait. */
+/**
+ * The budget as a share of the page memory. Twice this share fits between the level of dirty pages
+ * at which a checkpoint is due and the level at which all writers wait.
+ */
 const BUDGET_RATIO = 1 / 10
 
 /**
- * Holds drafts to the pace of this leader's checkpoints, since a leader never pauses applying. They
- * continue while one is written, but leave the rest of the memory to the writes of other databases.
+ * Limits drafts to the pace of this leader's checkpoints, which is needed because a leader never
+ * pauses applying entries. Drafts continue while a checkpoint is written, but only within a budget
+ * of pages, which leaves the rest of the memory to the writes of other databases.
  */
 export class DirtyPageBudget {
   readonly #checkpointer: CheckpointCount
   readonly #pagesMax: number
   #level = 'low'
-  /** Pages since a checkpoint became due, or since the one with this number ended. */
+  /**
+   * The pages that drafts have written since a checkpoint became due or the last one ended.
+   * `checkpoints` is the number of finished checkpoints at the time of counting.
+   */
   #spent = { checkpoints: 0, pages: 0 }
 
   constructor(sql: SqlClient, checkpointer: CheckpointCount, limits: NodeLimits) {

@@ -14,22 +14,26 @@ export interface DraftMembersOptions extends PeerRequester {
   readonly limits: NodeLimits
 }
 
-/** In election timeouts. A member that has stored nothing for so long is not waited for. */
+/** A draft stops waiting for a member that has stored nothing for this many election timeouts. */
 const PATIENCE = 5
 
-/** What the leader has to know of the members that store a draft: their free disk, and their pace. */
+/** Tells the leader the free disk space and the progress of the members that store a draft. */
 export class DraftMembers {
   readonly #options: DraftMembersOptions
-  /** The match index of each member, and when it last moved or was complete. */
+  /** The match index of each member, and when it last advanced or was at the end of the log. */
   readonly #progress = new Map<number, { readonly match: number; readonly atMs: number }>()
 
   constructor(options: DraftMembersOptions) {
     this.#options = options
   }
 
-  /** Members that do not answer are left out: they must not prevent writes. @throws QuorumliteError DISK_LOW */
+  /**
+   * Checks that the disk of each member has room for a draft of this size. Members that do not
+   * answer are left out, because they must not prevent writes.
+   * @throws QuorumliteError DISK_LOW
+   */
   async requireRoom(draftPages: number): Promise<void> {
-    // The last parts are in the log, too.
+    // The last parts of the draft take space twice, since they are also in the log.
     const { trailingBytes, checkpointLogBytes } = this.#options.limits
     const logPages = Math.ceil((trailingBytes + checkpointLogBytes) / PAGE_BYTES)
     const pages = draftPages + Math.min(draftPages, logPages)
@@ -43,7 +47,7 @@ export class DraftMembers {
     await Promise.all(asked)
   }
 
-  /** @throws QuorumliteError DISK_LOW */
+  /** @throws QuorumliteError DISK_LOW unless `pages` fit on this node's disk above its reserve */
   requireOwnRoom(pages: number): void {
     const { raft, diskSpace } = this.#options
     requireRoom(raft.id, pages, diskSpace.freeBytes, diskSpace.reserveBytes)
@@ -58,7 +62,7 @@ export class DraftMembers {
       if (this.#progress.get(id)?.match !== match || match === raft.lastIndex)
         this.#progress.set(id, { match, atMs: nowMs })
       const isMoving = nowMs - this.#progress.get(id)!.atMs < PATIENCE * timing.electionTimeoutMs
-      // The log is kept for a member that receives a snapshot.
+      // A member that receives a snapshot is not waited for, since the log is kept for it anyway.
       if (isMoving && state !== 'snapshot') slowest = Math.min(slowest, match)
     }
     return slowest

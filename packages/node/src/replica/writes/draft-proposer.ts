@@ -31,13 +31,18 @@ export interface DraftProposerOptions {
   readonly blank: Started
 }
 
-/** While other databases are written, a pause of this many times its duration follows each part. */
+/**
+ * While other databases are written, each part of a draft is followed by a pause of this many times
+ * the part's duration.
+ */
 const PAUSE_RATIO = 2
-/** Limits the pause after a part that took very long, for example because the process was stopped. */
+/**
+ * Limits the pause after a part that took very long, for example because the process was stopped.
+ */
 const PAUSE_MS_MAX = 250
 
 const NO_BYTES = new Uint8Array(0)
-/** A part answers no request. */
+/** The commit fields for a part of a draft, which answers no request and is not fragmented. */
 const NO_REQUEST = {
   request: { session: 0, sequenceNumber: 0, lowWatermark: 0 },
   result: NO_BYTES,
@@ -47,9 +52,10 @@ const NO_REQUEST = {
 }
 
 /**
- * Commits outcomes that are too large for memory. Their parts become ordinary commits of a draft, so
- * checkpoints and snapshots continue between them. Only the adoption changes the database and
- * records the result: until then, the write can fail without a trace.
+ * Commits writes whose changed pages are too large for memory. The pages are sent in parts, as
+ * ordinary commits of a draft, so checkpoints and snapshots continue between them. Only the final
+ * adoption of the draft changes the database and records the result. Until then, the write can fail
+ * without a trace.
  */
 export class DraftProposer {
   readonly #options: DraftProposerOptions
@@ -60,12 +66,15 @@ export class DraftProposer {
     options.sql.on('batchEnd', () => this.tick())
   }
 
-  /** Lets the drafts check what they wait for. */
+  /** Wakes the running drafts, so that each checks whether it can continue. */
   tick(): void {
     for (const transfer of this.#running) transfer.wake()
   }
 
-  /** `fail` is called if the write has changed nothing, and must not run again by itself. */
+  /**
+   * Replicates the pages of a write as a draft, and then proposes its adoption. `fail` is called if
+   * the write has changed nothing and is not to be retried by this node.
+   */
   async propose(
     write: PendingWrite,
     executed: Executed,
@@ -96,7 +105,8 @@ export class DraftProposer {
       commits.proposeInternal(body, { onApplied: () => undefined })
     }
     if (!pending.has(write)) return commits.releaseResult(executed)
-    // As any commit of an old epoch, it runs again, or fails with its dropped database.
+    // The epoch has ended. `commits.propose` then runs the write again, as for any commit of an old
+    // epoch, or fails it if its database was dropped.
     if (!epochs.isCurrent(executed)) return commits.propose([write], executed, retry)
     epochs.release(database)
     sql.send({ kind: 'endDraft', database, speculation })
@@ -105,22 +115,27 @@ export class DraftProposer {
   }
 }
 
-/** Brings the pages of one outcome into a draft. */
+/** Replicates the changed pages of one write into a draft, part by part. */
 class DraftTransfer implements DraftProgress {
   readonly pagesTotal: number
   pagesDone = 0
-  /** Its id; 0 until `beginDraft` is applied. */
+  /** The id of the draft; 0 until its `beginDraft` entry is applied. */
   draft = 0
   wake = (): void => undefined
   readonly #options: DraftProposerOptions
   readonly #executed: Executed
   /** The log indexes of the last parts that were applied. */
   readonly #indexes: number[] = []
-  /** Parts by which a member may lag, so that it stays within the log that a checkpoint keeps. */
+  /**
+   * A member may lag by this many parts, so that it stays within the log that a checkpoint keeps.
+   */
   readonly #lagMax: number
   #proposed = 0
   #applied = 0
-  /** Applied entries that are not its parts. */
+  /**
+   * The applied index without this draft's parts, at the last check. It grows when other entries
+   * are applied.
+   */
   #others = Infinity
   #error: QuorumliteError | undefined
 
@@ -143,7 +158,10 @@ class DraftTransfer implements DraftProgress {
     throw new QuorumliteError('ABORTED', 'the epoch of the write has ended')
   }
 
-  /** Resolves when all parts are applied. `pagesLeft`: of all running drafts. */
+  /**
+   * Resolves when all parts are applied. `pagesLeft` is the number of pages that all running drafts
+   * together have yet to store.
+   */
   async run(pagesLeft: number): Promise<Omit<AdoptDraft, 'request' | 'result'>> {
     const { state, sql, epochs, members } = this.#options
     const { database, speculation } = this.#executed
@@ -168,7 +186,10 @@ class DraftTransfer implements DraftProgress {
     }
   }
 
-  /** While other databases are written, one part is in flight at a time. */
+  /**
+   * Slows the draft down while other databases are written: it then waits until its parts are
+   * applied, and pauses before the next one.
+   */
   async #yieldToOthers(): Promise<void> {
     const { state, clock } = this.#options
     const others = state.appliedIndex - this.#applied
@@ -181,7 +202,10 @@ class DraftTransfer implements DraftProgress {
     await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
   }
 
-  /** Waits also if the write is stopped: only the entry tells the id of the draft to drop. */
+  /**
+   * Proposes `beginDraft`, and waits until it is applied. It waits even if the write is stopped,
+   * because only the applied entry tells the id of the draft that has to be dropped.
+   */
   async #begin(baseSequence: number): Promise<void> {
     const { commits, blank } = this.#options
     const content = this.#executed.draft!.replaces
@@ -220,7 +244,10 @@ class DraftTransfer implements DraftProgress {
     this.#options.commits.proposeInternal({ kind: 'commit', value }, { onApplied })
   }
 
-  /** Few parts are in flight, until the SQL worker has them: entries of other databases wait behind them. */
+  /**
+   * Whether another part may be proposed. Only a few may be in flight, which lasts until the SQL
+   * worker has published them, because entries of other databases wait behind them.
+   */
   #hasRoom(): boolean {
     const { published, members, dirtyPages, limits } = this.#options
     const unpublished = this.#indexes.filter((index) => index > published.index).length

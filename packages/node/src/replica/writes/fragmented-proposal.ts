@@ -7,21 +7,27 @@ import { encodeCommit, type CommitEntry } from './commit-entries.ts'
 export interface FragmentedProposalOptions {
   readonly commit: CommitEntry
   readonly commitId: number
-  /** Fragments that may be in the log without being applied. Bounds memory, and how long other databases wait. */
+  /**
+   * This many fragments may be in the log without being applied. The limit bounds the memory, and
+   * how long other databases wait.
+   */
   readonly inFlightMax: number
   /** Requests the next fragment. `respond` gets undefined if the speculative commit was aborted. */
   readonly requestNext: (
     respond: (next: Pick<EncodedFragment, 'fragment' | 'header'> | undefined) => void,
   ) => void
-  /** For the last entry, which may be encoded long after the first. */
+  /** Returns the time for the last entry, which may be encoded long after the first. */
   readonly timeMs: () => number
-  /** `peek` may have a fragment now. */
+  /** Called when `peek` may be able to return another entry. */
   readonly onReady: () => void
 }
 
 const NO_BYTES = new Uint8Array(0)
 
-/** Proposes a commit that is larger than one entry. Each fragment is encoded when the log has room for it. */
+/**
+ * Proposes a commit that is larger than one entry. Each fragment is encoded when the log has room
+ * for it.
+ */
 export class FragmentedProposal implements FragmentSource {
   readonly #options: FragmentedProposalOptions
   #next: { readonly payload: Uint8Array; readonly last: boolean } | undefined
@@ -73,8 +79,8 @@ export class FragmentedProposal implements FragmentSource {
   }
 
   /**
-   * Without a header, the commit was aborted. Its last entry then counts one fragment more than the
-   * log has: all nodes reject it and discard the fragments.
+   * Encodes the last entry. A missing `header` means that the commit was aborted. The entry then
+   * counts one fragment more than the log has, so all nodes reject it and discard the fragments.
    */
   #encodeEnd(header: Uint8Array | undefined): Uint8Array {
     const { commit, commitId } = this.#options

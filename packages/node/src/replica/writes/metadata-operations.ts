@@ -1,12 +1,20 @@
+// Turns writes that run no SQL, such as creating a database or changing access, into log entries.
+
 import { checksumFromHex, type EntryPayload, type RequestKey } from '@quorumlite/wire'
 import type { Started } from '@quorumlite/sql'
 import type { DatabaseCatalog } from '../state-machine/database-catalog.ts'
 import type { WriteOperation } from './write-operation.ts'
 
-/** Changes the replicated tables only. No SQL is run; the state machine executes it when its entry is applied. */
+/**
+ * An operation that changes only the tables of the state machine. No SQL is run: the state machine
+ * executes the operation when its entry is applied.
+ */
 export type MetadataOperation = Exclude<WriteOperation, { kind: 'execute' | 'import' | 'commit' }>
 
-/** @param blank the first page of a new database */
+/**
+ * Returns the body of the log entry for the operation.
+ * @param blank has the first page and the checksum of a new database
+ */
 export function encodeMetadataOperation(
   operation: MetadataOperation,
   request: RequestKey,
@@ -41,9 +49,12 @@ export function encodeMetadataOperation(
   }
 }
 
-/** Of an open database without its pages. */
+/** The memory that an open database takes, without its pages. */
 const DATABASE_BYTES = 64 * 1024
-/** For each page of a copy, which shares the pages of its source but has its own page table. */
+/**
+ * The memory for each page of a copy, which shares the pages of its source but has its own page
+ * table.
+ */
 const SHARED_PAGE_BYTES = 40
 
 /** The memory that every node needs as soon as the operation is applied; 0 if it is negligible. */

@@ -18,7 +18,7 @@ export type WriteOutcome =
       readonly index: number
       /** An encoded RecordedResult, or for coalesced writes an encoded ResultList. */
       readonly result: Uint8Array
-      /** If given, it has to be called when `result` is sent, or its client is gone. */
+      /** If present, this must be called when `result` has been sent, or its client is gone. */
       readonly onSent?: () => void
     }
   | { readonly kind: 'failure'; readonly error: QuorumliteError }
@@ -31,7 +31,7 @@ export type Respond = (outcome: WriteOutcome, position?: number) => void
 
 export interface DraftProgress {
   readonly pagesTotal: number
-  /** Pages that a majority has stored. */
+  /** The number of pages that a majority has stored. */
   pagesDone: number
   /** Drops the draft, and fails the write with this error. */
   stop(error: QuorumliteError): void
@@ -39,7 +39,7 @@ export interface DraftProgress {
 
 interface Waiter {
   readonly respond: Respond
-  /** Set if it waits for only one of the coalesced writes. */
+  /** Set if the waiter wants the outcome of only one of the coalesced writes, at this position. */
   readonly position?: number | undefined
 }
 
@@ -48,22 +48,25 @@ interface Waiter {
  * consecutive sequence numbers and share one outcome until they are split.
  */
 export class PendingWrite {
-  /** Of the first write. */
+  /** The session and sequence number of the write, or of the first of the coalesced writes. */
   readonly request: RequestKey
   readonly operation: WriteOperation
   readonly count: number
-  /** The name of the database whose writer runs its statements; empty for other operations. */
+  /** The name of the database in which the statements run; empty unless this is an `execute`. */
   readonly database: string
   /** Approximate size in memory. */
   readonly bytes: number
   readonly waiters: Waiter[]
-  /** Set by `CommitStages`. */
+  /** When the write's present stage began. `CommitStages` sets it. */
   stageStartMs = 0
-  /** The id of its last request to the SQL worker, for the first write; 0 before that. */
+  /**
+   * The id of the latest request to the SQL worker for this write, or 0 before the first one.
+   * Coalesced writes have consecutive ids, beginning with this one.
+   */
   sqlRequestId = 0
   /** The sequence numbers that an operator has cancelled. */
   cancelled: Set<number> | undefined = undefined
-  /** Set while its outcome is replicated as a draft, until only the adoption is left. */
+  /** Set while the write's pages are replicated as a draft, until only the adoption is left. */
   draft: DraftProgress | undefined = undefined
 
   constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
@@ -75,16 +78,25 @@ export class PendingWrite {
     this.waiters = waiters
   }
 
-  /** What the log records. A `count` of 0 stands for a write that is not coalesced. */
+  /**
+   * Returns what the log records for this result. A `count` of 0 means a write that is not
+   * coalesced.
+   */
   answer(result: Uint8Array): RequestOutcome {
     return { request: this.request, result, count: this.count > 1 ? this.count : 0 }
   }
 }
 
-/** Keeps the map of an idle session: creating one for each request costs more than the request. */
+/**
+ * Up to this number of sessions, the map of a session without pending writes is kept. Creating a
+ * map for each request would cost more than the request.
+ */
 const IDLE_SESSIONS_MAX = 1_000
 
-/** The requests in progress on this leader, by session and sequence number. Responds to their senders. */
+/**
+ * Tracks the requests in progress on this leader, by session and sequence number, and responds to
+ * their senders.
+ */
 export class PendingWrites {
   readonly #state: StateMachine
   readonly #bySession = new Map<number, SequentialIdMap<PendingWrite>>()
@@ -95,7 +107,7 @@ export class PendingWrites {
     this.#state = state
   }
 
-  /** Writes; coalesced ones count each. */
+  /** The number of pending writes. Each of several coalesced writes counts as one. */
   get size(): number {
     return this.#byDatabase.total
   }
@@ -125,7 +137,10 @@ export class PendingWrites {
     this.#bytesByDatabase.add(write.database, write.bytes)
   }
 
-  /** False once it is completed or failed, even if the same sequence number was sent again. */
+  /**
+   * Whether this very write is pending. False once it has completed or failed, even if the same
+   * sequence number was sent again.
+   */
   has(write: PendingWrite): boolean {
     return this.find(write.request) === write
   }
@@ -139,7 +154,10 @@ export class PendingWrites {
     return true
   }
 
-  /** Returns false if no write with this sequence number is in progress; else `respond` receives its outcome, too. */
+  /**
+   * Has `respond` receive the outcome of the write in progress with this sequence number, too.
+   * Returns false if there is no such write.
+   */
   join(request: RequestKey, respond: Respond): boolean {
     const write = this.find(request)
     if (!write) return false
@@ -158,7 +176,7 @@ export class PendingWrites {
     return true
   }
 
-  /** The log has recorded the outcome. */
+  /** Responds to the senders of a write with the outcome that the log has recorded. */
   complete(write: PendingWrite): void {
     const { request, count, waiters } = write
     const { session, sequenceNumber } = request
@@ -181,7 +199,10 @@ export class PendingWrites {
     }
   }
 
-  /** The entry at `index` has recorded the outcome without the result, which only this leader has. Calls `onAllSent` when no sender needs it any more. */
+  /**
+   * Responds with a result that only this leader has, because the entry at `index` has recorded
+   * just the outcome. Calls `onAllSent` when no sender needs the result any more.
+   */
   completeWith(
     write: PendingWrite,
     index: number,
@@ -256,8 +277,8 @@ export class PendingWrites {
 
   #respondToOne(request: RequestKey, respond: Respond): void {
     if (this.respondFromLog(request, respond)) return
-    // Its result was recorded and is deleted: the session has ended, or the client acknowledged the
-    // result.
+    // The result was recorded but is already deleted, because the session has ended or the client
+    // has acknowledged the result.
     respond({
       kind: 'failure',
       error: obsoleteRequest(this.#state, request) ?? sessionExpired(request),
@@ -278,7 +299,7 @@ export function sessionExpired({ session }: RequestKey): QuorumliteError {
   return new QuorumliteError('SESSION_EXPIRED', `there is no session ${session} any more`)
 }
 
-/** Why a request that the log has no result for must not run; undefined if it may. */
+/** Returns why a request without a recorded result must not run; undefined if it may. */
 export function obsoleteRequest(
   { sessions }: StateMachine,
   request: RequestKey,

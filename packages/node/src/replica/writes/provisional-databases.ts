@@ -9,19 +9,19 @@ interface ProvisionalDatabasesOptions {
   readonly commits: CommitProposer
 }
 
-/** Drops the databases whose loads have failed, on this leader or an earlier one. */
+/** Drops the provisional databases whose loads have failed, on this leader or an earlier one. */
 export class ProvisionalDatabases {
   readonly #options: ProvisionalDatabasesOptions
-  /** Running loads, by the name of their database. */
+  /** The number of running loads for each database name. */
   readonly #loads = new Tally<string>()
-  /** Ids whose drop is proposed. */
+  /** The ids of the databases whose drop has been proposed. */
   readonly #dropping = new Set<number>()
 
   constructor(options: ProvisionalDatabasesOptions) {
     this.#options = options
   }
 
-  /** No drop is proposed for this name until `release`. */
+  /** Protects the database with this name from being dropped, until `release` is called. */
   hold(name: string): void {
     this.#loads.add(name, 1)
   }
@@ -31,7 +31,10 @@ export class ProvisionalDatabases {
     this.dropAbandoned()
   }
 
-  /** The entry has no effect if a commit or a creation precedes it in the log. */
+  /**
+   * Proposes to drop each provisional database for which no load runs. Such an entry has no effect
+   * if an earlier commit or creation in the log has made the database an ordinary one.
+   */
   dropAbandoned(): void {
     const { state, epochs, commits } = this.#options
     for (const { id, name } of state.databases.provisional.values()) {

@@ -9,13 +9,16 @@ import type { NodeLimits } from '../../api/limits.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { PendingWrite } from './pending-writes.ts'
 
-/** Always kept: the result of a write without rows, or with a generated key. Only the number of these is limited. */
+/**
+ * Results up to this size, such as that of a write without rows or with a generated key, are always
+ * kept. Only their number is limited.
+ */
 const SMALL_RESULT_BYTES = 128
 
 /**
- * Decides on the leader which results go into the log, from where every node stores them until the
- * client acknowledges them. For the others the log has only the outcome. No write is refused for
- * this reason, and its first response has the whole result.
+ * Decides on the leader which results go into the log. Every node stores those until the client
+ * acknowledges them. For other results, the log has only the outcome. No write is refused for this
+ * reason, and the first response to a write always has the whole result.
  */
 export class ResultRetention {
   readonly #state: StateMachine
@@ -30,7 +33,10 @@ export class ResultRetention {
     this.#limits = limits
   }
 
-  /** Returns what the log records: `result` itself if it is kept. It then counts as in flight until `release`. */
+  /**
+   * Returns what the log records: either `result` itself, or only its outcome. Unless it is small,
+   * a result that is kept counts as in flight until `release`.
+   */
   retain(write: PendingWrite, result: Uint8Array): Uint8Array {
     const bytes = result.length
     if (bytes <= write.count * SMALL_RESULT_BYTES) return result
@@ -51,7 +57,9 @@ export class ResultRetention {
     )
   }
 
-  /** The entry of the write was applied or rejected. */
+  /**
+   * Stops counting the write's result as in flight. Called when its entry is applied or rejected.
+   */
   release(write: PendingWrite): void {
     const retained = this.#inFlight.get(write)
     if (!retained) return
@@ -67,7 +75,7 @@ export class ResultRetention {
     const { storedResultBytesMax, storedResultBytesPerClientMax } = this.#limits
     if (bytes > KEPT_RESULT_BYTES_MAX) return 'keptResultBytesMax'
     if (clientBytes + bytes > storedResultBytesPerClientMax) return 'storedResultBytesPerClientMax'
-    // The last eighth is reserved for clients that store little.
+    // The last eighth of the cluster's limit is reserved for clients that store little.
     const share = clientBytes > KEPT_RESULT_BYTES_MAX ? 7 / 8 : 1
     const totalBytes = this.#state.sessions.resultBytes + this.#inFlightBytes + bytes
     return totalBytes > share * storedResultBytesMax ? 'storedResultBytesMax' : undefined
@@ -81,7 +89,9 @@ export class ResultRetention {
   }
 }
 
-/** A failure stays a failure, with the beginning of its message. */
+/**
+ * Reduces a result to its outcome. A failure stays a failure, with the beginning of its message.
+ */
 function outcomeOnly(result: Uint8Array, limit: string): Uint8Array {
   if (result.length <= SMALL_RESULT_BYTES) return result
   const failure = decodeRecordedFailure(result)

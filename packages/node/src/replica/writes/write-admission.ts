@@ -5,13 +5,21 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 import { obsoleteRequest, type PendingWrite, type PendingWrites } from './pending-writes.ts'
 import type { WriteOperation } from './write-operation.ts'
 
-/** Operations that end something or free disk space. They are accepted when the disk is nearly full. */
+/**
+ * Operations that end something or free disk space. They are accepted when the disk is nearly full.
+ */
 const ACCEPTED_ON_LOW_DISK: ReadonlySet<string> = new Set(['outcome', 'commit', 'dropDatabase'])
 
-/** Results that a session may have while the cluster stores too many. Its oldest write is always accepted. */
+/**
+ * While the cluster stores too many results, a session may have only this many unacknowledged ones.
+ * So its oldest write is always accepted.
+ */
 const REDUCED_WINDOW = 4
 
-/** Decides whether the leader accepts a write: by its sequence number, by disk space and by the size of the queue. */
+/**
+ * Decides whether the leader accepts a write: by its sequence number, by disk space and by the size
+ * of the queue.
+ */
 export class WriteAdmission {
   readonly #state: StateMachine
   readonly #pending: PendingWrites
@@ -25,14 +33,18 @@ export class WriteAdmission {
     this.#limits = limits
   }
 
-  /** Why this write is not accepted now; undefined if it is. */
+  /** Returns why there is no room for this write now; undefined if there is. */
   capacityRefusal({ operation, database, bytes }: PendingWrite): QuorumliteError | undefined {
-    // A client that fills the disk or the queue must not prevent its own revocation.
+    // Changes of access are always accepted, so that a client cannot prevent its own revocation by
+    // filling the disk or the queue.
     if (operation.kind === 'changeAccess') return undefined
     return this.diskRefusal(operation.kind) ?? this.#queueRefusal(database, bytes)
   }
 
-  /** Whether coalesced writes can be executed as one request. If not, each of them is admitted separately. */
+  /**
+   * Whether coalesced writes can be executed as one request. If not, each of them is admitted
+   * separately.
+   */
   admitsCoalesced({ request, operation, database, count, bytes }: PendingWrite): boolean {
     const { sessions, databases } = this.#state
     const last = { ...request, sequenceNumber: request.sequenceNumber + count - 1 }
@@ -49,7 +61,7 @@ export class WriteAdmission {
     )
   }
 
-  /** Why a request with this sequence number must not run; undefined if it may. */
+  /** Returns why a request with this sequence number must not run; undefined if it may. */
   sequenceRefusal(request: RequestKey): QuorumliteError | undefined {
     const obsolete = obsoleteRequest(this.#state, request)
     if (obsolete) return obsolete
@@ -61,8 +73,8 @@ export class WriteAdmission {
       const message = `the cluster stores ${resultCount} results that clients have not acknowledged`
       return limitExceeded('TOO_MANY_REQUESTS', 'storedResultsMax', message)
     }
-    // The watermark in the log lags behind the client's by the requests in flight: hence twice the
-    // number that a client may have.
+    // The watermark in the log lags behind the client's own by the requests in flight. So twice the
+    // client's limit of outstanding requests is allowed.
     if (sequenceNumber < lowWatermark + 2 * this.#limits.outstandingRequestsMax) return undefined
     return limitExceeded(
       'TOO_MANY_REQUESTS',
@@ -71,7 +83,7 @@ export class WriteAdmission {
     )
   }
 
-  /** DISK_LOW if less space than the reserve is free. */
+  /** Returns DISK_LOW if less space than the reserve is free and the operation needs space. */
   diskRefusal(kind: WriteOperation['kind'] | 'begin'): QuorumliteError | undefined {
     const { isLow, freeBytes, reserveBytes } = this.#disk
     if (!isLow || ACCEPTED_ON_LOW_DISK.has(kind)) return undefined
@@ -82,7 +94,11 @@ export class WriteAdmission {
     )
   }
 
-  /** A write of any size is accepted if no other is pending. Writes for a blocked database do not keep out those for others. */
+  /**
+   * Returns an error if too many writes or bytes are pending. A write of any size is accepted if no
+   * other is pending. A database can always use its share of the limits, so that writes for a
+   * blocked database do not keep out writes for others.
+   */
   #queueRefusal(database: string, bytes: number): QuorumliteError | undefined {
     const { size, bytes: pendingBytes } = this.#pending
     const { pendingWritesMax, pendingBytesMax } = this.#limits

@@ -3,11 +3,14 @@ import type { AccessChange, CaptureRequest, EncodedWrites } from '@quorumlite/wi
 
 /** The client stream on which a write arrived. Streams take turns at the writer of a database. */
 export interface WriteOrigin {
-  /** Unique on this node. */
+  /** The id of the stream, which is unique on this node. */
   readonly id: number
-  /** The id of its principal. */
+  /** The id of the principal that the client has logged in as. */
   readonly principal: number
-  /** See `Login.hasEnded`. */
+  /**
+   * Whether the stream of a token was closed, so that its waiting writes must not run. See
+   * `Login.hasEnded`.
+   */
   readonly hasLoginEnded?: boolean
   /** Calls `then` when the stream accepts more responses, or is closed. */
   whenDrained(then: () => void): void
@@ -15,7 +18,10 @@ export interface WriteOrigin {
 
 /** An operation whose content the client has sent. */
 interface FromClient {
-  /** The buffer of the content, if it was uploaded. It moves to the SQL worker without a copy, so the operation cannot run again. */
+  /**
+   * The buffer of the content, if that was uploaded. The buffer is transferred to the SQL worker
+   * without a copy, so the operation cannot run a second time.
+   */
   readonly upload?: ArrayBuffer
 }
 
@@ -27,7 +33,7 @@ type Action =
   | ({
       readonly kind: 'execute'
       readonly writes: EncodedWrites
-      /** Instead of statements. */
+      /** A request about the change feed, which runs instead of statements. */
       readonly capture?: CaptureRequest
       readonly timeoutMs?: number
     } & FromClient)
@@ -50,10 +56,19 @@ type Action =
       readonly name: string
       readonly ifNotExists: boolean
     }
-  /** Of one database, or with an empty name of all that have no limit of their own. 0 removes the limit. */
+  /**
+   * Sets the size limit of one database or, with an empty name, of all databases that have no limit
+   * of their own. 0 pages remove the limit.
+   */
   | { readonly kind: 'setSizeLimit'; readonly database: string; readonly pagesMax: number }
   | { readonly kind: 'changeAccess'; readonly change: AccessChange }
-  /** COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost, so is the transaction. */
+  /**
+   * COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost,
+   * so is the transaction.
+   */
   | { readonly kind: 'commit'; readonly transaction: number; readonly database: number }
-  /** Asks for the outcome of the sequence number. If there is none, records that the request was not executed. */
+  /**
+   * Asks for the outcome of the sequence number. If there is none, records that the request was not
+   * executed.
+   */
   | { readonly kind: 'outcome' }

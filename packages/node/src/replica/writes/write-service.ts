@@ -49,12 +49,15 @@ export interface WriteServiceOptions {
   readonly admission: WriteAdmission
   readonly commits: CommitProposer
   readonly drafts: DraftProposer
-  /** The first page of a new database. */
+  /** Provides the first page and the checksum of a new database. */
   readonly blank: Started
   readonly onFailure: (cause: unknown) => void
 }
 
-/** Where a write is: held back by this leader, at the SQL worker with this request id, or in the log. */
+/**
+ * Where a write is: held back by this leader, at the SQL worker with this request id, or in the
+ * log.
+ */
 export type WriteProgress = 'held' | number | 'proposed'
 
 /**
@@ -63,11 +66,16 @@ export type WriteProgress = 'held' | number | 'proposed'
  * has applied the entries of its predecessors are held back.
  */
 export class WriteService {
-  /** Ids of the interactive transactions that hold or wait for a writer. A change of the leader rolls them back. */
+  /**
+   * Ids of the interactive transactions that hold or wait for a writer. A change of the leader
+   * rolls them back.
+   */
   readonly openTransactions: Set<number> = new Set()
   readonly provisional: ProvisionalDatabases
   readonly #options: WriteServiceOptions
-  /** In the order of their arrival. */
+  /**
+   * The writes that are held back until this leader can run them, in the order of their arrival.
+   */
   readonly #held = new Set<PendingWrite>()
   #isDraining = false
   #refusesTransactions = false
@@ -77,7 +85,9 @@ export class WriteService {
     this.provisional = new ProvisionalDatabases(options)
   }
 
-  /** Accepts new writes. */
+  /**
+   * Whether new writes run at once: this node's term has begun, and no transfer holds them back.
+   */
   get isOpen(): boolean {
     return this.term > 0 && !this.#isDraining
   }
@@ -95,7 +105,10 @@ export class WriteService {
     return this.#options.pending.size
   }
 
-  /** Whether every accepted write has run and is applied: a leadership transfer loses no work now. */
+  /**
+   * Whether every write that has begun to run is applied, so that a leadership transfer would lose
+   * no work now.
+   */
   get isDrained(): boolean {
     const { commits, pending } = this.#options
     return commits.isIdle && pending.size === this.#held.size
@@ -107,7 +120,10 @@ export class WriteService {
     return pending.size > 0 || !commits.isIdle
   }
 
-  /** @throws QuorumliteError NOT_LEADER, NO_LEADER, DISK_LOW if an interactive transaction cannot begin here */
+  /**
+   * @throws QuorumliteError NOT_LEADER, NO_LEADER or DISK_LOW if an interactive transaction cannot
+   * begin here
+   */
   assertCanBegin(): void {
     const canBegin = this.isOpen && !this.#refusesTransactions
     const refusal = canBegin ? this.#options.admission.diskRefusal('begin') : this.#notLeader()
@@ -115,9 +131,10 @@ export class WriteService {
   }
 
   /**
-   * Runs a request unless it was executed before. Returns whether this very operation will run: not
-   * if its result is recorded, nor if it waits for a copy that is in progress. Throws MALFORMED if
-   * coalesced writes cannot be read.
+   * Runs a request unless it was executed before. Returns whether this very operation will run. It
+   * does not if it is refused, if its result is recorded, or if a copy of it is in progress, whose
+   * outcome it then waits for.
+   * @throws QuorumliteError MALFORMED if coalesced writes cannot be decoded
    */
   submit(request: RequestKey, operation: WriteOperation, respond: Respond): boolean {
     const { raft, admission, pending } = this.#options
@@ -136,14 +153,14 @@ export class WriteService {
     const refusal = this.#sequenceRefusal(request) ?? admission.capacityRefusal(write)
     if (refusal) return refuse(refusal)
     pending.add(write)
-    // While the leader drains, it accepts COMMIT: pending writes may wait for the writer that this
-    // transaction holds.
+    // COMMIT runs even while other writes are held back for a leadership transfer, because running
+    // writes may wait for the writer that this transaction holds.
     if (this.isOpen || (operation.kind === 'commit' && this.term > 0)) this.#run(write)
     else this.#held.add(write)
     return true
   }
 
-  /** Undefined if no write with this sequence number is in progress. */
+  /** Returns where the write with this sequence number is; undefined if it is not in progress. */
   progressOf(request: RequestKey): WriteProgress | undefined {
     const { pending, sql } = this.#options
     const write = pending.find(request)
@@ -153,7 +170,7 @@ export class WriteService {
     return this.#held.has(write) ? 'held' : 'proposed'
   }
 
-  /** Undefined unless the outcome of this write is being replicated as a draft. */
+  /** Returns the progress of the write's draft; undefined unless one is being replicated. */
   draftOf(request: RequestKey): DraftProgress | undefined {
     return this.#options.pending.find(request)?.draft
   }
@@ -164,8 +181,9 @@ export class WriteService {
   }
 
   /**
-   * Fails a write with CANCELLED, unless its commit is proposed. Only the SQL worker knows that, so
-   * the write stays pending until that has refused it. Then the log records it as not executed.
+   * Fails a write with CANCELLED, unless it is too late to stop its commit. Only the SQL worker
+   * knows whether it is, so the write stays pending until the worker has refused it. The log then
+   * records it as not executed.
    */
   cancel(request: RequestKey): void {
     const write = this.#options.pending.find(request)
@@ -174,14 +192,20 @@ export class WriteService {
     this.interrupt(request)
   }
 
-  /** Stops a write that runs, or whose draft is incomplete. Unless it is cancelled, its driver may send it again. */
+  /**
+   * Stops a write that is running, or whose draft is incomplete. Unless the write was also
+   * cancelled, its driver may send it again.
+   */
   interrupt(request: RequestKey): void {
     const progress = this.progressOf(request)
     if (typeof progress === 'number') this.#options.sql.interrupt(progress)
     this.draftOf(request)?.stop(cancelledWrite())
   }
 
-  /** Called when this leader has applied an entry of its own term, and so knows all outcomes of its predecessors. */
+  /**
+   * Called when this leader has applied an entry of its own term, and so knows all outcomes of its
+   * predecessors.
+   */
   beginTerm(term: number): void {
     const { state, epochs, commits, sql } = this.#options
     assert(this.term === 0, 'a term begins after the previous one ended')
@@ -195,7 +219,10 @@ export class WriteService {
     this.#releaseHeld()
   }
 
-  /** The leadership is lost. Speculative commits are aborted; clients send their requests again to the next leader. */
+  /**
+   * Called when the leadership is lost. Aborts the speculative commits and fails the pending
+   * writes, which clients send again to the next leader.
+   */
   endTerm(): void {
     const { epochs, commits, sql, pending } = this.#options
     this.#isDraining = false
@@ -208,17 +235,20 @@ export class WriteService {
     pending.failAll(this.#notLeader())
   }
 
-  /** Before a leadership transfer: no transaction begins until `reopenQueues`. The driver repeats BEGIN. */
+  /**
+   * Refuses new transactions until `reopenQueues`, before a leadership transfer. The driver repeats
+   * a refused BEGIN.
+   */
   refuseTransactions(): void {
     this.#refusesTransactions = true
   }
 
-  /** Before a leadership transfer: new writes are held back, running ones continue. */
+  /** Holds new writes back, before a leadership transfer. Running writes continue. */
   closeQueues(): void {
     this.#isDraining = true
   }
 
-  /** The leadership transfer has ended. */
+  /** Accepts transactions and writes again, after a leadership transfer has ended. */
   reopenQueues(): void {
     this.#refusesTransactions = false
     if (!this.#isDraining) return
@@ -226,7 +256,10 @@ export class WriteService {
     if (this.term > 0) this.#releaseHeld()
   }
 
-  /** Proposes an entry that answers no request. Resolves with its index when it is `applied`, or also `published` here. */
+  /**
+   * Proposes an entry that answers no request. Resolves with its index when this node has applied
+   * or published it, as `until` says.
+   */
   proposeInternal(
     body: EntryPayload['body'],
     until: 'applied' | 'published' = 'published',
@@ -251,10 +284,11 @@ export class WriteService {
   }
 
   /**
-   * Resolves with a log index when all commits that have run on this basis so far are committed. An
-   * entry that changes nothing follows them, which also shows that this node still leads.
+   * Confirms what a transaction has read. Resolves with a log index when all commits that have run
+   * so far in the term or epoch of `basis` are committed. To find that out, it appends an entry
+   * that changes nothing, which also shows that this node still leads.
    *
-   * @throws QuorumliteError TRANSACTION_LOST
+   * @throws QuorumliteError TRANSACTION_LOST if that term or epoch has ended
    */
   confirm(basis: ReadBasis): Promise<number> {
     const { commits, epochs } = this.#options
@@ -280,7 +314,10 @@ export class WriteService {
     await this.proposeInternal(encodeMetadataOperation(operation, request, this.#options.blank))
   }
 
-  /** Runs coalesced writes as one request if each of them could run now; otherwise submits them one by one. */
+  /**
+   * Runs coalesced writes as one request if each of them could run now; otherwise submits them one
+   * by one.
+   */
   #submitCoalesced(write: PendingWrite, respond: Respond): boolean {
     const { request, operation } = write
     assert(operation.kind === 'execute', 'only statements are coalesced')
@@ -296,7 +333,10 @@ export class WriteService {
     return true
   }
 
-  /** Its client has stopped waiting, and it, or the transaction before it, may take minutes. */
+  /**
+   * Withdraws a write whose client has stopped waiting and asks for the outcome. The write, or the
+   * transaction that it waits for, could otherwise take minutes.
+   */
   #withdrawIfBlocked(request: RequestKey): void {
     this.draftOf(request)?.stop(
       new QuorumliteError('NOT_EXECUTED', 'its client has stopped waiting'),
@@ -311,7 +351,10 @@ export class WriteService {
     for (const write of held) this.#runUnlessRecorded(write)
   }
 
-  /** An earlier leader may have executed the request, or the session may have ended. */
+  /**
+   * Runs a write that was held back or aborted, after checking it again: an earlier leader may have
+   * executed the request, or the session may have ended.
+   */
   #runUnlessRecorded(write: PendingWrite): void {
     const { state, pending } = this.#options
     const { session, sequenceNumber } = write.request
@@ -372,14 +415,14 @@ export class WriteService {
     const transfer = 'upload' in operation ? [operation.upload] : undefined
     this.#options.stages.begin(write)
     write.sqlRequestId = this.#options.sql.execute(command, write, this.#onReport, transfer)
-    // It was cancelled while it was held back, or before its commit was aborted.
+    // The write may have been cancelled while it was held back, or before its commit was aborted.
     if (isCancelled(write)) this.#options.sql.interrupt(write.sqlRequestId)
   }
 
   readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
     const { pending, commits, sql } = this.#options
     const first = writes[0]!
-    // The writes have failed when their term ended.
+    // Writes that are no longer pending were failed when their term ended.
     if (!pending.has(first)) {
       if (report.kind === 'executed') commits.releaseResult(report)
       return
@@ -392,7 +435,8 @@ export class WriteService {
 
   #proposeDraft(write: PendingWrite, executed: Executed): void {
     const fail = (error: QuorumliteError): void => {
-      // A late copy of the request must not run when there is room, or after the upgrade.
+      // A final error is recorded in the log, so that a late copy of the request does not run once
+      // the disk has room or the cluster is upgraded.
       if (error.retryable || error.code === 'CANCELLED') this.#onRefused(write, error)
       else this.#options.commits.reject(write, error)
     }
@@ -406,7 +450,8 @@ export class WriteService {
     if (error.code === 'NOT_EXECUTED') return commits.reject(write, error)
     if (error.code !== 'CANCELLED') return pending.fail(write, error)
     if (isCancelled(write)) return commits.reject(write, error)
-    // A revocation has stopped it. The driver may have another token by now.
+    // A revocation has stopped the write. The error is retryable, because the driver may have
+    // another token by now.
     pending.fail(write, streamClosed())
   }
 
@@ -419,7 +464,10 @@ export class WriteService {
     else this.#held.add(write)
   }
 
-  /** Every node needs memory for a new database when the entry is applied, where it cannot be refused any more. */
+  /**
+   * Proposes an operation that runs no SQL. If it adds a database, the leader first checks its own
+   * memory: every node needs that memory when the entry is applied, and cannot refuse it then.
+   */
   #changeMetadata(write: PendingWrite, operation: MetadataOperation): void {
     const { state, sql, pending, commits, blank } = this.#options
     const propose = (): void => {
@@ -446,7 +494,10 @@ export class WriteService {
   }
 }
 
-/** The client may have lost its right by now. The driver sends the write again, and it is authorized again. */
+/**
+ * Refuses a waiting write whose login has ended, since the client may have lost its right by now.
+ * The driver sends the write again, and it is authorized again.
+ */
 function revocationRefusal(operation: WriteOperation): QuorumliteError | undefined {
   return operation.origin?.hasLoginEnded ? streamClosed() : undefined
 }
@@ -474,7 +525,9 @@ export function unconfirmed(): QuorumliteError {
   return new QuorumliteError('TRANSACTION_LOST', message)
 }
 
-/** The driver uploads it again, under the same sequence number. */
+/**
+ * This error is retryable: the driver uploads the content again, under the same sequence number.
+ */
 function uploadLost(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the commit was aborted, and its upload is used up')
 }

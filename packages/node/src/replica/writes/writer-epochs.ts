@@ -3,23 +3,26 @@ import type { Execution } from '@quorumlite/sql'
 
 export type Epoch = Omit<Execution, 'speculation'>
 
-/** What a transaction has read: commits of a term, with `epoch` also speculative ones. */
+/**
+ * The state that a transaction has read: the commits of a term and, if `epoch` is set, the
+ * speculative commits of that epoch.
+ */
 export type ReadBasis = Omit<Epoch, 'epoch'> & { readonly epoch: number | undefined }
 
 /** A database as this leader's writer has it: ahead of the log by the speculative commits. */
 interface Writer {
-  /** Counts how often its speculative commits were aborted. */
+  /** Counts how often the speculative commits of the database were aborted. */
   epoch: number
   /** The sequence number on which the next commit builds. */
   sequence: number
-  /** The epoch in which its queue waits for a draft. */
+  /** The epoch in which the writer is held for a draft, so that no other write may commit. */
   heldEpoch?: number | undefined
 }
 
 /**
- * The term and the epochs in which the SQL worker executes. An execution of another term or epoch
- * is built on commits that were aborted: its result must not reach the log. Epochs are kept across
- * terms, since late results of a term may still arrive.
+ * Tracks the term, and the epoch of each database, in which the SQL worker executes writes. An
+ * execution of another term or epoch is built on commits that were aborted, so its result must not
+ * reach the log. Epochs are kept across terms, since late results of a term may still arrive.
  */
 export class WriterEpochs {
   readonly #writers = new Map<number, Writer>()
@@ -47,19 +50,25 @@ export class WriterEpochs {
     return this.#writers.has(database)
   }
 
-  /** The next commit builds on the one with this sequence number. */
+  /** Makes the next commit of the database build on the one with this sequence number. */
   setSequence(database: number, sequence: number): void {
     this.#writerOf(database).sequence = sequence
   }
 
-  /** The sequence number on which this commit builds. If it `changesPages`, the next one builds on it. */
+  /**
+   * Returns the sequence number on which a new commit builds. If that commit `changesPages`, the
+   * one after it builds on it.
+   */
   nextBase(database: number, changesPages: boolean): number {
     const writer = this.#writerOf(database)
     assert(writer.heldEpoch !== writer.epoch, 'no write runs between a draft and its adoption')
     return changesPages ? writer.sequence++ : writer.sequence
   }
 
-  /** Returns the sequence number on which a draft builds. No commit follows until `release` or a new epoch. */
+  /**
+   * Holds the writer for a draft, and returns the sequence number on which the draft builds. No
+   * commit may follow until `release` or a new epoch.
+   */
   hold(database: number): number {
     const base = this.nextBase(database, false)
     const writer = this.#writerOf(database)
@@ -80,7 +89,10 @@ export class WriterEpochs {
     for (const writer of this.#writers.values()) writer.epoch++
   }
 
-  /** Discards the speculative commits of a database; the next commit builds on `sequence`. Returns the new epoch. */
+  /**
+   * Discards the speculative commits of a database; the next commit builds on `sequence`. Returns
+   * the new epoch.
+   */
   abort(database: number, sequence: number): number {
     const writer = this.#writerOf(database)
     writer.sequence = sequence
@@ -91,7 +103,7 @@ export class WriterEpochs {
     this.#writers.delete(database)
   }
 
-  /** For the SQL worker, which needs them when a term begins or ends. */
+  /** Returns the epochs of all databases. The SQL worker needs them when a term begins or ends. */
   all(): { readonly database: number; readonly epoch: number }[] {
     return [...this.#writers].map(([database, { epoch }]) => ({ database, epoch }))
   }
