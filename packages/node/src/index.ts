@@ -2,7 +2,7 @@
 // `quorumlite`). The other functions are for tests and simulations, which provide their own
 // platform.
 
-// First, because it defines Symbol.dispose where Node 20 lacks it.
+// This import comes first, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
 export type * from './api/events.ts'

@@ -29,9 +29,9 @@ const BLOCKED = {
 }
 
 /**
- * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or
- * joined a cluster. Resolves when the node answers requests: its log is
- * replayed. `whenReady` also waits for a leader.
+ * Opens the node whose data is in `dataDir`. If the directory is empty, it waits until the node has
+ * founded or joined a cluster. Resolves when the node has replayed its log and answers requests.
+ * Use `whenReady` to also wait for a leader.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor
  *   bootstrap), LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED,
@@ -44,11 +44,12 @@ export async function openNode(
   options: NodeOptions,
   beforeFounding?: BeforeFounding,
 ): Promise<MonitoredNode> {
-  // Without a limit of the container, that is 0 or a huge number.
+  // If the container has no memory limit, `constrainedMemory` returns 0 or a huge number.
   const machineBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
   const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes)
   const resolved = await withFunctions(checked, options)
-  // Refuses a wrong secret before the directory is created. A file need not exist yet.
+  // Refuses a malformed secret before the directory is created. A secret file is not read here,
+  // because it need not exist yet.
   if (resolved.secret !== undefined && !isKeyFile(resolved.secret))
     await loadSecrets(resolved.secret)
   const log = new NodeLog(systemClock, options.logger)
@@ -71,7 +72,8 @@ export async function openNode(
   const emit = (event: NodeEvent): void => {
     log.onEvent(event)
     options.onEvent?.(event)
-    // Otherwise an application without a log would believe that it has an archive, or all its data.
+    // These events become process warnings if nothing listens. Otherwise the application would
+    // wrongly believe that it has an archive, or that it has all its data.
     const isUrgent = event.kind === 'archiveFailed' || event.kind === 'archiveRestored'
     if (isUrgent && !options.logger && !options.onEvent)
       process.emitWarning(`quorumlite: ${event.message}`)
@@ -166,7 +168,10 @@ async function startNode(
 // The modules of replica, storage and SQL are only needed in the workers. The functions below load
 // them into the calling thread.
 
-/** Loads the modules for `openInlineNode`. For simulations, because modules cannot be loaded without advancing virtual time. */
+/**
+ * Loads the modules that `openInlineNode` needs. Simulations call this first, because their virtual
+ * time would advance while modules are being loaded.
+ */
 export async function loadInlineNode(): Promise<void> {
   await import('./host/inline-node.ts')
 }

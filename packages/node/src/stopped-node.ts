@@ -1,5 +1,5 @@
-// Operations on the data directories of nodes that do not run. They load storage and SQLite into
-// the calling thread when called.
+// Operations on the data directories of nodes that are not running. Each imports its implementation
+// when it is called, because that loads storage and SQLite into the calling thread.
 
 import type { beginTimeline } from './offline/begin-timeline.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
@@ -8,14 +8,15 @@ import type { Seed, SeedOptions } from './offline/seed-directory.ts'
 
 /**
  * Continues a cluster whose majority is lost for good. The directory with the best log becomes the
- * only voter of a new timeline. The data of the others is set aside, so that they join it at their
- * next start. Writes that only lost nodes had are missing. Tokens end, unless `keepTokens` is set.
+ * only voter of a new timeline. The data of the other directories is set aside, so that their nodes
+ * join it at their next start. Writes that only the lost nodes had are missing. All tokens become
+ * invalid, unless `keepTokens` is set.
  *
- * Reads all pages of that directory once, and writes only those that its log changes. After a crash it
- * can be called again.
+ * It reads all pages of the chosen directory once, and writes only those that its log changes.
+ * After a crash, it can be called again.
  *
  * @throws QuorumliteError STORAGE_LOCKED if a node runs; INVALID_ARGUMENT, STORAGE_DAMAGED,
- * DISK_FULL, ABORTED
+ *   DISK_FULL, ABORTED
  * @example
  * const { recovered } = await recover(['data/node-1'], { confirm: (plan) => !plan.hasMajority })
  */
@@ -37,11 +38,11 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
 }
 
 /**
- * Writes the data directory of the only voter of a new cluster, and returns the hexadecimal id of
- * the cluster. For `restoreCluster` of the package quorumlite.
+ * Writes the data directory for the only voter of a new cluster, and returns the id of the cluster
+ * in hexadecimal. `restoreCluster` of the package quorumlite calls it.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the directory has the data of a node; STORAGE_LOCKED,
- * DISK_FULL, ABORTED
+ *   DISK_FULL, ABORTED
  */
 export async function seedDirectory(
   dataDir: string,
@@ -51,7 +52,10 @@ export async function seedDirectory(
   return (await import('./offline/seed-directory.ts')).seedDirectory(dataDir, seed, options)
 }
 
-/** The steps of `recover` on an open storage, for simulations, which have no directories. */
+/**
+ * Loads the steps of `recover` that work on an open storage. Simulations use them, because they
+ * have no directories.
+ */
 export async function loadRecoverySteps(): Promise<{
   readonly describeSurvivor: typeof describeSurvivor
   readonly beginTimeline: typeof beginTimeline

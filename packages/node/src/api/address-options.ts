@@ -4,28 +4,46 @@ import { MEMBERS_MAX, checkOption, OptionError, rule } from '@quorumlite/wire'
 /** How a node finds its cluster. Addresses are `host:port` or multiaddrs. */
 export interface AddressOptions {
   /**
-   * The nodes of the cluster, including this one: the same list on every machine, at every start.
-   * They found a cluster when all answer, each with an empty directory. If one has data, the others
-   * join it. Later the list says where members may be.
+   * The addresses of all nodes of the cluster, including this one. Give the same list on every
+   * machine, at every start. The nodes found a new cluster when all of them answer and each has an
+   * empty directory. If one of them has data, the others join its cluster. At later starts, the
+   * list tells the node where to look for members.
    */
   readonly peers?: readonly string[]
-  /** The number of nodes, if a name in `peers` stands for several. Default: the number of entries. */
+  /**
+   * The number of nodes, for the case that one host name in `peers` resolves to several machines.
+   * Default: the number of entries in `peers`.
+   */
   readonly size?: number
-  /** Founds a cluster of one node in an empty directory, for development and tests. To add nodes, open it with `peers` instead. */
+  /**
+   * Founds a cluster of one node in an empty directory, for development and tests. To add nodes
+   * later, open the node with `peers` instead.
+   */
   readonly bootstrap?: boolean
   /**
-   * Default: all interfaces, at the port that the entries of `peers` share; without `peers`, a free
-   * loopback port. Port 0 chooses a free port, and the same one at later starts.
+   * The addresses on which the node listens. Default: all interfaces, at the port that the entries
+   * of `peers` share; without `peers`, a free loopback port. Port 0 chooses a free port, and the
+   * same one at later starts.
    */
   readonly listen?: readonly string[]
-  /** Where other nodes and clients reach this one. Default: its entry in `peers`, or else the addresses that it listens on. */
+  /**
+   * The addresses at which other nodes and clients reach this node. Default: its entry in `peers`,
+   * or else the addresses that it listens on.
+   */
   readonly advertise?: readonly string[]
 }
 
-/** With multiaddrs only. `size` is 0 if it is not known. */
+/**
+ * The address options with their defaults, and with all addresses as multiaddrs. `size` is 0 if the
+ * number of nodes is not known.
+ */
 export type ResolvedAddressOptions = Required<AddressOptions>
 
-/** @throws OptionError if the options do not fit together */
+/**
+ * Checks the address options and adds their defaults.
+ *
+ * @throws OptionError if the options do not fit together
+ */
 export function resolveAddressOptions(options: AddressOptions): ResolvedAddressOptions {
   const { bootstrap = false, size } = options
   const peers = toMultiaddrs('peers', options.peers)
@@ -48,7 +66,8 @@ export function resolveAddressOptions(options: AddressOptions): ResolvedAddressO
       )
   }
   const listen = options.listen ? toMultiaddrs('listen', options.listen) : defaultListen(peers)
-  // A single name may stand for several machines, each of which finds only itself at first.
+  // A single host name may stand for several machines, and at first may resolve only to the machine
+  // that asks. So it does not tell the size of the cluster.
   const isSizeKnown = peers.length > 1 || !peers.some(hasHostName)
   return { peers, size: size ?? (isSizeKnown ? peers.length : 0), bootstrap, listen, advertise }
 }

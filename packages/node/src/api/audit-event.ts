@@ -2,7 +2,7 @@ import type { AuditEvent } from './events.ts'
 
 export type AuditFacts = Omit<AuditEvent, 'kind' | 'message'>
 
-/** Adds the line for the log. */
+/** Builds an audit event from its facts, with a `message` that sums them up in one log line. */
 export function toAuditEvent(facts: AuditFacts): AuditEvent {
   const { principal, address, action, details, outcome, code } = facts
   const act = [
@@ -13,7 +13,10 @@ export function toAuditEvent(facts: AuditFacts): AuditEvent {
   return { kind: 'audit', message, ...facts }
 }
 
-/** An act on the files or options of a node, for which the operator has not logged in. */
+/**
+ * Builds the audit event for an action on the files or options of a node, such as a key rotation.
+ * No client has logged in for it, so its principal is `(local)`.
+ */
 export function toLocalAuditEvent(action: string, details: AuditEvent['details']): AuditEvent {
   return toAuditEvent({
     principal: '(local)',

@@ -1,13 +1,16 @@
 import type { SlowStatement, RoleChange } from '@quorumlite/wire'
 import type { LogLevel } from './logger.ts'
 
-/** A page of a database, by names that an operator knows. */
+/** Identifies a page by the name of its database and its page number. */
 export interface NamedPage {
   readonly database: string
   readonly pgno: number
 }
 
-/** Reported to the application as it happens, for its operator. The `message` of each is a complete log line. */
+/**
+ * An event that a node reports to the application, for operators. The `message` of each event is a
+ * complete log line.
+ */
 export type NodeEvent =
   | LeaderChangedEvent
   | MembersChangedEvent
@@ -62,12 +65,15 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
 export interface LeaderChangedEvent {
   readonly kind: 'leaderChanged'
   readonly message: string
-  /** 0: this node knows no leader any more. */
+  /** The node id of the new leader, or 0 if this node no longer knows a leader. */
   readonly leaderId: number
   readonly term: number
 }
 
-/** Also reported at the start. The lists have node ids. */
+/**
+ * The members of the cluster have changed. This event is also reported when the node starts. Both
+ * lists contain node ids.
+ */
 export interface MembersChangedEvent {
   readonly kind: 'membersChanged'
   readonly message: string
@@ -82,7 +88,10 @@ export interface PeerEvent {
   readonly nodeId: number
 }
 
-/** The disk has all pages as of a log index: from the memory of this node, or from a peer. */
+/**
+ * The disk now has all pages as of the log index `index`. They came from the memory of this node
+ * (`checkpointWritten`) or from a peer (`snapshotInstalled`).
+ */
 export interface CheckpointEvent {
   readonly kind: 'checkpointWritten' | 'snapshotInstalled'
   readonly message: string
@@ -97,7 +106,10 @@ export interface DiskSpaceEvent {
 
 export type StalledPart = 'disk' | 'SQL worker' | 'apply loop'
 
-/** A part of this node has had work and made no progress for five election timeouts, or works again. See docs/operations.md. */
+/**
+ * A part of this node has had work but made no progress for five election timeouts (`stalled`), or
+ * that part works again (`stallEnded`). See docs/operations.md.
+ */
 export interface StallEvent {
   readonly kind: 'stalled' | 'stallEnded'
   readonly message: string
@@ -112,42 +124,65 @@ export interface SlowStatementEvent extends Pick<SlowStatement, 'database' | 'sq
 }
 
 /**
- * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired.
- * On disk: it writes the pages again from memory, or else fetches them from a peer in the same way.
+ * Pages of this node are corrupt. If they are in memory, the node answers no requests until they
+ * are repaired. If they are on disk, the node writes them again from memory; if it does not have
+ * them there, it stops answering requests and fetches them from a peer.
  */
 export interface DamagedEvent {
   readonly kind: 'damaged'
   readonly where: 'memory' | 'disk'
   readonly message: string
-  /** At most 64 pages that do not match their hashes; page 0 stands for the page map on disk. None: an entry of the log gave another result than on the leader. */
+  /**
+   * At most 64 of the pages that do not match their hashes. Page 0 stands for the page map on disk.
+   * The list is empty if the fault is that a log entry gave a different result here than on the
+   * leader.
+   */
   readonly pages: readonly NamedPage[]
 }
 
-/** An upgrade is complete, and cannot be rolled back any more. Reported by the leader. */
+/**
+ * The cluster version has risen, so an upgrade is complete and can no longer be rolled back. The
+ * leader reports this event.
+ */
 export interface ClusterVersionRaisedEvent {
   readonly kind: 'clusterVersionRaised'
   readonly version: number
   readonly message: string
 }
 
-/** An administrative act, or a refused request or login. Reported by the node that has answered it; see docs/security.md. */
+/**
+ * Records an administrative action, or a refused request or login. The node that answered the
+ * request reports the event. See docs/security.md.
+ */
 export interface AuditEvent {
   readonly kind: 'audit'
   readonly message: string
-  /** The name of a principal; `(secret)` for a holder of the cluster secret; `(unknown)` if nothing was proven; `(local)` for acts on files. */
+  /**
+   * Who has acted: the name of a principal, `(secret)` for a holder of the cluster secret,
+   * `(unknown)` if the client has proven no identity, or `(local)` for an action on the files of
+   * the node.
+   */
   readonly principal: string
   readonly tokenId?: string
   /** The peer id of the client; empty for `(local)`. */
   readonly peer: string
-  /** Where the client has connected from: `host:port`, with ` via node N` if a node relays it, or `(in process)`. Empty for `(local)`. */
+  /**
+   * Where the client has connected from: `host:port`, with ` via node N` if a node relays it, or
+   * `(in process)`. Empty for `(local)`.
+   */
   readonly address: string
-  /** Such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`. */
+  /**
+   * The name of the action, such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`.
+   */
   readonly action: string
-  /** The arguments of the action. Never SQL, rows or keys. */
+  /** The arguments of the action. They never contain SQL, rows or keys. */
   readonly details: Readonly<Record<string, string | number | boolean>>
-  /** `unknown`: the act was interrupted, and may still take effect. The retry of the client is another event. */
+  /**
+   * How the action ended. `unknown` means that it was interrupted and may still take effect. If the
+   * client retries it, the retry is a separate event.
+   */
   readonly outcome: 'succeeded' | 'failed' | 'denied' | 'unknown'
-  /** The code of the error, unless the act has succeeded. */
+  /** The error code. Absent if the action has succeeded. */
   readonly code?: string
 }
 
@@ -155,20 +190,26 @@ export interface AuditEvent {
 export interface RepairedEvent {
   readonly kind: 'repaired'
   readonly message: string
-  /** The source of the intact pages: `peer` if this node had none. */
+  /** Where the intact pages came from. It is `peer` if this node had no intact copy. */
   readonly from: RepairSource
-  /** Node id of the peer. */
+  /** The node id of the peer that has sent the pages, if `from` is `peer`. */
   readonly nodeId?: number
   readonly tookMs: number
 }
 
-/** No source had intact pages. The node tries again. The message has the reason, and what an operator can do. */
+/**
+ * A repair of corrupt pages has failed because no source had intact ones. The node tries again. The
+ * message gives the reason, and what an operator can do.
+ */
 export interface RepairFailedEvent {
   readonly kind: 'repairFailed'
   readonly message: string
 }
 
-/** A snapshot could not be sent to a peer. It is sent again, from where the transfer ended. Reported at most once a minute for each peer. */
+/**
+ * A snapshot could not be sent to a peer. The node tries again, and resumes where the transfer
+ * ended. This event is reported at most once a minute for each peer.
+ */
 export interface SnapshotFailedEvent {
   readonly kind: 'snapshotFailed'
   /** Node id of the peer. */
@@ -179,13 +220,19 @@ export interface SnapshotFailedEvent {
   readonly attempts: number
 }
 
-/** An entry of `peers` leads to another cluster, or the leader has not accepted a new address of this node. The node continues. */
+/**
+ * An entry of `peers` leads to another cluster, or the leader has not accepted a new address of
+ * this node. The node continues.
+ */
 export interface AddressProblemEvent {
   readonly kind: 'addressProblem'
   readonly message: string
 }
 
-/** A node of another timeline may have writes that this one lacks. This node continues. See docs/disaster-recovery.md. */
+/**
+ * A node of another timeline may have writes that this node lacks. This node keeps running. See
+ * docs/disaster-recovery.md.
+ */
 export interface TimelineConflictEvent {
   readonly kind: 'timelineConflict'
   readonly message: string
@@ -195,27 +242,34 @@ export interface TimelineConflictEvent {
 export interface SecretsEvent {
   readonly kind: 'secretsUnreadable'
   readonly message: string
-  /** Of the secrets that the node has now. */
+  /** The fingerprints of the secrets that the node uses now. */
   readonly fingerprints: readonly string[]
 }
 
-/** The node was started with a higher `keyGeneration`. It cannot rotate its key while nodes of cluster version 1 are members. */
+/**
+ * The node was started with a higher `keyGeneration`, but cannot rotate its key while nodes of
+ * cluster version 1 are members.
+ */
 export interface KeyRotationEvent {
   readonly kind: 'keyNotRotated'
   readonly message: string
-  /** Of the key that the node has now. */
+  /** The peer id of the key that the node has now. */
   readonly peerId: string
 }
 
-/** A member has joined, was removed, or has another role. All nodes but spares report it, from cluster version 2 on. */
+/**
+ * A member has joined, was removed, or has changed its role. All nodes except spares report this
+ * event, from cluster version 2 on.
+ */
 export interface RoleChangedEvent extends RoleChange {
   readonly kind: 'roleChanged'
   readonly message: string
 }
 
 /**
- * The archive cannot be written, or works again; the node continues to serve. Or this node has restored
- * the cluster from it, because all directories were empty. See docs/archive.md.
+ * The archive cannot be written (`archiveFailed`), or can be written again (`archiveRecovered`);
+ * the node serves requests in both cases. `archiveRestored` means that this node has restored the
+ * cluster from the archive, because all data directories were empty. See docs/archive.md.
  */
 export interface ArchiveEvent {
   readonly kind: 'archiveFailed' | 'archiveRecovered' | 'archiveRestored'

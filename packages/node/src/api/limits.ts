@@ -1,4 +1,5 @@
-// From the option `limits`, or `--limit`, to the value of each limit in the table of `wire`.
+// Checks the option `limits` and the flag `--limit`, and computes the value of every limit. The
+// limits and their defaults are defined in node-limits.ts of @quorumlite/wire.
 
 import {
   checkOption,
@@ -22,12 +23,20 @@ export const LIMITS_RULE: OptionRule = ruleOf(STABLE_LIMITS, {
   experimental: ruleOf(EXPERIMENTAL_LIMITS),
 })
 
-/** The default page memory takes no more of the machine. The rest is for the service and the file cache. */
+/**
+ * By default, the page memory takes at most this fraction of the machine's memory. The rest is left
+ * for the service and the file cache.
+ */
 const MACHINE_RATIO = 1 / 4
 
 export const DEFAULT_NODE_LIMITS: NodeLimits = resolveNodeLimits()
 
-/** Adds the limits that are not given. `options` has passed `LIMITS_RULE`. @throws OptionError */
+/**
+ * Returns all limits, with defaults for those that are not given. The caller has already checked
+ * the given ones against `LIMITS_RULE`.
+ *
+ * @throws OptionError
+ */
 export function resolveNodeLimits(
   { experimental, ...stable }: LimitOptions = {},
   machineBytes: number = Infinity,
@@ -50,7 +59,7 @@ export function resolveNodeLimits(
 }
 
 /**
- * Returns `limits` with the setting of one `--limit`.
+ * Parses the `NAME=VALUE` of one `--limit` flag, and returns a copy of `limits` with that value.
  *
  * @throws OptionError
  * @example

@@ -1,13 +1,19 @@
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** The facts of a log line. They include no secrets, and no values of parameters or rows. */
+/**
+ * The structured fields of a log line. They include no secrets, and no values of parameters or
+ * rows.
+ */
 export interface LogFields {
   /** The `kind` of a `NodeEvent`, or `started`, `waiting`, `ready`, `failed`, `stopped`. */
   readonly event: string
   /** The id of this node, once it has started. */
   readonly node?: number
-  /** Earlier lines of this event that were left out, because there were too many. */
+  /**
+   * The number of earlier lines of this kind of event that were left out because there were too
+   * many.
+   */
   readonly suppressed?: number
   readonly [field: string]: unknown
 }

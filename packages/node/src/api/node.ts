@@ -9,20 +9,30 @@ import type { StopOptions } from './stop-options.ts'
 /** A running node of a cluster. Disposing stops it. */
 export interface Node extends AsyncDisposable {
   readonly info: NodeInfo
-  /** Resolves with the cause if the node fails. It then answers no requests, and has to be stopped and opened again. */
+  /**
+   * Resolves with the cause if the node fails. It then answers no requests, and has to be stopped
+   * and opened again.
+   */
   readonly failed: Promise<Error>
-  /** Its replica runs in another thread, which has been blocked for five election timeouts. */
+  /**
+   * True if the replica runs in a worker thread, and that thread has been blocked for five election
+   * timeouts.
+   */
   readonly isBlocked?: boolean
   /**
    * Opens a client stream to this node within the process. The driver at its other end, which calls
    * itself `peerId`, proves the cluster secret like any other client.
    */
   connect(peerId: string): Channel
-  /** The same for another thread, which calls `openPortChannel` with the other end of `port`. Absent if the node has no threads. */
+  /**
+   * Like `connect`, for a client in another thread. That thread calls `openPortChannel` with the
+   * other end of `port`. Absent if the node has no worker threads.
+   */
   connectPort?(peerId: string, port: MessagePort): void
   /**
-   * Lets another thread open streams while this one is blocked: it calls `connectThrough` with the
-   * other end of `port`. Absent if the node has no threads.
+   * Lets another thread open client streams even while the calling thread is blocked. The other
+   * thread calls `connectThrough` with the other end of `port`. Absent if the node has no worker
+   * threads.
    */
   acceptConnections?(port: MessagePort): void
   /**
@@ -31,34 +41,47 @@ export interface Node extends AsyncDisposable {
    * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory
    */
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalDatabases>
-  /** May never resolve after the node has ended. */
+  /**
+   * Collects the current metrics of the node. The promise may never settle if the node has failed
+   * or stopped.
+   */
   collectMetrics(): Promise<NodeMetrics>
   /**
    * If this node is the only voter, it refuses new work from other processes, and waits at most
-   * `drainMs` for their open writes. Its archiver can then upload the very last commit before `stop`.
-   * With several voters it does nothing, since the next leader archives what follows.
+   * `drainMs` for their open writes. Its archiver can then upload the very last commit before
+   * `stop`. With several voters it does nothing, since the next leader archives what follows.
    */
   endRemoteWrites(drainMs: number): Promise<void>
   /**
-   * Prepares `stop`, so that no call of a client fails: transfers the leadership, and waits for
-   * transactions and reads.
+   * Prepares for `stop`, so that no call of a client fails: transfers the leadership, and waits for
+   * open transactions and reads.
    *
    * @throws QuorumliteError only with `leave`, if the node may still be a member
    */
   drain(options?: StopOptions): Promise<void>
-  /** Closes all streams, finishes what is being written and releases the data directory. Does not wait for a disk that hangs. Idempotent. */
+  /**
+   * Closes all streams, finishes the disk writes in progress, and releases the data directory. It
+   * does not wait for a disk that hangs. Calling it again has no further effect.
+   */
   stop(): Promise<void>
 }
 
-/** A node as `openNode` returns it. */
+/** The node that `openNode` returns: a `Node` with health, metrics and a log. */
 export interface MonitoredNode extends Node {
-  /** `health().ready` is false from now on, while the node still serves requests. `stop` implies it. */
+  /**
+   * Makes `health().ready` false from now on, while the node still serves requests. `stop` does
+   * this too.
+   */
   announceStop(): void
-  /** Drains the node, then stops it. Later calls share the first one. @throws as `drain`, after the node has stopped */
+  /**
+   * Drains the node, then stops it. Later calls wait for the first one.
+   *
+   * @throws the error of `drain`, after the node has stopped
+   */
   stop(options?: StopOptions): Promise<void>
   /** Passes an event of the host thread to the logger and to `onEvent`. */
   emit(event: NodeEvent): void
-  /** The last health that the node has reported. Sends nothing. */
+  /** Returns the health that the node has reported last. It sends no message, so it is cheap. */
   health(): NodeHealth
   readonly metrics: ReadMetrics
   /**
@@ -70,8 +93,8 @@ export interface MonitoredNode extends Node {
 }
 
 /**
- * What this node has measured, as an object or in the text format of Prometheus. docs/monitoring.md
- * lists the metrics. Needs no leader.
+ * Returns what this node has measured, as an object or in the text format of Prometheus. It works
+ * without a leader. docs/monitoring.md lists the metrics.
  *
  * @throws the cause if the node has failed; QuorumliteError CLOSED, INVALID_ARGUMENT
  */
@@ -81,23 +104,29 @@ export interface ReadMetrics {
 }
 
 export interface NodeHealth {
-  /** The node has neither failed nor stopped. It may still wait for others. */
+  /** True if the node has neither failed nor stopped. It may still be waiting for other nodes. */
   readonly live: boolean
-  /** It knows a leader, has caught up since its start, is not stalled, and accepts requests. */
+  /**
+   * True if the node knows a leader, has caught up since its start, is not stalled, and accepts
+   * requests.
+   */
   readonly ready: boolean
   readonly leader: boolean
-  /** Absent while the node starts, and after its end. A promoted spare reports `spare` until it has caught up. */
+  /**
+   * The role of the node. Absent while the node starts, and after it has failed or stopped. A
+   * promoted spare reports `spare` until it has caught up.
+   */
   readonly role?: Role
-  /** Why it is not ready. */
+  /** Why the node is not ready. Absent if it is ready. */
   readonly reason?: string
 }
 
 export interface NodeInfo {
   readonly nodeId: number
   readonly peerId: string
-  /** Multiaddrs with `/p2p/`. */
+  /** The addresses of the node, as multiaddrs that end with `/p2p/` and its peer id. */
   readonly addresses: readonly string[]
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   /** The members when the node started. */
   readonly members: readonly Member[]
@@ -117,7 +146,11 @@ export interface LocalDatabases {
    * replaced by a snapshot; CLOSED
    */
   connect(database: string): Connection
-  /** All rows of a query that takes microseconds. Undefined: the query has to be sent to the node, which has the rows or the error. */
+  /**
+   * Runs a query that takes only microseconds in the calling thread, and returns all its rows.
+   * Returns undefined if the query cannot be answered this way. The caller then sends it to the
+   * node, which returns the rows or the error.
+   */
   pointRead(database: string, statement: Statement): LocalPointRows | undefined
   close(): void
 }
@@ -141,9 +174,10 @@ export interface FoundingContext {
 }
 
 /**
- * Called, perhaps several times, when all listed nodes have empty directories and are about to found
- * a cluster. It rejects to fail the start. For the founder it may instead resolve with a function that
- * fills the data directory: the node releases the directory, calls that function, and starts again.
+ * A hook that is called, perhaps several times, when all listed nodes have empty directories and
+ * are about to found a cluster. If it rejects, the start fails. On the node that would found the
+ * cluster, it may resolve with a function that fills the data directory. The node then releases the
+ * directory, calls that function, and starts again.
  */
 export type BeforeFounding = (
   context: FoundingContext,

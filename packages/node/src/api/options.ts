@@ -21,14 +21,18 @@ import { type Logger, LOG_LEVELS } from './logger.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {
-  /** Interval of the node's timer. Each tick wakes an idle node. Default: 100, or `heartbeatMs` if that is less. */
+  /**
+   * Interval of the node's timer. Each tick wakes an idle node. Default: 100, or `heartbeatMs` if
+   * that is less.
+   */
   readonly tickMs: number
   /** Interval of the leader's heartbeats; a multiple of `tickMs`. */
   readonly heartbeatMs: number
   /**
-   * A follower that hears from no leader campaigns after at most twice this; if heartbeats were
-   * punctual, after half of it and three heartbeats. It should be twice the longest stall of a
-   * machine. The end of the leader's process is detected much earlier, by its closed connection.
+   * A follower that hears from no leader starts an election after at most twice this time. If the
+   * heartbeats were punctual until then, it does so after half of this time plus three heartbeat
+   * intervals. Set it to twice the longest pause that a machine may have. If the leader's process
+   * ends, followers notice that much earlier, because its connection closes.
    */
   readonly electionTimeoutMs: number
 }
@@ -49,39 +53,53 @@ export interface StartProgress {
 export interface NodeOptions extends AddressOptions {
   /** The data directory of this node. Created with mode 0700 if it does not exist. */
   readonly dataDir: string
-  /** For a new node: the role that it keeps until `setRole` changes it. Default: the policy of the cluster decides. */
+  /**
+   * The role that a new node keeps until `setRole` changes it. Default: the role policy of the
+   * cluster decides.
+   */
   readonly fixedRole?: FixedRole
-  /** The zone, rack or host with which this node may fail; at most 128 characters. Voters are spread over failure domains. */
+  /**
+   * The zone, rack or host of this node, in at most 128 characters. Nodes of one failure domain may
+   * fail together, so the cluster spreads its voters over different ones.
+   */
   readonly failureDomain?: string
-  /** Shown in `status`. Default: the host name. */
+  /** The name of this node, which `status` shows. Default: the host name. */
   readonly name?: string
   /**
-   * The cluster secret from `quorumlite secret`, or its file, which is read again every second.
-   * During a rotation: several, separated by white space. Default: `cluster.secret` in the data
-   * directory, created at bootstrap.
+   * The cluster secret from `quorumlite secret`, or a file that contains it. The file is read again
+   * every second. During a rotation, give several secrets, separated by white space. Default: the
+   * file `cluster.secret` in the data directory, which `bootstrap` creates.
    */
   readonly secret?: Uint8Array | string | { readonly file: string }
   /**
-   * For a new node without the secret: a token from `quorumlite join-token`, or its file. The node
-   * exchanges it for the secret at one of `peers`, and writes the file of `secret`. Ignored when
-   * the node has a secret.
+   * A token from `quorumlite join-token`, or a file that contains it, for a new node that does not
+   * have the cluster secret. The node exchanges the token for the secret at one of `peers`, and
+   * writes the secret to the file that `secret` names. Ignored if the node already has a secret.
    */
   readonly joinToken?: KeySource
-  /** The node replaces its key when it starts with a higher number than before. It keeps its id, data and vote. Default: 1. */
+  /**
+   * Raise this number to rotate the node's private key: the node replaces its key when it starts
+   * with a higher number than before. It keeps its id, data and vote. Default: 1.
+   */
   readonly keyGeneration?: number
-  /** `inline` runs everything in the calling thread, for tests. */
+  /**
+   * Where the node runs. The default, `workers`, uses worker threads. `inline` runs everything in
+   * the calling thread, and is meant for tests.
+   */
   readonly threads?: 'workers' | 'inline'
   /**
-   * Maximum number of threads for the long queries of one client in one database;
-   * `limits.experimental.readerThreadsReserve` adds some for others. Each is started when it is
-   * needed. Default: one less than the number of cores, but at least 1 and at most 16. 0: long
-   * queries run in time slices between the writes, under `limits.statementTimeLimitMs`.
+   * The maximum number of threads for the long queries of one client in one database.
+   * `limits.experimental.readerThreadsReserve` adds threads for other clients and databases. Each
+   * thread is started when it is needed. Default: one less than the number of cores, but at least 1
+   * and at most 16. With 0, long queries run in time slices between the writes, limited by
+   * `limits.statementTimeLimitMs`.
    */
   readonly readerThreads?: number
   /**
    * The path or file URL of a module whose exports become SQL functions: plain functions,
-   * `SqlFunction` and `SqlAggregate`. Each thread that runs SQL imports it. Use the same on all
-   * nodes. They must be synchronous and free of side effects, and a schema cannot use them.
+   * `SqlFunction` and `SqlAggregate`. Each thread that runs SQL imports the module. Use the same
+   * module on all nodes. The functions must be synchronous and free of side effects, and a schema
+   * cannot use them.
    *
    * @example
    * // functions.js: export const regexp = (pattern, text) => new RegExp(pattern).test(text)
@@ -89,16 +107,23 @@ export interface NodeOptions extends AddressOptions {
    */
   readonly functions?: string | URL
   readonly timing?: Partial<RaftTiming>
-  /** Use the same on all nodes. */
+  /** Overrides the default limits, which docs/limits.md lists. Use the same values on all nodes. */
   readonly limits?: LimitOptions
   /**
-   * `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503,
-   * also before `open` resolves. `/metrics` has the metrics for Prometheus. None needs a login.
+   * The `host:port` on which the node answers health checks over HTTP. `/live`, `/ready` and
+   * `/leader` answer 200 or 503, even before `open` resolves. `/metrics` has the metrics for
+   * Prometheus. None of these paths needs a login.
    */
   readonly health?: string
-  /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
+  /**
+   * Aborts the wait for other nodes during the start. `open` then rejects with ABORTED, and the
+   * message says what it was waiting for. The signal has no effect after `open` has resolved.
+   */
   readonly signal?: AbortSignal
-  /** Called when the node has not been ready for two seconds, and again when the reason changes. Without this and `logger`: a process warning after 30 s. */
+  /**
+   * Called when the node has not been ready for two seconds, and again when the reason changes. If
+   * neither this option nor `logger` is given, the node emits a process warning after 30 s.
+   */
   readonly onWaiting?: (reason: string) => void
   /** Called repeatedly while the node converts a data directory of release 0.2. Other starts do not call it. */
   readonly onProgress?: (progress: StartProgress) => void
@@ -107,11 +132,20 @@ export interface NodeOptions extends AddressOptions {
    * corrupt pages and others. Its exceptions become uncaught exceptions of the process.
    */
   readonly onEvent?: NodeEventListener
-  /** Gets a line for the start, the stop, each wait and each event: `console`, or a logger of pino. Default: nothing is logged. */
+  /**
+   * The logger of the node: `console`, or a pino logger. It gets a line for the start, the stop,
+   * each wait and each event. Default: nothing is logged.
+   */
   readonly logger?: Logger
-  /** False: requests and statements are not measured, and `metrics()` is empty. Default: true. */
+  /**
+   * If false, requests and statements are not measured, and `metrics()` returns no metrics.
+   * Default: true.
+   */
   readonly metrics?: boolean
-  /** True: `/metrics` of `health` also has the usage, which names databases and principals, and needs no login. Default: false. */
+  /**
+   * If true, `/metrics` at the `health` address also has the usage metrics. These name databases
+   * and principals, and that path needs no login. Default: false.
+   */
   readonly exposeUsage?: boolean
 }
 
@@ -126,12 +160,15 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly joinToken: KeySource | undefined
   readonly keyGeneration: number
   readonly readerThreads: number
-  /** Added by `withFunctions`. */
+  /** The module of user-defined SQL functions. `withFunctions` sets this field. */
   readonly functions?: FunctionModule
   readonly timing: RaftTiming
   readonly limits: NodeLimits
   readonly metrics: boolean
-  /** Tests set this to false: the writer then waits until each commit is published before it runs the next one. */
+  /**
+   * Whether the writer runs the next write before the previous commit is published. Only tests set
+   * this to false.
+   */
   readonly pipeline: boolean
 }
 

@@ -17,13 +17,21 @@ import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 export interface InlinePlatform extends Platform {
   /** Delays messages between replica and SQL worker, in both directions. */
   readonly portDelayMs?: PortDelay
-  /** Delivers these messages. Simulations stop it to make the SQL worker hang. */
+  /**
+   * The clock that delivers the messages between replica and SQL worker. Simulations stop it to
+   * make the SQL worker hang.
+   */
   readonly portClock?: Clock
-  /** For simulations with a virtual clock, which cannot wait until an engine is loaded. */
+  /**
+   * An SQLite engine that is already loaded. Simulations pass one, because their virtual clock
+   * cannot wait for the loading.
+   */
   readonly engine?: Engine
 }
 
-/** Opens a node whose replica and SQL worker run in the calling thread. For tests and simulations. */
+/**
+ * Opens a node whose replica and SQL worker run in the calling thread. For tests and simulations.
+ */
 export async function openInlineNode(
   options: ResolvedNodeOptions,
   platform: InlinePlatform = systemPlatform,

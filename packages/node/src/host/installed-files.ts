@@ -1,7 +1,10 @@
-// Workers, WebAssembly and LevelDB are loaded from the files of the installed packages, which a
-// bundle of a service does not have.
+// Explains the errors of an incomplete installation. Workers, WebAssembly and LevelDB are loaded
+// from files of the installed packages, so they are missing if a service bundles quorumlite.
 
-/** Never called. A bundler that includes this package cannot resolve the import, and fails with its text. */
+/**
+ * This function is never called. A bundler that includes this package cannot resolve the import, so
+ * it fails and prints the path, which tells the user what to do.
+ */
 export function refuseBundling(): Promise<unknown> {
   return import(
     // @ts-expect-error -- there is no such file
@@ -15,7 +18,10 @@ const MISSING_FILE_CODES: readonly unknown[] = [
   'ENOENT',
 ]
 
-/** Options of the error for a worker that has exited, if the installation is the reason. */
+/**
+ * Returns the hint for the error of a worker that has exited because the installation is
+ * incomplete. Returns undefined if `cause` is any other error.
+ */
 export function installationFault(
   cause: NodeJS.ErrnoException,
 ): { readonly hint: string; readonly retryable: false } | undefined {

@@ -1,3 +1,7 @@
+// Lets the host thread read the databases of its own node synchronously, for `db.local` and for
+// short queries of the driver. The thread has its own SQLite engine, which reads the pages in the
+// shared memory of the SQL worker. The SQL worker reports where each database is in that memory.
+
 import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import {
   ClosedError,
@@ -24,15 +28,21 @@ import type { LocalDatabases, LocalDatabasesOptions, LocalPointRows } from '../a
 import { SharedTimeline } from './shared-timeline.ts'
 
 const TIME_LIMIT_MS = 1_000
-/** Between two checks whether the report of a replaced database has arrived. */
+/**
+ * When a database was replaced, `connect` checks at this interval whether the SQL worker has
+ * reported its new address.
+ */
 const POLL_MS = 1
-/** SQL texts that are remembered. */
+/** The maximum number of SQL texts that `#isRepeated` remembers. */
 const TEXTS_MAX = 1_024
 const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 
 /**
- * Opens the databases of the SQL worker at the other end of `port` in this thread. Without a
- * known `timeline` there are no point reads. @throws QuorumliteError UNAVAILABLE
+ * Opens, for reads in this thread, the databases of the SQL worker at the other end of `port`.
+ * Point reads are only possible while `timeline` has an id, because their results need a log
+ * position.
+ *
+ * @throws QuorumliteError UNAVAILABLE
  */
 export async function openSharedMemoryDatabases(
   port: MessagePort,
@@ -51,7 +61,10 @@ export async function openSharedMemoryDatabases(
   return databases
 }
 
-/** Keeps a reader engine attached to the SQL worker: starts a new one when this one or that of the worker has failed. */
+/**
+ * Keeps a reader engine attached to the memory of the SQL worker. It starts a new reader engine
+ * when the current one, or the engine of the SQL worker, has failed.
+ */
 class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   readonly #port: MessagePort
   readonly #timeline: SharedTimeline
@@ -81,7 +94,11 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     port.on('close', () => this.#onAnswer(undefined))
   }
 
-  /** @throws QuorumliteError UNAVAILABLE */
+  /**
+   * Asks the SQL worker for its shared memory, and opens a reader engine on it.
+   *
+   * @throws QuorumliteError UNAVAILABLE
+   */
   async attach(): Promise<void> {
     const requestId = ++this.#attempt
     this.#onAnswer(undefined)
@@ -166,7 +183,11 @@ class StoreDirectory {
     this.#stores.set(address.name, address)
   }
 
-  /** @throws QuorumliteError DATABASE_NOT_FOUND, UNAVAILABLE */
+  /**
+   * Returns the address of the database with this name.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND, UNAVAILABLE
+   */
   get(name: string): DatabaseAddress & { readonly store: StoreAddress } {
     const found = this.#stores.get(name)
     if (!found) throw notFound(name)
@@ -182,7 +203,10 @@ class StoreDirectory {
 
 /** The connection to the SQL worker. */
 interface SqlWorkerPort {
-  /** Processes reports that were posted already. A caller that blocks its thread gets no events. */
+  /**
+   * Processes the reports that the SQL worker has already posted. Synchronous callers need this,
+   * because the port emits no events while they block the thread.
+   */
   receivePending(): void
   send(command: AddressCommand): void
 }
@@ -222,7 +246,8 @@ class SharedMemoryDatabases {
   }
 
   connect(database: string): Connection {
-    // A report could close the connection that runs the function.
+    // Processing a report of the SQL worker below could close the very connection that is running
+    // the SQL function.
     if (this.#engine.isInFunction)
       throw new QuorumliteError('SQL_ERROR', 'an SQL function cannot use the database')
     const endMs = systemClock.nowMs() + this.#timeLimitMs
@@ -240,7 +265,10 @@ class SharedMemoryDatabases {
     }
   }
 
-  /** Never reads the disk. `pageSource` is that of all other reads. */
+  /**
+   * Runs a point read without the page source, so that it never reads the disk. Afterwards it
+   * restores `pageSource`, which all other reads use.
+   */
   pointRead(
     database: string,
     statement: Statement,
@@ -257,7 +285,8 @@ class SharedMemoryDatabases {
     this.#engine.setPageSource(undefined)
     try {
       const rows = this.#points.query(database, address, statement)
-      // Read after the rows, which may be of a timeline that has begun meanwhile.
+      // The timeline is read after the rows, because they may belong to a timeline that has begun
+      // during the query.
       const timelineId = rows && this.#timeline.id
       return timelineId && Object.assign(rows, { position: { timelineId, index: rows.index } })
     } finally {
@@ -271,7 +300,10 @@ class SharedMemoryDatabases {
     this.#worker.send({ kind: 'detachReader', reader: this.#reader })
   }
 
-  /** To compile a statement that is used once takes longer than to send it to the node. */
+  /**
+   * Whether this SQL text was seen before. A statement that is used only once is sent to the node,
+   * which is faster than compiling it here.
+   */
   #isRepeated(sql: string): boolean {
     if (this.#texts.has(sql)) return true
     if (this.#texts.size >= TEXTS_MAX) this.#texts.clear()
@@ -285,12 +317,15 @@ class SharedMemoryDatabases {
     this.#opened.delete(database)
   }
 
-  /** Returns undefined if the database was closed, and the report of that has not arrived. */
+  /**
+   * Opens the page store at `address`. Returns undefined if the SQL worker has closed the database,
+   * and its report of that has not arrived yet.
+   */
   #open(address: StoreAddress, database: string): ReaderStore | undefined {
     try {
       const opened = this.#opened.get(database)
       if (opened?.id === address.id) {
-        // Opening it again checks whether the pages are still there.
+        // Opening the store a second time checks that its pages are still there.
         using _store = this.#engine.open(address)
         return opened.store
       }

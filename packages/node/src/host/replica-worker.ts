@@ -1,3 +1,6 @@
+// The replica worker's side of a node that runs in threads: it starts the `NodeServer`, and
+// exchanges the messages below with the host thread. worker-node.ts is the host thread's side.
+
 import type { MessagePort } from 'node:worker_threads'
 import {
   createScopedClock,
@@ -28,15 +31,15 @@ import { ThreadHeartbeat } from './thread-heartbeat.ts'
 export type HostCommand =
   /** Opens a client stream. Its frames travel on `port`, which is transferred. */
   | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
-  /** Each message on `port` is a `ConnectRequest`. */
+  /** Lets another thread open client streams. Each message on `port` is a `ConnectRequest`. */
   | { readonly kind: 'acceptConnections'; readonly port: MessagePort }
-  /** Answered by `metrics`, in the order of the commands. */
+  /** Asks for a `metrics` report. The reports come in the order of the commands. */
   | { readonly kind: 'collectMetrics' }
-  /** Answers `openBlocks`, with the error of LevelDB if it has failed. */
+  /** Answers the report `openBlocks`. `error` is the error of LevelDB if opening has failed. */
   | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
-  /** Answers `mayFound`. */
+  /** Answers the report `mayFound`. `refusal` is undefined if the node may found a cluster. */
   | { readonly kind: 'foundingDecided'; readonly refusal: Failure | undefined }
-  /** Answered by `remoteWritesEnded`. */
+  /** Calls `Node.endRemoteWrites`. The worker answers with the report `remoteWritesEnded`. */
   | { readonly kind: 'endRemoteWrites'; readonly drainMs: number }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
@@ -45,7 +48,10 @@ export type HostCommand =
 
 /** Messages from the replica worker to the host thread. */
 export type HostReport =
-  /** The host thread opens the blocks first, since it outlives all workers: see `openBlockLevel`. */
+  /**
+   * Asks the host thread to open the LevelDB of the page blocks first. The first handle has to be
+   * closed last (see `openBlockLevel`), and the host thread outlives all workers.
+   */
   | { readonly kind: 'openBlocks'; readonly location: string }
   | { readonly kind: 'mayFound'; readonly isFounder: boolean }
   | { readonly kind: 'remoteWritesEnded' }
@@ -57,7 +63,10 @@ export type HostReport =
   /** The node did not start, or has failed since. No other report follows. */
   | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'drained'; readonly failure: Failure | undefined }
-  /** `isClosed` is false if the disk hangs. The worker then ends by itself when it has closed the storage. */
+  /**
+   * The node has stopped. `isClosed` is false if the storage is still open because the disk hangs.
+   * The worker then exits by itself once it has closed the storage.
+   */
   | { readonly kind: 'stopped'; readonly isClosed: boolean }
 
 /** The `workerData` of the replica worker. */

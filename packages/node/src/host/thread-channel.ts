@@ -10,13 +10,19 @@ import {
   systemClock,
 } from '@quorumlite/runtime'
 
-/** Messages on a port that replaces a network stream. `taken` acknowledges a frame, so that the sender can limit what it sends. */
+/**
+ * A message on a port that stands in for a network stream. `taken` acknowledges the bytes of a
+ * frame, so that the sender can limit how much it has in flight.
+ */
 export type ThreadFrame =
   | { readonly kind: 'frame'; readonly bytes: Uint8Array }
   | { readonly kind: 'taken'; readonly bytes: number }
   | { readonly kind: 'end'; readonly reason: string | undefined }
 
-/** Longer frames are transferred to the other thread instead of being copied into a buffer with others. */
+/**
+ * Frames up to this size are copied into a common buffer with others. Longer frames are transferred
+ * to the other thread by themselves.
+ */
 const PACKED_BYTES_MAX = 16 * 1024
 
 const Tag = { frame: 1, taken: 2 } as const
@@ -39,13 +45,16 @@ const packing: MessageCodec<ThreadFrame> = {
   },
 }
 
-/** For ports between threads: to transfer each short frame separately costs more than to process it. */
+/**
+ * The codecs that pack short frames into one buffer, for ports between threads. Transferring each
+ * short frame separately would cost more than processing it.
+ */
 export const THREAD_FRAME_PACKING: PortCodecs<ThreadFrame, ThreadFrame> = {
   out: packing,
   in: packing,
 }
 
-/** Unacknowledged bytes at which `send` returns false. */
+/** `send` returns false when this many bytes are unacknowledged. */
 const HIGH_WATER_BYTES = 4 << 20
 
 /**
@@ -72,7 +81,10 @@ export interface ConnectRequest {
   readonly port: MessagePort
 }
 
-/** Opens a client stream to the node that has got the other end of `connector` in `acceptConnections`. */
+/**
+ * Opens a client stream to a node. The other end of `connector` must have been passed to
+ * `acceptConnections` of that node.
+ */
 export function connectThrough(connector: MessagePort, peerId: string, nodePeer: string): Channel {
   const { port1, port2: port } = new MessageChannel()
   connector.postMessage({ peerId, port } satisfies ConnectRequest, [port])
@@ -153,7 +165,7 @@ class ThreadChannel implements Channel {
 
   #post(frame: Uint8Array): void {
     if (frame.length <= PACKED_BYTES_MAX) return this.#port.post({ kind: 'frame', bytes: frame })
-    // To post a view of a larger buffer would copy all of that buffer.
+    // Posting a view of a larger buffer would copy that whole buffer.
     const bytes = frame.byteLength === frame.buffer.byteLength ? frame : new Uint8Array(frame)
     this.#port.post({ kind: 'frame', bytes }, [bytes.buffer as ArrayBuffer])
   }

@@ -4,17 +4,18 @@ import { STALL_TIMEOUTS } from '../monitoring/stall-detector.ts'
 const INTERVAL_MS = 1_000
 
 /**
- * Shows the host thread whether the replica worker runs. A few calls to the disk are synchronous,
- * so a disk that hangs can block that thread, which then cannot report the stall itself. The host
- * needs no timer for this: it compares the time in shared memory when it is asked.
+ * Shows the host thread whether the replica worker is running. A few disk calls are synchronous, so
+ * a disk that hangs can block the worker, which then cannot report the stall itself. The worker
+ * writes the time into shared memory each second. The host needs no timer: it looks at that time
+ * when it is asked.
  */
 export class ThreadHeartbeat {
-  /** Passed to the other thread. */
+  /** The shared memory, which the other thread passes to its own `ThreadHeartbeat`. */
   readonly memory: SharedArrayBuffer
   readonly #clock: Clock
-  /** Whole milliseconds, modulo 2^32. */
+  /** The time of the last beat on the worker's clock, in whole milliseconds modulo 2^32. */
   readonly #beatMs: Int32Array
-  /** Between the clocks of the two threads; undefined before `watch`. */
+  /** The difference between the clocks of the two threads. Undefined before `watch` is called. */
   #offsetMs: number | undefined
   #limitMs = Infinity
 
@@ -27,13 +28,16 @@ export class ThreadHeartbeat {
     this.#beatMs = new Int32Array(memory)
   }
 
-  /** In the worker: beats until the clock is closed. */
+  /** Writes a beat now and then each second, until the clock is closed. The worker calls this. */
   beat(): void {
     Atomics.store(this.#beatMs, 0, this.#clock.nowMs())
     this.#clock.setTimer(INTERVAL_MS, () => this.beat())
   }
 
-  /** In the host, when the worker has just reported. */
+  /**
+   * Starts watching the beats. The host calls this right after a report of the worker, when the
+   * last beat is known to be recent.
+   */
   watch(electionTimeoutMs: number): void {
     this.#offsetMs = this.#clock.nowMs() - Atomics.load(this.#beatMs, 0)
     this.#limitMs = INTERVAL_MS + STALL_TIMEOUTS * electionTimeoutMs
@@ -49,7 +53,8 @@ export class ThreadHeartbeat {
   async unlessStalled<T>(work: Promise<T>, otherwise: T): Promise<T> {
     const clock = createScopedClock(this.#clock)
     const stalled = new Promise<T>((resolve) => {
-      // After a pause of the whole process, the worker needs a moment for its next beat.
+      // A stall has to be seen twice in a row: after a pause of the whole process, the worker needs
+      // a moment for its next beat.
       const check = (wasStalled: boolean): void => {
         const { isStalled } = this
         if (wasStalled && isStalled) resolve(otherwise)

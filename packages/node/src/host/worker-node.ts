@@ -52,7 +52,7 @@ class WorkerNode implements Node {
   readonly #functions: FunctionModule | undefined
   #info: NodeInfo | undefined
   readonly #hostPort: MessagePort
-  /** To the SQL worker, for reads in this thread. */
+  /** The port to the SQL worker, which reads in this thread use. */
   readonly #localPort: MessagePort
   readonly #timeline = new SharedTimeline()
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
@@ -178,7 +178,7 @@ class WorkerNode implements Node {
   async #stop(): Promise<void> {
     const stopped = new Promise<boolean>((resolve) => (this.#onStopped = resolve))
     this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
-    // A worker that has exited has this id, and does not answer.
+    // A worker that has exited has the thread id -1, and would never answer.
     const isClosed =
       this.#replicaWorker.threadId === -1 || (await this.#heartbeat.unlessStalled(stopped, false))
     // A thread cannot be terminated while it waits for a disk.
@@ -240,7 +240,10 @@ class WorkerNode implements Node {
     }
   }
 
-  /** The node fails if one of its workers exits. The process of the application continues. Resolves at the exit. */
+  /**
+   * Fails the node if `worker` exits unexpectedly; the process of the application continues.
+   * Resolves when the worker has exited.
+   */
   #watch(worker: Worker): Promise<unknown> {
     const onExit = (cause: Error): void => {
       if (this.#stopping) return this.#onStopped(true)
@@ -261,14 +264,14 @@ const RESOURCE_LIMITS = {
   /** SQLite's recursion on deeply nested SQL needs up to a megabyte of stack. */
   stackSizeMb: 32,
   /**
-   * V8 collects the whole heap as soon as less than the young generation is left of its limit, and
-   * buffers count towards that. With its default semi-spaces of 16 MiB, a busy follower did so
-   * every second, which took a tenth of its time.
+   * V8 collects the whole heap as soon as the room below the heap limit is smaller than the young
+   * generation, and buffers count towards that limit. With the default semi-spaces of 16 MiB, a
+   * busy follower did a full collection every second, which took a tenth of its time.
    */
   maxYoungGenerationSizeMb: 24,
 }
 
-/** Workers run built files, also if a test runs this file from its source. */
+/** Starts the replica worker from its built bundle, even if a test runs this file from source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
   const entry = workerEntry(
     new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url),

@@ -5,9 +5,9 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
 
 /**
- * When a dial between two members fails because of an unexpected key, they send each other the
- * signed history of their own keys. That needs no leader, so it works also for a member that was
- * down while all others rotated theirs.
+ * Lets members learn of each other's key rotations. When a dial between two members fails because
+ * of an unexpected key, each sends the other the signed history of its own keys. That needs no
+ * leader, so it also works for a member that was down while all others rotated their keys.
  */
 export async function announceKeys(
   caller: Caller,
@@ -28,7 +28,7 @@ export async function announceKeys(
       void channel.close()
     }
   }
-  // After a failure, the next dial starts another attempt.
+  // A failed exchange is ignored, because the next dial starts another one.
   network.onWrongPeer(({ addresses }) => {
     for (const address of addresses) ask(withoutPeer(address)).catch(() => undefined)
   })

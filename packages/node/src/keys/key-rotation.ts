@@ -17,13 +17,18 @@ import { FIRST_KEY_GENERATION } from '../api/options.ts'
 /** The private keys of a node. */
 export interface NodeKeyFiles {
   current(): Promise<Identity>
-  /** Created, durably, if it does not exist. */
+  /**
+   * Returns the key that will replace the current one. Creates its file durably if there is none.
+   */
   next(): Promise<Identity>
   /** Makes the next key the current one, atomically. */
   advance(): Promise<void>
 }
 
-/** Rotates the key if `generation` is above that of the current one, and completes an interrupted rotation. */
+/**
+ * Rotates the node's key if `generation` is higher than the generation of the current key. Also
+ * completes a rotation that was interrupted.
+ */
 export async function rotateNodeKey(
   storage: NodeStorage,
   files: NodeKeyFiles,
@@ -37,7 +42,8 @@ export async function rotateNodeKey(
   if (keySuccessions.length > 0 && !(await holds(files.current())) && (await holds(files.next()))) {
     await files.advance()
   }
-  // The start reports a wrong key file.
+  // A key file that does not match the identity is not rotated. `establishIdentity` reports it
+  // later in the start.
   if (generation <= keyGeneration || !(await holds(files.current()))) return
   if (storedClusterVersion(identity) === FIRST_CLUSTER_VERSION) {
     const message =

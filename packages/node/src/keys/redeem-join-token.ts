@@ -32,7 +32,7 @@ export async function redeemJoinToken(options: RedeemOptions): Promise<readonly 
   let reason = ''
   while (!signal?.aborted) {
     const failures: CallFailure[] = []
-    // A name that does not resolve fails again when it is dialled.
+    // A name that does not resolve is kept, so that dialling it fails and the error is reported.
     const resolved = await Promise.all(peers.map((peer) => resolve(peer).catch(() => [peer])))
     const candidates = new Set(resolved.flat())
     for (const address of candidates) {
@@ -66,7 +66,8 @@ async function requestSecrets(
 }
 
 function throwIfFinal(errors: readonly QuorumliteError[], message: string): void {
-  // A node refuses a token only after it has caught up with the leader.
+  // One refusal is final, because a node refuses a token only after it has caught up with the
+  // leader.
   if (errors.some(({ code }) => code === 'AUTHENTICATION_FAILED')) {
     throw new QuorumliteError('AUTHENTICATION_FAILED', message, {
       hint: 'It is used, expired, revoked, or of another cluster. Create a new one with `quorumlite join-token`.',

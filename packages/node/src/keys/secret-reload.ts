@@ -5,10 +5,16 @@ import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
 import { pause } from '../formation/peer-call.ts'
 
-/** The file is polled, because watchers miss changes on network volumes and behind the symbolic links of Kubernetes. */
+/**
+ * The file is polled, because watchers miss changes on network volumes and behind the symbolic
+ * links of Kubernetes.
+ */
 const RELOAD_MS = 1_000
 
-/** Follows the file of the cluster secret until the clock is closed. */
+/**
+ * Reloads the file of the cluster secret each second until the clock is closed, and reports changes
+ * and failures as events.
+ */
 export async function reloadSecrets(
   secrets: SecretRing,
   disk: DiskQueue,

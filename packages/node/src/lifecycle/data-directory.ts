@@ -16,22 +16,26 @@ import type { TokenUseFile } from '../server/access/token-uses.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
-/** The storage while a restore writes it. */
+/** A restore writes the storage into this directory, and renames it when it is complete. */
 export const SEED_DIRECTORY = 'restoring'
-/** The same for a restore that a starting node runs by itself. After a crash, the node begins again. */
+/**
+ * Like `SEED_DIRECTORY`, for a restore that a starting node runs by itself. After a crash, the node
+ * deletes this directory and restores again.
+ */
 export const OWN_SEED_DIRECTORY = 'restoring-at-start'
-/** With a number: the data of the node before `recover --rejoin`. */
+/** `recover --rejoin` moves the data of a node into a directory with this prefix and a number. */
 export const SET_ASIDE_PREFIX = 'set-aside-'
 export const KEY_FILE = 'node.key'
 const NEXT_KEY_FILE = 'node.key.next'
 const TOKEN_USES_FILE = 'token-uses.json'
 
-/** Creates the directory if necessary. Opens and locks the storage in it. */
+/** Opens and locks the storage in the data directory, which is created if necessary. */
 export async function openNodeStorage(
   { dataDir }: ResolvedNodeOptions,
   beforeBlocksOpen?: (location: string) => Promise<void>,
 ): Promise<NodeStorage> {
-  // Otherwise the node would count as empty, and might found a cluster without the data.
+  // Without this check, a node with an unfinished restore would count as empty, and might found a
+  // cluster without the data.
   if (existsSync(joinPath(dataDir, SEED_DIRECTORY))) {
     throw new QuorumliteError('INVALID_ARGUMENT', `a restore into ${dataDir} has not finished`, {
       hint: `Run it again, or delete the subdirectory '${SEED_DIRECTORY}'.`,
@@ -39,13 +43,19 @@ export async function openNodeStorage(
   }
   const location = joinPath(dataDir, STORAGE_DIRECTORY)
   const storage = await openStorage({ location, beforeBlocksOpen })
-  // A restore that is still running would hold the lock of the storage.
+  // Deletes what an interrupted restore has left. No restore is running, because it would hold the
+  // lock of the storage.
   for (const name of [OWN_SEED_DIRECTORY, SEED_SCRATCH_DIRECTORY])
     await rm(joinPath(dataDir, name), { recursive: true, force: true })
   return storage
 }
 
-/** If the data of all nodes was set aside, they would found an empty cluster. @throws QuorumliteError NOT_A_MEMBER */
+/**
+ * Refuses to found a cluster in a directory whose data was set aside. If that was done on all
+ * nodes, they would otherwise found an empty cluster.
+ *
+ * @throws QuorumliteError NOT_A_MEMBER
+ */
 export async function assertNoDataSetAside({ dataDir }: ResolvedNodeOptions): Promise<void> {
   if (!(await readdir(dataDir)).some((name) => name.startsWith(SET_ASIDE_PREFIX))) return
   const message = `the data of ${dataDir} was set aside, but no listed node has a cluster to join`
@@ -65,7 +75,7 @@ export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
   return {
     current: () => loadOrCreateIdentity(current),
     next: () => loadOrCreateIdentity(next),
-    // Not synced: if a power failure undoes it, the next start repeats it.
+    // The rename is not synced: if a power failure undoes it, the next start repeats it.
     advance: () =>
       rename(next, current).catch((cause: Error) => {
         throw new QuorumliteError(
@@ -101,7 +111,10 @@ export function tokenUseFile({ dataDir }: ResolvedNodeOptions): TokenUseFile {
 
 export type RedeemJoinToken = () => Promise<readonly Uint8Array[]>
 
-/** Loads the cluster secret from the options or from its file. The first node of a cluster, or one with a join token, creates the file. */
+/**
+ * Loads the cluster secret from the options or from its file. A node with `bootstrap` or with a
+ * join token creates the file if it is missing.
+ */
 export async function loadClusterSecret(
   { secret, dataDir, bootstrap }: ResolvedNodeOptions,
   redeem?: RedeemJoinToken,

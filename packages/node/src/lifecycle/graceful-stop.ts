@@ -12,26 +12,33 @@ import type { StreamListener } from '../server/stream-listener.ts'
 const POLL_MS = 10
 const RETRY_MS = 100
 /**
- * A former leader stays while its successor begins: it redirects clients, and counts for the
- * majority of the first commits. If both share a machine, its shutdown would also take the
- * processors while all writes wait.
+ * A former leader keeps running for this time while its successor begins. It redirects clients, and
+ * counts towards the majority of the first commits. If both nodes share a machine, its shutdown
+ * would also take processor time while all writes are waiting.
  */
 const HANDOVER_MS = 100
-/** For clients to read their last responses. */
+/** How long clients get to read their last responses. */
 const FLUSH_MS = 1_000
 
-/** Ends early if the replica fails. @throws QuorumliteError only with `leave`, if the node may still be a member */
+/**
+ * Hands over the leadership, lets clients finish their work, and with `leave` removes the node from
+ * the cluster. Returns early if the replica fails.
+ *
+ * @throws QuorumliteError only with `leave`, if the node may still be a member
+ */
 export async function stopGracefully(
   replica: Replica,
   listener: StreamListener,
   network: PeerNetwork,
   { drainMs, leave, leaveTimeoutMs }: ResolvedStopOptions,
 ): Promise<void> {
-  // The timers of a replica end with it.
+  // The waits below use timers of the replica, which never fire once it is closed. So each wait is
+  // raced with this promise.
   const closed = new Promise<QuorumliteError>((resolve) => replica.beforeClose(resolve))
   const failure = await Promise.race([closed, drainClients(replica, listener, drainMs)])
   if (!leave) {
-    // The next start then has no log to replay. The stop of the replica waits for the checkpoint.
+    // After a checkpoint, the next start has no log to replay. It is not awaited here, because
+    // stopping the replica waits for it.
     if (!failure && drainMs > 0 && !replica.stalls.stall) void replica.checkpoint()
     return
   }
@@ -78,7 +85,10 @@ async function drainClients(
   await Promise.race([listener.flush(), pause(clock, FLUSH_MS)])
 }
 
-/** Returns the last error if the node was not removed in time. */
+/**
+ * Has this node removed from the cluster, with retries until `timeoutMs`. Returns undefined on
+ * success, and otherwise the last error.
+ */
 async function leaveCluster(
   replica: Replica,
   network: PeerNetwork,
@@ -93,7 +103,8 @@ async function leaveCluster(
   const deadlineMs = clock.nowMs() + timeoutMs
   const value = { nodeId, force: false }
   while (!decommission.isComplete) {
-    // A draining leader would refuse all writes.
+    // This node already refuses new work, so as the leader it would refuse all writes of the
+    // cluster.
     await replica.leadership.transfers.resign(0)
     try {
       if (raft.leader === 0) throw notLeader(raft, state)

@@ -1,16 +1,19 @@
+// Installs a new replicated state in the storage of a stopped node. Recovery and restore both end
+// with this step.
+
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
 import type { StartProgress } from '../api/options.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 export interface InstallOptions {
-  /** Called repeatedly with the pages that are verified and written. */
+  /** Called repeatedly with the number of pages that are verified and written so far. */
   readonly onProgress?: ((progress: StartProgress) => void) | undefined
-  /** Ends the work with ABORTED. Nothing has changed then. */
+  /** Aborts the work with the error ABORTED. The data of the node is unchanged in that case. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Adds a member, and makes it the whole configuration. */
+/** Adds `node` to the members of `state`, and makes it the only node of the Raft configuration. */
 export function setOnlyVoter(
   state: StateMachine,
   node: Pick<Member, 'nodeId' | 'peerId' | 'storageId'> & Partial<Member>,
@@ -29,10 +32,12 @@ export function setOnlyVoter(
 }
 
 /**
- * Replaces checkpoint, pages and log of a stopped node, as a snapshot does: with one atomic write
- * at the end. `stage` turns the pages of the last checkpoint, if there is one, into the verified
- * pages of `state`, and yields how many of them are done. With `keepsLog`, the state is that after an
- * entry of the log, which stays as it is.
+ * Replaces the checkpoint, pages and log of a stopped node, in the same way as a snapshot: with one
+ * atomic write at the end.
+ *
+ * `stage` turns the pages of the last checkpoint, if there is one, into the verified pages of
+ * `state`, and yields how many pages are done. With `keepsLog`, the log is not replaced, and
+ * `state` has to be the state after one of its entries.
  */
 export async function installState(
   storage: GroupStorage,

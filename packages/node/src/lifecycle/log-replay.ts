@@ -25,18 +25,23 @@ const READ_BYTES = 8 << 20
 const STEPS_PER_REPORT = 256
 
 /**
- * Applies the whole log of a stopped node. Entries after the commit index count too: a node learns
- * of a commit only after the client does. The constructor builds only the tables, and writes nothing.
+ * Applies the whole log of a stopped node to its last checkpoint. Entries after the commit index
+ * are applied too, because a client may learn of a commit before this node does. The constructor
+ * only builds the state machine and writes nothing; `stage` then writes the pages.
  */
 export class LogReplay {
-  /** After the last entry that was applied. */
+  /** The state machine after the last entry that was applied. */
   readonly state: StateMachine
   readonly #storage: GroupStorage
-  /** Of the databases that begin with their own pages on disk. */
+  /** The page count of each database whose replay begins with its own pages on disk, by id. */
   readonly #pageCounts = new Map<number, number>()
   readonly #steps: Step[] = []
 
-  /** With `throughIndex`, it ends there, and the configuration is exact. Otherwise that has only the voters. */
+  /**
+   * With `throughIndex`, the replay ends at that entry, and the Raft configuration of `state` is
+   * exact. Without it, the whole log is replayed, and only the voters of the configuration are kept
+   * up to date.
+   */
   constructor(storage: GroupStorage, throughIndex?: number) {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
@@ -52,9 +57,11 @@ export class LogReplay {
   }
 
   /**
-   * Turns the staged pages of the checkpoint into those of `state`. It writes only the pages that the
-   * log changes, with `changedIndex`, so forks stay shared. Then it reads all: the caller may give up
-   * the other copies. Yields the number of pages that are verified.
+   * Turns the staged pages of the checkpoint into the pages of `state`. It writes only the pages
+   * that the log changes, so forked databases keep sharing blocks, and marks them as changed at
+   * `changedIndex`. Then it reads and verifies all pages, because the caller may give up the copies
+   * of other nodes. Yields the number of pages that are verified so far.
+   *
    * @throws QuorumliteError STORAGE_DAMAGED
    */
   async *stage(
@@ -109,7 +116,10 @@ export class LogReplay {
     }
   }
 
-  /** Leaves out what is dropped later: its pages may be damaged, or deleted by an interrupted checkpoint. */
+  /**
+   * Returns the steps without those for databases that are dropped later in the log. The pages of
+   * such a database may be damaged, or deleted by an interrupted checkpoint.
+   */
   #neededSteps(): Step[] {
     const needed = new Set([...this.state.databases.all()].map(({ id }) => id))
     const isNeeded = (step: Step): boolean => {
@@ -141,13 +151,19 @@ export class LogReplay {
   }
 }
 
-/** As the Raft node does: a change that does not fit the configuration has no effect. */
+/**
+ * Applies a configuration change as the Raft node does: a change that does not fit the
+ * configuration has no effect.
+ */
 function changeExactly(confState: ConfState, change: ConfChange): ConfState {
   const changed = changeConfiguration(confState, change)
   return typeof changed === 'string' ? confState : changed
 }
 
-/** Skips joint configurations: the voters are only shown to the operator. */
+/**
+ * Applies a configuration change to the voters only, without joint configurations. That is enough
+ * where the voters are only shown to the operator.
+ */
 function changeVoters(confState: ConfState, { changes }: ConfChange): ConfState {
   const voters = new Set(confState.voters)
   for (const { type, nodeId } of changes) {

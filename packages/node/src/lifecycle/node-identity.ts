@@ -12,14 +12,16 @@ import type { ClusterView } from '../replica/membership/spare-mode.ts'
 import { KEY_FILE } from './data-directory.ts'
 
 /**
+ * Checks that a node may start from this data directory with these options.
+ *
  * @throws QuorumliteError NOT_A_MEMBER, INVALID_ARGUMENT if the options do not fit the content of
- * the directory; TIMELINE_CHANGED, WRONG_TIMELINE if the node has stopped for another timeline
+ *   the directory; TIMELINE_CHANGED, WRONG_TIMELINE if the node has stopped for another timeline
  */
 export function assertCanStart(
   { dataDir, bootstrap, peers }: ResolvedNodeOptions,
   { identity }: NodeStorage,
 ): void {
-  // The other voters may still need the vote of a removed node: see `Decommission`.
+  // A removed node may start, because the other voters may still need its vote: see `Decommission`.
   if (identity?.end && !wasRemoved(identity)) throw new TimelineEndError(identity.end)
   if (!identity && !bootstrap && peers.length === 0) {
     throw new QuorumliteError(
@@ -41,7 +43,10 @@ export function assertCanStart(
   }
 }
 
-/** Returns the identity in the data directory. An empty directory gets one: this node founds or joins a cluster. */
+/**
+ * Returns the identity that is stored in the data directory. If the directory is empty, the node
+ * first founds or joins a cluster, which gives it an identity.
+ */
 export async function establishIdentity(
   formation: FormationOptions,
   { bootstrap, keyGeneration }: ResolvedNodeOptions,
@@ -57,7 +62,7 @@ export async function establishIdentity(
       { hint: `Put the key file ${KEY_FILE} of this node back.` },
     )
   }
-  // Otherwise the next start would rotate a key that is new.
+  // The key of a new node gets the given generation. Otherwise the next start would rotate it.
   if (isNew && keyGeneration > FIRST_KEY_GENERATION)
     await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
@@ -65,7 +70,7 @@ export async function establishIdentity(
   return identity
 }
 
-/** This node, as other nodes and clients see it. */
+/** Returns how this node describes itself in handshakes with other nodes and clients. */
 export function toHandshakeSide(
   { storageId }: NodeStorage,
   { clusterId, nodeId, timeline, forks }: NodeIdentity,
@@ -79,7 +84,10 @@ export function toHandshakeSide(
   }
 }
 
-/** Stores the members and the cluster version, which this node needs before it has replayed the log. */
+/**
+ * Stores the members and the cluster version in the node's identity, because a starting node needs
+ * them before it has replayed its log.
+ */
 export async function storeMembers(
   storage: NodeStorage,
   { members, clusterVersion }: ClusterView,
@@ -95,7 +103,10 @@ export async function storeMembers(
     .catch(() => undefined)
 }
 
-/** Replaces port 0 by the port that was chosen at an earlier start, where other nodes and clients expect this node. */
+/**
+ * Replaces port 0 by the port that was chosen at an earlier start, where other nodes and clients
+ * expect this node.
+ */
 export function withRecordedPort(listen: readonly string[], { identity }: NodeStorage): string[] {
   const recorded = identity?.members.find(({ nodeId }) => nodeId === identity.nodeId)
   const port = toHostPort(recorded?.addresses[0] ?? '')?.port ?? 0

@@ -13,7 +13,10 @@ interface StartEvents {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Before the node listens: rotates its key if that is due, and loads the cluster secrets or obtains them with a join token. */
+/**
+ * Prepares the keys of a node before it listens. Rotates its private key if that is due, and loads
+ * the cluster secrets, or obtains them with a join token.
+ */
 export async function prepareKeys(
   options: ResolvedNodeOptions,
   platform: Platform,
@@ -26,7 +29,8 @@ export async function prepareKeys(
   const redeem = async (source: KeySource): Promise<readonly Uint8Array[]> => {
     const { clock, random, resolveAddress: resolve } = platform
     const token = await loadJoinToken(source)
-    // Its key is durable before the token is bound to it.
+    // Opening the transport makes the node's key durable, before the cluster binds the token to
+    // that key.
     await using transport = await platform.openTransport({ ...options, listen: [], advertise: [] })
     const onWaiting = (reason: string): void =>
       onHealth?.({ live: true, ready: false, leader: false, reason })

@@ -40,16 +40,18 @@ import { prepareKeys } from './node-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 
 export interface NodeServerEvents {
-  /** The node has failed and answers no more requests. Called at most once. */
+  /** Called at most once, when the node has failed and answers no more requests. */
   readonly onFailure: (cause: Error) => void
   readonly onProgress?: (progress: StartProgress) => void
-  /** Entries were applied, or a snapshot was installed. Called before any of it is published. */
+  /**
+   * Called when entries were applied or a snapshot was installed, before reads can see the result.
+   */
   readonly onApplied?: (state: StateMachine) => void
   readonly onEvent?: NodeEventListener
   readonly onHealth?: (health: NodeHealth) => void
   /** Lets the host refuse the founding of a cluster: see `FormationOptions`. */
   readonly assertMayFound?: ((isFounder: boolean) => Promise<void>) | undefined
-  /** Ends the wait of a node with an empty directory for the others. */
+  /** Aborts the start while the node waits for other nodes. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -60,7 +62,10 @@ const CONVERTING: NodeHealth = {
   reason: 'the node is converting its data directory',
 }
 
-/** A node without its SQL worker: data directory, network, replica and client streams, in the calling thread. */
+/**
+ * Everything of a node except its SQL worker: data directory, network, replica and client streams.
+ * It runs in the calling thread.
+ */
 export class NodeServer implements AsyncDisposable {
   readonly info: NodeInfo
   readonly replica: Replica
@@ -84,7 +89,10 @@ export class NodeServer implements AsyncDisposable {
     this.#network = network
   }
 
-  /** Starts the node in this data directory. An empty directory first becomes a member of a new or existing cluster. */
+  /**
+   * Starts the node in this data directory. An empty directory first becomes a member of a new or
+   * existing cluster.
+   */
   static async start(
     options: ResolvedNodeOptions,
     sqlPort: Port<SqlCommand, SqlReport>,
@@ -100,7 +108,7 @@ export class NodeServer implements AsyncDisposable {
       const listen = withRecordedPort(options.listen, storage)
       transport = await platform.openTransport({ ...options, listen }).catch((cause: unknown) => {
         if (listen.join() === options.listen.join()) throw cause
-        // Another process has taken the port meanwhile.
+        // Another process may have taken the recorded port, so the node listens on a new free one.
         return platform.openTransport(options)
       })
       // After the checks, so that a start with wrong options leaves the way back open.
@@ -157,7 +165,7 @@ export class NodeServer implements AsyncDisposable {
     const { clusterVersionMax } = options.limits
     const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }
     const network = new PeerNetwork({ transport, clock, random, self, key, onWrongProof })
-    // The log may not have them yet.
+    // The member addresses are taken from the identity, because the log may not have them yet.
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
@@ -279,12 +287,17 @@ export class NodeServer implements AsyncDisposable {
     await this.replica.stalls.unlessStalled(storeEnd(storage, removed()), ['disk'], platform.clock)
   }
 
-  /** The directory is released. After `stop`, this is false only while its disk hangs. */
+  /**
+   * Whether the data directory is released. After `stop`, this is false only while the disk hangs.
+   */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** Does not wait for a disk or an SQL worker that stands still: all that was acknowledged is durable. */
+  /**
+   * Stops the node. It does not wait for a stalled disk or SQL worker, which is safe because all
+   * acknowledged writes are already durable.
+   */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
@@ -306,7 +319,9 @@ export class NodeServer implements AsyncDisposable {
   }
 }
 
-/** Returns listeners that turn the events and the health of a node into metrics, and pass them on. */
+/**
+ * Returns listeners that turn the events and the health of a node into metrics, and pass them on.
+ */
 function measureReports(
   metrics: MetricRegistry,
   next: NodeServerEvents,
@@ -327,7 +342,10 @@ function measureReports(
   }
 }
 
-/** Returns a listener that stores the members and the cluster version whenever that has risen. */
+/**
+ * Returns a listener for applied entries. Whenever the cluster version has risen, it stores that
+ * version and the members in the node's identity.
+ */
 function followClusterVersion(storage: NodeStorage): (state: StateMachine) => void {
   let storedVersion = storedClusterVersion(storage.identity!)
   return (state) => {

@@ -41,25 +41,43 @@ export interface Platform {
   readonly clock: Clock
   readonly random: Random
   readonly compression: Compression
-  /** Creates the data directory if necessary, and opens and locks the storage in it. Called first. */
+  /**
+   * Creates the data directory if necessary, and opens and locks the storage in it. Called first.
+   */
   readonly openStorage: (options: ResolvedNodeOptions) => Promise<NodeStorage>
   /** Rejects if this node may only join a cluster. Called when all listed nodes are empty. */
   readonly assertMayFound?: (options: ResolvedNodeOptions) => Promise<void>
   /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
   readonly listSetAside?: (options: ResolvedNodeOptions) => Promise<string[]>
-  /** Absent if this thread shares no memory with the SQL worker. */
+  /**
+   * Opens an SQLite engine on the memory of the SQL worker, for point reads. Absent if this thread
+   * shares no memory with the SQL worker.
+   */
   readonly openReader?: OpenReader
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
-  /** Absent if the transport has no key. */
+  /**
+   * Returns the files of the node's private key, for rotations. Absent if the transport has no key.
+   */
   readonly keyFiles?: (options: ResolvedNodeOptions) => NodeKeyFiles
-  /** Absent: the last uses of tokens end with the process. */
+  /**
+   * Returns the file that records when each token was last used. If absent, those records are lost
+   * when the process ends.
+   */
   readonly tokenUseFile?: (options: ResolvedNodeOptions) => TokenUseFile
   readonly resolveAddress: ResolveAddress
-  /** Loads the cluster secrets. If there are none, stores those of `redeem`. */
+  /**
+   * Loads the cluster secrets. If the node has none, it obtains them from `redeem` and stores them.
+   */
   readonly loadKey: (options: ResolvedNodeOptions, redeem?: RedeemJoinToken) => Promise<SecretRing>
-  /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
+  /**
+   * Returns the free bytes on the disk of the data directory. If absent, disk space is not
+   * monitored.
+   */
   readonly readFreeBytes?: (options: ResolvedNodeOptions) => Promise<number | undefined>
-  /** For uploads, and for write threads in this thread. Default: the data directory. */
+  /**
+   * Holds the scratch files of uploads, and of write threads that run inline. Default: the data
+   * directory.
+   */
   readonly scratchDisk?: ScratchDisk
   readonly readProcessMemory?: () => ProcessMemory
 }
@@ -68,7 +86,7 @@ export interface Platform {
 export interface PlatformResources {
   readonly options: ResolvedNodeOptions
   readonly platform: Platform
-  /** The platform's clock. Its timers end with the node. */
+  /** The platform's clock, wrapped so that its timers are cancelled when the node ends. */
   readonly clock: ScopedClock
   readonly storage: NodeStorage
   readonly transport: Transport

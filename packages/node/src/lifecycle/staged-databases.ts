@@ -4,10 +4,13 @@ import type { SnapshotStaging } from '@quorumlite/storage'
 import { PAGE_BYTES } from '@quorumlite/wire'
 
 const BATCH_PAGES = 1_024
-/** Changed pages that stay in memory between commits: 32 MiB. */
+/** Between two commits, at most this many changed pages (32 MiB) stay in memory. */
 const DIRTY_PAGES_MAX = 8_192
 
-/** Lets commits be applied to staged pages. Changes collect in page stores, until they are flushed. */
+/**
+ * Applies commits to the pages of a staged snapshot, for `LogReplay`. The changes collect in page
+ * stores in memory until they are flushed to the staging.
+ */
 export class StagedDatabases implements Disposable {
   readonly #staging: SnapshotStaging
   readonly #engine: Engine
@@ -15,7 +18,10 @@ export class StagedDatabases implements Disposable {
   readonly #changedIndex: number
   readonly #open = new Map<number, PageStore>()
 
-  /** `pageCounts`: of the staged databases. */
+  /**
+   * `pageCounts` has the page count of each staged database, by id. Changed pages are marked with
+   * the log index `changedIndex`.
+   */
   constructor(
     staging: SnapshotStaging,
     engine: Engine,
@@ -39,14 +45,16 @@ export class StagedDatabases implements Disposable {
     this.#pageCounts.set(database, 1)
   }
 
-  /** `database` is not open. It shares all blocks of `source`. */
+  /**
+   * Makes `database` a copy of `source` that shares all its blocks. `database` must not be open.
+   */
   async copy(source: number, database: number): Promise<void> {
     await this.#flush(source)
     await this.#staging.putPages([{ database, pgno: 1, throughPgno: Infinity, source }])
     this.#pageCounts.set(database, this.#pageCounts.get(source)!)
   }
 
-  /** The store is valid until the next call. */
+  /** Returns the page store of a database. It is valid only until the next call of any method. */
   async open(database: number): Promise<PageStore> {
     if (this.#engine.maintainPages(() => undefined) > DIRTY_PAGES_MAX) await this.flush()
     const open = this.#open.get(database)
@@ -58,7 +66,7 @@ export class StagedDatabases implements Disposable {
     return store
   }
 
-  /** Stages all changes. */
+  /** Writes the changes of all open page stores to the staging, and closes the stores. */
   async flush(): Promise<void> {
     for (const database of this.#open.keys()) await this.#flush(database)
   }

@@ -23,7 +23,7 @@ export interface VerifyOptions {
 export interface DirectoryVerification extends StorageInspection {
   readonly databases: readonly VerifiedDatabase[]
   readonly pages: number
-  /** Log entries. */
+  /** The number of log entries that were checked. */
   readonly entries: number
   readonly sound: boolean
 }
@@ -31,7 +31,7 @@ export interface DirectoryVerification extends StorageInspection {
 export interface VerifiedDatabase {
   readonly name: string
   readonly pages: number
-  /** According to the checkpoint. */
+  /** The checksum that the checkpoint records for this database. */
   readonly checksum: string
   /**
    * Whether the pages match the checksum. `replay`: release 0.2 was stopped during a checkpoint, so some pages may
@@ -109,7 +109,8 @@ async function verifyDatabases(
 ): Promise<void> {
   const { checkpoint, interruptedCheckpoint } = group
   if (!checkpoint) return
-  // The log may adopt a draft, so its pages count.
+  // This includes drafts, the unnamed databases of large commits: a later log entry may adopt one,
+  // so its pages have to be intact.
   const all = StateMachine.decode(checkpoint.state).databases.stored()
   const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
   using engine = await createEngine()

@@ -4,8 +4,8 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 /**
  * Reads a database on disk, and compares each page with its hash. Yields the errors that it finds,
- * and the page number that it has reached. `intact`: blocks that need not be read again, because
- * another database shares them.
+ * and the page number that it has reached. Blocks in `intact` are skipped and verified blocks are
+ * added to it, so a block that several databases share is read once.
  */
 export async function* verifyPages(
   map: PageMap,
@@ -27,7 +27,7 @@ export async function* verifyPages(
   }
 }
 
-/** Undefined if the hashes of the pages make up the checksum. */
+/** Returns an error if the page hashes in the map do not combine to the database's checksum. */
 export function checksumMismatch(
   { root }: PageMap,
   { name, checksum }: { readonly name: string; readonly checksum: string },

@@ -10,7 +10,10 @@ export interface ArchiveMonitorOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** Archivers report once a second. After this time without a report, the lag grows. */
+/**
+ * Archivers report once a second. After this time without a report, the archiver counts as silent,
+ * and the age of its last report is added to the lag.
+ */
 const SILENCE_MS = 5_000
 const TEXT_CHARS_MAX = 1_000
 
@@ -48,13 +51,14 @@ export class ArchiveMonitor {
     this.#registerMetrics()
   }
 
-  /** Its fields are absent if nothing was reported. */
+  /** The archive's part of the node status. A field is undefined if nothing was reported for it. */
   get status(): Pick<NodeStatus, 'archive' | 'archiveCheck'> {
     return { archive: this.#current, archiveCheck: this.#check }
   }
 
   receive({ status, check }: ArchiveReport): void {
-    // A node with the option `archive` expects an archiver, also if none ever reports.
+    // A report without a status starts the clock too: a node with the option `archive` expects an
+    // archiver, and has to notice if none ever reports.
     if (status || !this.#status) {
       this.#status = status ? shorten(status) : NOT_STARTED
       this.#receivedAtMs = this.#options.clock.nowMs()
@@ -72,11 +76,15 @@ export class ArchiveMonitor {
     return { ...status, state: 'silent', lagMs, ageMs }
   }
 
-  /** All nodes get the errors of the archiver. Only the leader logs them. */
+  /**
+   * Emits an event when the archive begins to fail or works again. All nodes get the errors of the
+   * archiver, but only the leader logs them.
+   */
   #logChange(): void {
     const { isLeader, onEvent } = this.#options
     const error = this.#check?.error || (isLeader() && this.#status?.error) || ''
-    // Messages of one outage differ, for example by the object that they name.
+    // Only the kinds of the errors are compared, because the messages of one outage differ, for
+    // example in the object that they name.
     if (kindOf(error) === kindOf(this.#loggedError)) return
     this.#loggedError = error
     if (error) onEvent({ kind: 'archiveFailed', message: `the archive fails: ${error}` })
@@ -116,12 +124,15 @@ export class ArchiveMonitor {
   }
 }
 
-/** The code in the text of an error, or else whether there is an error. */
+/**
+ * Returns the error code in the text of an error. Without a code, returns whether there is an error
+ * at all.
+ */
 function kindOf(error: string): string | boolean {
   return /\(([A-Z_]+)\)\. /.exec(error)?.[1] ?? error !== ''
 }
 
-/** The texts are part of every status. */
+/** Cuts the texts of a report to a maximum length, because they are sent with every status. */
 function shorten<Report extends object>(report: Report): Report {
   const cut = (value: unknown): unknown =>
     typeof value === 'string' ? value.slice(0, TEXT_CHARS_MAX) : value

@@ -10,11 +10,14 @@ export interface DiskSpaceMonitorOptions {
   readonly clock: Clock
   readonly readFreeBytes: ReadFreeBytes | undefined
   readonly limits: Pick<NodeLimits, 'diskReserveBytes' | 'diskCheckMs'>
-  /** `isLow` has changed. */
+  /** Called when `isLow` has changed. */
   readonly onChange: () => void
 }
 
-/** The disk counts as low until this many times the reserve is free, so that the state does not alternate. */
+/**
+ * Once the disk is low, it counts as low until this many times the reserve is free. This hysteresis
+ * keeps the state from flapping.
+ */
 const RECOVERED_RATIO = 1.1
 
 /**
@@ -41,7 +44,7 @@ export class DiskSpaceMonitor {
     return this.#options.limits.diskReserveBytes
   }
 
-  /** Less than the reserve is free. */
+  /** Whether the free space is below the reserve. */
   get isLow(): boolean {
     return this.#isLow
   }

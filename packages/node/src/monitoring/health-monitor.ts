@@ -2,9 +2,15 @@ import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 
-/** Shorter waits are part of every start and election, and are not reported. */
+/**
+ * A node that is not ready is reported after this time. Shorter waits are part of every start and
+ * election.
+ */
 const REPORT_DELAY_MS = 2_000
-/** Without a listener, a longer wait becomes a warning of the process. Otherwise `open` would hang without a reason. */
+/**
+ * Without an `onWaiting` listener, a wait of this length causes a process warning. Otherwise `open`
+ * would seem to hang for no reason.
+ */
 const WARNING_DELAY_MS = 30_000
 
 /** Keeps the health of a node in the host thread, from before its start until it has ended. */
@@ -33,13 +39,16 @@ export class HealthMonitor {
     )
   }
 
-  /** Load balancers send no more requests while the node drains. */
+  /**
+   * Reports the node as not ready from now on, so that load balancers send no more requests while
+   * it drains.
+   */
   beginStop(): void {
     this.#isStopping = true
     this.update(this.#health)
   }
 
-  /** The node has failed or has stopped. */
+  /** Records that the node has failed or stopped. */
   end(cause: Error): void {
     this.#ended ??= cause
     this.#set({ live: false, ready: false, leader: false, reason: this.#ended.message })
@@ -62,7 +71,9 @@ export class HealthMonitor {
     })
   }
 
-  /** As `run()`, but rejects with the cause if the node has ended, or ends first. */
+  /**
+   * Returns the result of `run()`, but rejects with the cause if the node has ended or ends first.
+   */
   whileLive<T>(run: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#ended) return reject(this.#ended)
@@ -92,7 +103,7 @@ export class HealthMonitor {
   }
 }
 
-/** `reason` is what the node has waited for. */
+/** The error for a start that was aborted. `reason` is what the node was waiting for. */
 export function startAborted(reason: string | undefined): QuorumliteError {
   return new QuorumliteError('ABORTED', `the start was aborted${reason ? `: ${reason}` : ''}`)
 }

@@ -10,7 +10,10 @@ const TIMEOUT_MS = 5_000
 const TEXT = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8', connection: 'close' }
 
 export interface HealthServer {
-  /** The node has started. Until then `/metrics` answers 503. */
+  /**
+   * Makes `/metrics` answer with the result of `read`. Until this is called, after the node has
+   * started, `/metrics` answers 503.
+   */
   serveMetrics(read: () => Promise<string>): void
   close(): Promise<void>
 }
@@ -43,7 +46,8 @@ export async function serveHealth(address: string, read: () => NodeHealth): Prom
       { cause },
     )
   })
-  // A connection that cannot be accepted fails its check. It must not end the process.
+  // If the server cannot accept a connection, only that health check fails. The error must not end
+  // the process.
   server.on('error', () => undefined)
   return {
     serveMetrics: (readMetrics) => void (sendMetrics = createMetricsSender(readMetrics)),
@@ -55,7 +59,10 @@ export async function serveHealth(address: string, read: () => NodeHealth): Prom
   }
 }
 
-/** Concurrent requests share one collection, so that strangers cannot fill the queue of the replica worker. */
+/**
+ * Returns the handler of `/metrics`. Concurrent requests share one collection, so that
+ * unauthenticated callers cannot fill the queue of the replica worker.
+ */
 function createMetricsSender(read: () => Promise<string>): (response: ServerResponse) => void {
   let reading: Promise<string> | undefined
   return (response) => {

@@ -5,7 +5,10 @@ import type { MemoryStatus } from '@quorumlite/wire'
 /** Memory of the node's process. */
 export type ProcessMemory = Pick<MemoryStatus, 'residentBytes' | 'heapBytes'>
 
-/** The SQL worker may be busy with a long statement: then the last figures are used. */
+/**
+ * How long `refresh` waits for the SQL worker, which may be busy with a long statement. After that,
+ * the last figures are used.
+ */
 const REFRESH_TIMEOUT_MS = 200
 
 /** Reports how much memory this node uses. */

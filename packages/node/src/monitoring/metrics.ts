@@ -1,25 +1,30 @@
 import assert from 'node:assert'
 import type { Metric, MetricLabels, Metrics, MetricSample } from '@quorumlite/wire'
 
-/** A value, or one for each set of labels. Undefined: not known, or not applicable now. */
+/**
+ * The current value of a metric, or one value for each set of labels. Undefined means that the
+ * value is not known, or does not apply now.
+ */
 export type Reading = number | undefined | readonly (readonly [MetricLabels, number | undefined])[]
 
 const PREFIX = 'quorumlite_'
-/** Series of one metric. */
+/** The maximum number of series (sets of label values) of one metric. */
 export const SERIES_MAX = 128
 const BOUNDS_MS = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000, 60_000,
 ]
 
 /**
- * The metrics of one node. Components register theirs when they are built; docs/monitoring.md has a
- * row for each. Names follow the conventions of Prometheus, and get the prefix `quorumlite_`.
+ * The metrics of one node. Each component registers its metrics when it is built, and
+ * docs/monitoring.md has a row for each metric. Names follow the conventions of Prometheus, and get
+ * the prefix `quorumlite_`.
  *
- * `/metrics` needs no login. So labels have values from fixed sets, and never names of databases or
- * principals, or SQL. The exception is `Usage`, which that page leaves out by default.
+ * `/metrics` needs no login. So labels have values from fixed sets, and never contain SQL or the
+ * names of databases or principals. The exception is `Usage`, whose metrics `/metrics` leaves out
+ * by default.
  */
 export class MetricRegistry {
-  /** False: `collect` returns nothing, and requests need not be measured. */
+  /** If false, `collect` returns nothing, and requests need not be measured. */
   readonly isEnabled: boolean
   readonly #metrics = new Map<string, () => Metric>()
 
@@ -27,7 +32,7 @@ export class MetricRegistry {
     this.isEnabled = isEnabled
   }
 
-  /** `name` ends with `_total`. */
+  /** Registers a counter. `name` has to end with `_total`. */
   counter(name: string, help: string): MetricFamily<Counter> {
     const family = new MetricFamily(() => new Counter())
     this.#register(name, 'counter', help, () => family.samples())
@@ -41,12 +46,12 @@ export class MetricRegistry {
     return family
   }
 
-  /** `read` is called at each collection. */
+  /** Registers a gauge, whose value comes from calling `read` at each collection. */
   gauge(name: string, help: string, read: () => Reading): void {
     this.#register(name, 'gauge', help, () => toSamples(read()))
   }
 
-  /** As `gauge`, for a total that a component counts itself. */
+  /** Registers a counter that a component counts itself. `read` is called at each collection. */
   observedCounter(name: string, help: string, read: () => Reading): void {
     this.#register(name, 'counter', help, () => toSamples(read()))
   }
@@ -74,8 +79,9 @@ export class MetricFamily<Series extends Counter | Histogram> {
   }
 
   /**
-   * The series with these labels. Prometheus sees the first increase only if the series existed
-   * before, so call this early. Beyond `SERIES_MAX`, all values of labels become `other`.
+   * Returns the series with these labels, and creates it if necessary. Call this early, because
+   * Prometheus sees the first increase only if the series existed before. Once there are
+   * `SERIES_MAX` series, all label values of a new one become `other`.
    */
   with(labels: MetricLabels = {}): Series {
     if (this.#series.size >= SERIES_MAX && !this.#series.has(keyOf(labels))) {

@@ -17,9 +17,9 @@ interface RateWindow {
 }
 
 /**
- * Writes the life and the events of a node to the logger of the application. If one kind of event
- * is too frequent, only the last one of each window follows the first few, so that the log still
- * ends with the current state. Audit events are all written.
+ * Writes the start, the stop and the events of a node to the logger of the application. If one kind
+ * of event is too frequent, only the first few and the last one of each time window are written, so
+ * that the log still ends with the current state. Audit events are never left out.
  */
 export class NodeLog {
   readonly #clock: Clock
@@ -27,7 +27,7 @@ export class NodeLog {
   readonly #windows = new Map<string, RateWindow>()
   #nodeId: number | undefined
   #isReady = false
-  /** The log does not say yet that the start, or the last wait, is over. */
+  /** True until the log has a `ready` line for the start, or for the latest wait. */
   #isWaiting = true
   #hasStopped = false
 
@@ -67,7 +67,7 @@ export class NodeLog {
     if (++window.count <= WINDOW_LINES_MAX) this.#writeEvent(event)
   }
 
-  /** The node has failed, or could not start. */
+  /** Logs that the node has failed, or could not start. */
   onFailed(cause: Error): void {
     const { code, hint } = cause instanceof QuorumliteError ? cause : {}
     if (code === 'ABORTED' && this.#nodeId === undefined) return this.onStopped()

@@ -8,9 +8,12 @@ import {
 import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metrics.ts'
 
 const TIMED_KINDS = ['write', 'query', 'begin', 'step', 'commit'] as const
-/** These series begin at 0, because alarms depend on their first increase. */
+/** The error series for these codes are created at 0, so that alerts see their first increase. */
 const ALARMING_CODES = ['INTERNAL', 'ENGINE_FAILED', 'MEMORY_LOW', 'DISK_LOW']
-/** Messages of other errors can quote the client, whose text must not become a label. */
+/**
+ * The name of a limit is taken only from errors with these codes. Messages of other errors can
+ * quote the client, whose text must not become a label.
+ */
 const LIMIT_CODES: ReadonlySet<string> = new Set([
   'TOO_MANY_REQUESTS',
   'INTERRUPTED',
@@ -22,7 +25,7 @@ const LIMIT_CODES: ReadonlySet<string> = new Set([
   'DATABASE_FULL',
   'MEMORY_LOW',
 ])
-/** As `limitExceeded` writes it. */
+/** Matches the name of a limit in an error, in the form that `limitExceeded` writes. */
 const LIMIT_NAME = /\(limit (?:experimental\.)?(\w{1,48})[,)]/
 
 interface PendingResponse {
@@ -62,7 +65,8 @@ export class RequestMetrics {
 
   onResponse(body: ClientResponseBody): void {
     if (body.kind === 'failure') return this.#count(body.value)
-    // A write that fails is answered alone.
+    // A write that fails gets a response of its own, so a response to several writes has no
+    // failure.
     if (body.kind !== 'writeResult' || body.value.count > 1) return
     const failure = decodeRecordedFailure(body.value.result)
     if (failure) this.#count(failure)
@@ -70,7 +74,8 @@ export class RequestMetrics {
 
   #count({ code, message, hint }: Failure): void {
     this.#errors.with({ code }).add()
-    // A query without memory is an SQL_ERROR.
+    // A query that exceeds `readerMemoryBytesMax` fails with SQL_ERROR, so that limit is looked for
+    // in the hints of all other errors.
     const limit = LIMIT_CODES.has(code)
       ? LIMIT_NAME.exec(message + hint)?.[1]
       : /readerMemoryBytesMax/.exec(hint)?.[0]

@@ -5,28 +5,40 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener, StalledPart } from '../api/events.ts'
 import type { RaftTiming } from '../api/options.ts'
 
-/** A node is stalled after this many election timeouts. Under heavy load, single disk writes of three seconds were measured. */
+/**
+ * A node is stalled after this many election timeouts without progress. The number is this high
+ * because single disk writes of three seconds were measured under heavy load.
+ */
 export const STALL_TIMEOUTS = 5
-/** An SQL worker that has work, and is silent for this share of an election timeout, is asked for an answer. */
+/**
+ * An SQL worker is pinged when it has work and has been silent for this fraction of an election
+ * timeout.
+ */
 const PING_TIMEOUTS = 1 / 4
 
 export interface Stall {
   readonly part: StalledPart
-  /** Since its last progress. */
+  /** The time since the part last made progress. */
   readonly ms: number
 }
 
 /** The state of the apply loop. */
 export interface ApplyProgress {
   readonly commitIndex: number
-  /** Of the state machine. The SQL worker has been sent all changes up to it. */
+  /**
+   * The last entry that the state machine has applied. The SQL worker has been sent all changes up
+   * to this index.
+   */
   readonly appliedIndex: number
   readonly publishedIndex: number
   /** The last entry on disk. Later ones cannot be applied yet. */
   readonly durableIndex: number
-  /** Grows while a checkpoint is written: applying may wait for it. */
+  /**
+   * A counter that grows while a checkpoint is written. It counts as progress, because applying may
+   * have to wait for the checkpoint.
+   */
   readonly pageTransfers: number
-  /** A snapshot or a repair replaces the databases. Nothing is published meanwhile. */
+  /** True while a snapshot or a repair replaces the databases. Nothing is published meanwhile. */
   readonly isReplacingDatabases: boolean
 }
 
@@ -34,7 +46,10 @@ export interface StallDetectorOptions {
   readonly nodeId: number
   readonly disk: Pick<DiskQueue, 'progress'>
   readonly sql: Pick<SqlClient, 'on' | 'send' | 'pending'>
-  /** The counter of an SQL worker in another thread. */
+  /**
+   * A counter in shared memory that the SQL worker raises while it runs a statement. Undefined if
+   * the SQL worker has no thread of its own.
+   */
   readonly steps: Int32Array | undefined
   readonly readApplyProgress: () => ApplyProgress
   readonly timing: Pick<RaftTiming, 'tickMs' | 'electionTimeoutMs'>
@@ -44,15 +59,19 @@ export interface StallDetectorOptions {
 /**
  * Detects that this node answers but does not work: its disk, its SQL worker or its apply loop has
  * work and makes no progress. After one election timeout, reads that depend on that part are
- * refused, since another node answers them sooner. After `STALL_TIMEOUTS` the node is stalled: it
- * is not ready, does not lead, and the leader treats it like a node that does not answer.
+ * refused, since another node can answer them sooner. After `STALL_TIMEOUTS` election timeouts, the
+ * node is stalled: it is not ready, does not lead, and the leader treats it like a node that does
+ * not answer.
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions
   readonly #disk: Standstill
   readonly #worker: Standstill
   readonly #apply: Standstill
-  /** As `#apply`, without its excuses: they are of no use to a read. */
+  /**
+   * The time without publishing a committed entry. Unlike `#apply`, it includes the time spent
+   * waiting for other parts, because the reason makes no difference to a read.
+   */
   readonly #published: Standstill
   readonly #blockedListeners: ((error: QuorumliteError) => void)[] = []
   #reports = 0
@@ -83,7 +102,10 @@ export class StallDetector {
     return this.#published.ms
   }
 
-  /** Set while the SQL worker cannot answer reads: it stands still, or waits for pages from a disk that does. */
+  /**
+   * The error for reads while the SQL worker cannot answer them: it makes no progress, or waits for
+   * pages from a disk that makes none. Undefined at other times.
+   */
   get blockage(): QuorumliteError | undefined {
     return this.#blockage
   }
@@ -93,7 +115,10 @@ export class StallDetector {
     this.#blockedListeners.push(listener)
   }
 
-  /** The error for a read that has to go to another node: NODE_STALLED, or UNAVAILABLE while this node may only be slow. */
+  /**
+   * The error for a read that has to go to another node: NODE_STALLED, or UNAVAILABLE while this
+   * node may only be slow.
+   */
   refusal(why: string): QuorumliteError {
     const node = `node ${this.#options.nodeId}`
     if (this.#stall)
@@ -116,7 +141,10 @@ export class StallDetector {
     else this.#blockage = undefined
   }
 
-  /** For the stop of a node, which ends its ticks: resolves with `work`, or earlier if a part that it needs is stalled. */
+  /**
+   * Waits for `work`, but resolves early if one of the parts in `needs` is stalled. It has its own
+   * timer, because it is used while the node stops and `tick` is no longer called.
+   */
   async unlessStalled(
     work: Promise<void>,
     needs: readonly StalledPart[],
@@ -147,20 +175,25 @@ export class StallDetector {
 
     const isBehind = commitIndex > publishedIndex
     this.#published.tick(isBehind ? publishedIndex : undefined)
-    // A worker that has not answered the ping runs a long statement, or is stalled itself. Entries
-    // are applied only when the disk has them, and one append of a backlog has many records.
+    // The apply loop is not at fault while it waits for another part. An SQL worker that has not
+    // answered the ping is running a long statement, or is stalled itself. Entries are applied only
+    // when they are on disk, and one append of a backlog can take many journal records.
     const waitsForAppend = publishedIndex >= progress.durableIndex && disk.progress !== undefined
     const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0 || waitsForAppend
     if (!isBehind || progress.isReplacingDatabases) this.#apply.tick(undefined)
     else this.#apply.tick(publishedIndex + pageTransfers, waitsForOtherPart)
 
-    // Requests may wait in a worker that is idle, for example for an open transaction.
+    // A ping tells a stalled worker from an idle one, in which requests may also be pending, for
+    // example behind an open transaction.
     if (this.#isPinging || this.#silence.ms < timing.electionTimeoutMs * PING_TIMEOUTS) return
     this.#isPinging = true
     sql.send({ kind: 'ping' })
   }
 
-  /** The apply loop is last, because it also stands still if one of the others does. */
+  /**
+   * Returns the part that is stalled, if any. The apply loop is checked last, because it also makes
+   * no progress if one of the other parts is stalled.
+   */
   #findStall(): Stall | undefined {
     if (this.#isOverdue(this.#disk)) return { part: 'disk', ms: this.#disk.ms }
     if (this.#isOverdue(this.#worker)) return { part: 'SQL worker', ms: this.#worker.ms }
@@ -199,7 +232,10 @@ function toSeconds(ms: number): number {
   return Math.round(ms / 100) / 10
 }
 
-/** Measures for how long a part has had work without progress. In ticks, because a pause of the whole process is no fault of that part. */
+/**
+ * Measures for how long a part has had work without progress. It counts ticks instead of reading a
+ * clock, so that a pause of the whole process is not blamed on that part.
+ */
 class Standstill {
   readonly #tickMs: number
   #progress: number | undefined
@@ -213,7 +249,10 @@ class Standstill {
     return this.#ticks * this.#tickMs
   }
 
-  /** `progress` changes with each step, and is undefined without work. `isExcused`: this tick does not count. */
+  /**
+   * Counts one tick. `progress` is a number that changes with each step of the part, or undefined
+   * if the part has no work. With `isExcused`, a tick without progress is not counted.
+   */
   tick(progress: number | undefined, isExcused = false): void {
     if (progress === undefined || progress !== this.#progress) this.#ticks = 0
     else if (!isExcused) this.#ticks++

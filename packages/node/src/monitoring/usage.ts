@@ -18,11 +18,14 @@ export interface UsageAccount {
 
 /** No database or principal can have this name. */
 const OTHER = '(other)'
-/** An account that was unused for this time makes room for another one. */
+/** When there are too many accounts, one that was unused for this time is evicted. */
 const IDLE_MS = 10 * 60_000
 const PREFIX = 'usage_'
 
-/** Usage by database and principal. What has no room among `SERIES_MAX` accounts is counted as `(other)`. */
+/**
+ * Counts usage by database and principal, for the metrics. There are at most `SERIES_MAX` accounts;
+ * usage that gets no account of its own is counted as `(other)`.
+ */
 export class Usage {
   readonly #clock: Clock
   readonly #byDatabase = new Map<string, UsageAccount[]>()
@@ -74,7 +77,10 @@ export class Usage {
     return account
   }
 
-  /** At most once a minute: every request without an account comes here. */
+  /**
+   * Evicts idle accounts. It does so at most once a minute, because every request without an
+   * account calls it while the table is full.
+   */
   #evictIdle(): void {
     const nowMs = this.#clock.nowMs()
     if (nowMs < this.#nextEvictionMs) return

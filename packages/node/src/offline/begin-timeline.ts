@@ -25,8 +25,8 @@ import { LogReplay } from '../lifecycle/log-replay.ts'
 
 export interface TimelineOptions extends InstallOptions {
   /**
-   * The tokens of clients stay valid, also those whose revocation is among the lost writes. By
-   * default all tokens end; principals and their grants stay.
+   * If true, the tokens of clients stay valid, including those whose revocation is among the lost
+   * writes. By default all tokens become invalid, while principals and their grants stay.
    */
   readonly keepTokens?: boolean | undefined
 }
@@ -35,7 +35,8 @@ const TIMELINES_CLUSTER_VERSION = 2
 
 /**
  * Makes a stopped member the only voter of a new timeline, with the content of its whole log. One
- * atomic write switches to it; the next start updates the identity. Returns the first state.
+ * atomic write switches to the new timeline, and the next start updates the node's identity.
+ * Returns the first state of the new timeline.
  *
  * @throws QuorumliteError STORAGE_DAMAGED, DISK_FULL, ABORTED; the node is on its old timeline then
  */
@@ -50,10 +51,12 @@ export async function beginTimeline(
   const { nodeId, timeline: last, forks = [], recovery, members, end } = storage.identity!
   const group = storage.group(FIRST_GROUP)
   const replay = new LogReplay(group)
-  // A repeated run takes the place of the earlier one. With a higher number, this node would
-  // replace one that was recovered separately and serves.
+  // If the node has not served since its last recovery, this run replaces that recovery and keeps
+  // its timeline number. With a higher number, this node would displace a node that was recovered
+  // separately and is serving.
   const isRepeated = last !== undefined && awaitsFirstStart(storage)
-  // Clients that have seen the timeline which has ended this node follow only to a later one.
+  // If a node of another timeline has stopped this one, the new number has to be above that
+  // timeline too: clients that have seen it follow only a later one.
   const known = Math.max(timelineNumber(last), timelineNumber(end?.timeline))
   const timeline = createTimeline(
     isRepeated ? known : known + 1,
@@ -62,7 +65,9 @@ export async function beginTimeline(
   const state = toTimeline(timeline, replay.state, storage, options.keepTokens ?? false)
   const { appliedTerm: term, appliedIndex: index } = replay.state
   const fork = { timeline: last, term, index, commitIndex: group.initialState().hardState.commit }
-  // The last fork is that of the log which has the data. A timeline without writes has added none.
+  // A fork records where a recovery has left the previous timeline. The last one in the list has to
+  // describe the log that has the data, so the fork of a timeline without writes is inserted before
+  // it.
   const hasWrites = !isUnused(storage.identity!, replay.state)
   const allForks = hasWrites ? [...forks, fork] : forks.toSpliced(-1, 0, fork)
   const addresses = [...members, ...replay.state.members.all()]
@@ -82,7 +87,10 @@ export async function beginTimeline(
   return state
 }
 
-/** Tables that are not named here stay as they are. */
+/**
+ * Builds the first state of the new timeline from the last state of the old one. Fields that are
+ * not named here stay as they are.
+ */
 function toTimeline(
   timeline: string,
   last: StateMachine,
@@ -91,7 +99,7 @@ function toTimeline(
 ): StateMachine {
   const { nodeId, peerId } = storage.identity!
   const old = decodeReplicatedState(last.encode())
-  // A checkpoint replaces only an earlier one.
+  // The gap is at least 1, because a checkpoint can only replace one with a lower index.
   const gap = (timelineNumber(timeline) - timelineNumber(timelineOf(old))) * TIMELINE_GAP || 1
   const formerNodes = [...old.removedNodes, ...old.members.map((member) => member.nodeId)]
   const state = StateMachine.decode(
@@ -103,21 +111,22 @@ function toTimeline(
       appliedIndex: old.appliedIndex + gap,
       // Drivers ignore leaders of lower terms than they have seen.
       appliedTerm: old.appliedTerm + gap,
-      // At 1, the leader still has to create the first database.
+      // A next id of 1 is kept: it tells the leader that it still has to create the first database.
       nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + gap : 1,
       nextNodeId: old.nextNodeId + gap,
-      // With the time of the last write, the new timeline would seem to have run beside the old one.
+      // The time is cleared. If it began at the last write, the new timeline would seem to have run
+      // at the same time as the old one.
       timeMs: undefined,
       sessions: [],
       drafts: [],
-      // A join token works once, and its use may be among the lost writes.
+      // Join tokens are never kept: each works only once, and its use may be among the lost writes.
       tokens: keepTokens ? old.tokens.filter((token) => !isJoinToken(token)) : [],
       members: [],
       removedNodes: formerNodes.filter((id) => id !== nodeId),
     }),
   )
-  // The node keeps its id, so that old members reach it and learn of the recovery. Its own log may
-  // have removed it.
+  // The node keeps its id, so that old members reach it and learn of the recovery. Its member
+  // record may be missing, because its own log may have removed it.
   setOnlyVoter(state, { ...last.members.get(nodeId), nodeId, peerId, storageId: storage.storageId })
   return state
 }

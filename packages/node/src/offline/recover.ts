@@ -9,12 +9,15 @@ import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
 
 export interface RecoverOptions extends TimelineOptions {
-  /** Called before any change, while the directories are locked. Return false to inspect them only. */
+  /**
+   * Called with the plan before anything is changed, while the directories are locked. Return false
+   * to only inspect them.
+   */
   readonly confirm: (plan: RecoveryPlan) => boolean | Promise<boolean>
 }
 
 export interface RecoverResult extends RecoveryPlan {
-  /** Absent if `confirm` has returned false. */
+  /** The outcome of the recovery. Absent if `confirm` has returned false. */
   readonly recovered?: {
     readonly dataDir: string
     /** The number of the new timeline, and its first log index. */
@@ -59,7 +62,7 @@ export async function recover(
 
 export async function setDataAside(dataDir: string): Promise<string | undefined> {
   try {
-    // Fails if the node runs.
+    // Opening the storage fails if the node is running.
     await using storage = await openExisting(dataDir)
     if (!storage) return undefined
   } catch (error) {
@@ -68,7 +71,10 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
   return moveAside(dataDir)
 }
 
-/** Undefined if the data was set aside before. Any other directory without a storage is probably a wrong path. */
+/**
+ * Opens the storage in `dataDir`. Returns undefined if its data was set aside before. Throws for
+ * any other directory without a storage, because that is probably a wrong path.
+ */
 async function openExisting(dataDir: string): Promise<NodeStorage | undefined> {
   const names = await readdir(dataDir).catch((cause: Error) => {
     throw new QuorumliteError('INVALID_ARGUMENT', `cannot read ${dataDir}: ${cause.message}`)
@@ -79,7 +85,10 @@ async function openExisting(dataDir: string): Promise<NodeStorage | undefined> {
   throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} is not the data directory of a node`)
 }
 
-/** With a copy of the key, the result is a data directory itself, from which lost writes can be read. */
+/**
+ * Moves the storage into a new subdirectory, and returns its path. The node's key is copied there
+ * too, which makes it a complete data directory from which lost writes can be read.
+ */
 async function moveAside(dataDir: string): Promise<string> {
   const names = await readdir(dataDir)
   let number = 1
@@ -94,7 +103,10 @@ async function moveAside(dataDir: string): Promise<string> {
   return target
 }
 
-/** The usual hint for damage is to join again, which needs a cluster that runs. */
+/**
+ * Returns an error handler that names the directory in STORAGE_DAMAGED and replaces the hint. The
+ * usual hint is to join again, which needs a running cluster.
+ */
 function rethrowFor(dataDir: string): (cause: unknown) => never {
   return (cause) => {
     if (!isDamage(cause)) throw cause

@@ -12,58 +12,76 @@ import { FIRST_GROUP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { LogReplay } from '../lifecycle/log-replay.ts'
 
-/** The data directory of a stopped member. */
+/** Describes the data directory of a stopped member, as a candidate for a recovery. */
 export interface Survivor {
   readonly dataDir: string
   readonly nodeId: number
   readonly name: string
-  /** A spare has only the writes from before it became one. */
+  /** The role of the member. A spare has only the writes from before it became a spare. */
   readonly role: Role
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly timelineId: string
-  /** 1 before the first recovery. */
+  /** The number of the node's timeline, which is 1 before the first recovery. */
   readonly timeline: number
-  /** It was recovered, and has had no write and no other member since. */
+  /** True if this node was recovered, and has had no write and no other member since. */
   readonly isUnused: boolean
   /**
-   * Of the last log entry; with `isUnused`, of the last one before the recovery. The best log has
-   * the highest term, and among those the highest index.
+   * `term` and `index` are those of the last log entry; with `isUnused`, those of the last entry
+   * before the recovery. The best log is the one with the highest term, and among those the one
+   * with the highest index.
    */
   readonly term: number
   readonly index: number
-  /** Entries up to here are known to be committed. Later ones may have been acknowledged too, and are kept. */
+  /**
+   * Entries up to this index are known to be committed. Later ones may have been acknowledged too,
+   * and a recovery keeps them.
+   */
   readonly commitIndex: number
   readonly databases: number
-  /** At the end of its log. */
+  /** The voters of the cluster, as of the end of this node's log. */
   readonly voters: readonly { readonly nodeId: number; readonly name: string }[]
-  /** Of clients, at the end of its log. Some may have been revoked later. */
+  /** The tokens of clients, as of the end of this node's log. Some may have been revoked later. */
   readonly tokens: readonly TokenDescription[]
-  /** Why the node does not serve any more: its removal, or another timeline. */
+  /** Why the node no longer serves: it was removed, or has stopped for another timeline. */
   readonly end?: string
 }
 
 export interface RecoveryPlan {
-  /** The best log first. Directories without the data of a cluster are not listed. */
+  /**
+   * The given directories, with the best log first. Directories without the data of a cluster are
+   * not listed.
+   */
   readonly survivors: readonly [Survivor, ...Survivor[]]
-  /** Voters according to the best log whose directories were not given. Writes that only they have will be missing. */
+  /**
+   * The voters, according to the best log, whose directories were not given. Writes that only they
+   * have will be missing after the recovery.
+   */
   readonly absentVoters: Survivor['voters']
-  /** The survivors are a majority of these voters: if they are started, they continue without a recovery. */
+  /**
+   * True if the survivors are a majority of the voters. They can then simply be started, and need
+   * no recovery.
+   */
   readonly hasMajority: boolean
 }
 
-/** Undefined if the node has not received the state of a cluster. */
+/**
+ * Replays the log of a stopped node to describe it. Returns undefined if the node has not received
+ * the state of a cluster.
+ */
 export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivor | undefined {
   const group = storage.group(FIRST_GROUP)
   const identity = currentIdentity(storage)
   if (!identity || !group.checkpoint) return undefined
   const { nodeId, clusterId, members, forks, end } = identity
   const { state } = new LogReplay(group)
-  // A founder that has received no entry, such as a spare.
+  // A founder that has received no log entry, such as a spare, has no data to recover.
   if (state.appliedIndex === 1) return undefined
-  // The log of a spare may end before its demotion.
+  // The role is taken from the stored members, because the log of a spare may end before the entry
+  // that made it a spare.
   const isSpare = members.some((each) => each.nodeId === nodeId && each.spare)
-  // The new term would make a mistaken recovery the best log.
+  // An unused recovery is ranked by its log from before the recovery. Its new, higher term would
+  // otherwise make a mistaken recovery the best log.
   const fork = isUnused(identity, state) ? forks?.at(-1) : undefined
   const nameOf = (id: number): string => state.members.get(id)?.name ?? ''
   return {

@@ -31,9 +31,12 @@ export interface Seed extends Pick<
   ReplicatedState,
   'appliedIndex' | 'databases' | 'databasePagesMax' | 'principals' | 'tokens'
 > {
-  /** The id of the new cluster ends as this one does: see `CLUSTER_FAMILY_BYTES`. */
+  /**
+   * The id of the archived cluster. The id of the new cluster ends with the same bytes: see
+   * `CLUSTER_FAMILY_BYTES`.
+   */
   readonly originalClusterId: Uint8Array
-  /** Undefined: the default policy for roles. */
+  /** The policy for the roles of members. If undefined, the cluster gets the default policy. */
   readonly policy: (RoleSettings & { readonly voters: number }) | undefined
   /** The verified pages of the database with this id, in ascending order. No batch is empty. */
   readonly readPages: (database: number) => AsyncIterable<readonly SeedPage[]>
@@ -42,19 +45,23 @@ export interface Seed extends Pick<
 interface SeedPage {
   readonly pgno: number
   readonly data: Uint8Array
-  /** 8 bytes. */
+  /** The hash of the page, in 8 bytes. */
   readonly hash: Uint8Array
 }
 
 export interface SeedOptions extends InstallOptions {
   /**
-   * The node itself has begun this restore, because it was about to found a cluster. If the restore is
-   * interrupted, the node may start, and then begins it again.
+   * True if the node itself has begun this restore, because it was about to found a cluster. If
+   * such a restore is interrupted, the node is allowed to start, and then restores again.
    */
   readonly isAtStart?: boolean | undefined
 }
 
-/** The storage gets its name when it is complete. A node does not start beside an incomplete one. */
+/**
+ * Implements `seedDirectory` of stopped-node.ts. The storage is written into a temporary directory,
+ * which is renamed when it is complete. A node does not start while the temporary directory of an
+ * operator's restore exists.
+ */
 export async function seedDirectory(
   dataDir: string,
   seed: Seed,
@@ -65,7 +72,8 @@ export async function seedDirectory(
   const target = join(dataDir, STORAGE_DIRECTORY)
   await using unused = await lockUnusedStorage(dataDir)
   const location = join(dataDir, options.isAtStart ? OWN_SEED_DIRECTORY : SEED_DIRECTORY)
-  // Fails if another restore is running. What an interrupted one has left is deleted.
+  // Opening the temporary storage fails if another restore is running. What an interrupted restore
+  // has left there is deleted.
   await openStorage({ location }).then(
     (left) => left.close(),
     (error: QuorumliteError) => {
@@ -76,7 +84,8 @@ export async function seedDirectory(
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
   const clusterId = await found(storage, peerId, seed, options).finally(() => storage.close())
-  // A crash while the unused storage is deleted in place would leave one that looks damaged.
+  // The unused storage is renamed before it is deleted. A crash during a deletion in place would
+  // leave a storage that looks damaged.
   const discarded = join(dataDir, DISCARDED_DIRECTORY)
   await rm(discarded, { recursive: true, force: true })
   await unused?.close()
@@ -88,8 +97,9 @@ export async function seedDirectory(
 }
 
 /**
- * A node that has refused to found a cluster, or has waited for its peers, leaves a storage without
- * any data. Returns it, open, so that no node starts meanwhile.
+ * Opens and returns the empty storage in `dataDir`, if there is one, so that its lock keeps a node
+ * from starting during the restore. A node leaves such a storage if it has refused to found a
+ * cluster, or has waited for its peers.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the storage belongs to a cluster, or cannot be opened
  */
@@ -141,7 +151,11 @@ async function found(
   return clusterId
 }
 
-/** A fork shares the pages that are equal in the database of its family before it. Yields the number of pages that are done. */
+/**
+ * Writes the pages of all databases to `staging`, and yields the number of pages that are done.
+ * Forks of one database have the same `family`. Each shares the blocks of the pages that are equal
+ * in the previous database of its family.
+ */
 async function* stage(
   staging: SnapshotStaging,
   { databases, readPages }: Seed,
@@ -170,7 +184,10 @@ async function* stage(
   }
 }
 
-/** Compares the bytes, since the hashes are not cryptographic. */
+/**
+ * Returns the numbers of the `pages` that have the same content in `map`. It compares the bytes,
+ * since the hashes are not cryptographic.
+ */
 async function findEqual(map: PageMap, pages: readonly SeedPage[]): Promise<Set<number>> {
   const byPgno = new Map(pages.map((page) => [page.pgno, page]))
   const equal = new Set<number>()

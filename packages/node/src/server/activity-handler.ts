@@ -30,16 +30,22 @@ export interface ActiveClient {
 interface Entry {
   readonly id: string
   readonly client: ActiveClient
-  /** Undefined: the entry is the client itself. */
+  /** The transaction or request that this entry shows. Undefined if it shows the client itself. */
   readonly task: ClientTask | undefined
   readonly isBusy: boolean
 }
 
-/** Of one node. Statements and transactions go first, the oldest of them first. */
+/**
+ * The maximum number of records that one node lists. Statements and transactions come before
+ * clients, and older ones before newer ones.
+ */
 const RECORDS_MAX = 1_000
 const CANCEL_WAIT_MS = 1_000
 
-/** Lists and cancels what the clients of this node do. It asks no other thread, so it answers while they are busy. */
+/**
+ * Lists and cancels what the clients of this node do. It asks no other thread, so it answers while
+ * they are busy.
+ */
 export class ActivityHandler {
   readonly #replica: Replica
   readonly #logins: Logins
@@ -94,7 +100,8 @@ export class ActivityHandler {
         ...stateOf(entry),
         client: clientId,
         transaction: task?.transaction ? `${clientId}.${task.transaction}` : '',
-        // A request that waits can have any text there, of megabytes.
+        // Only a valid name is shown: a request that is not validated yet can have any text as its
+        // database, even megabytes of it.
         database: task && isValidDatabaseName(task.database) ? task.database : '',
         principal: principal.name,
         tokenId,
@@ -107,7 +114,10 @@ export class ActivityHandler {
     return { records, omitted: visible.length - records.length }
   }
 
-  /** What the principal may not see does not exist for it. */
+  /**
+   * Returns the entry with this id if `principal` may cancel it, and otherwise the error. An entry
+   * that the principal may not see is reported as not found.
+   */
   #findCancellable(principal: Principal, id: string): Entry | QuorumliteError {
     const client = [...this.#clients].find((each) => `${id}.`.startsWith(`${this.#idOf(each)}.`))
     const entry = client && this.#entriesOf(client).find((each) => each.id === id)
@@ -122,7 +132,10 @@ export class ActivityHandler {
     return new QuorumliteError('PERMISSION_DENIED', message)
   }
 
-  /** A request may end by itself at the same moment, so the outcome is taken from its response. */
+  /**
+   * Cancels a task, or all tasks of a client. A request may finish by itself at the same moment, so
+   * the outcome is taken from its response.
+   */
   #cancel({ client, task }: Entry, respond: (outcome: CancelOutcome) => void): void {
     const tasks = task ? [task] : client.tasks()
     const requestIds = tasks.flatMap(({ requestId }) => requestId ?? [])
@@ -155,7 +168,10 @@ type State = Pick<ActivityRecord, 'state' | 'waitsFor' | 'blockedBy'>
 
 const RUNNING: State = { state: 'running', waitsFor: '', blockedBy: '' }
 
-/** Returns a function that tells of one of these entries whether it runs, and what it waits for. */
+/**
+ * Returns a function that tells, for an entry of `all`, whether it is running and what it waits
+ * for.
+ */
 function describeStates(
   all: readonly Entry[],
   running: ReturnType<Replica['sql']['running']>,

@@ -1,11 +1,18 @@
-// The SQL text that `activity` shows. Requests keep their statements encoded, and may be large.
+// Extracts the SQL text that `activity` shows. Requests keep their statements encoded and may be
+// large, so only the beginning is decoded.
 
 import { peekBatchSql, peekSql, redactSql } from '@quorumlite/wire'
 
-/** More than `redactSql` shows, so that it marks the cut. */
+/**
+ * This many bytes of a statement are decoded. That is more than `redactSql` shows, so that it marks
+ * a longer text as cut.
+ */
 const TEXT_BYTES_MAX = 8 * 1024
 const STATEMENTS_SHOWN = 4
-/** Of one list. Redacting blocks the replica, so further texts are cut to `SHORT_UNITS`. */
+/**
+ * One activity list redacts this many UTF-16 code units of SQL in full. Redacting blocks the
+ * replica worker, so further texts are cut to `SHORT_UNITS`.
+ */
 const LIST_UNITS_MAX = 100_000
 const SHORT_UNITS = 100
 
@@ -13,13 +20,13 @@ export function peekStatement(statement: Uint8Array): string[] {
   return [peekSql(statement, TEXT_BYTES_MAX)]
 }
 
-/** The first texts of a batch; an ellipsis stands for the others. */
+/** Returns the SQL of the first statements of a batch. An ellipsis stands for the others. */
 export function peekBatch(statements: Uint8Array): string[] {
   const texts = peekBatchSql(statements, STATEMENTS_SHOWN + 1, TEXT_BYTES_MAX)
   return texts.map((text, i) => (i < STATEMENTS_SHOWN ? text : '…'))
 }
 
-/** The text of each of coalesced writes. */
+/** Returns the SQL of each write in a request of coalesced writes. */
 export function peekCoalesced(statements: Uint8Array, count: number): string[] {
   let previous = ''
   return peekBatchSql(statements, count, TEXT_BYTES_MAX).map(
@@ -27,7 +34,10 @@ export function peekCoalesced(statements: Uint8Array, count: number): string[] {
   )
 }
 
-/** Returns a function that redacts the texts of one record after another. */
+/**
+ * Returns a function that redacts the SQL texts of one activity record. All its calls share the
+ * budget `LIST_UNITS_MAX`.
+ */
 export function createRedactor(): (texts: readonly string[]) => string {
   let unitsLeft = LIST_UNITS_MAX
   const redact = (text: string): string => {
@@ -36,6 +46,7 @@ export function createRedactor(): (texts: readonly string[]) => string {
     if (!isCut) return redactSql(text)
     return `${redactSql(text.slice(0, SHORT_UNITS).replace(/[\ud800-\udbff]$/, ''))}…`
   }
-  // Each by itself: an unclosed quote in one text would turn the literals of the next into words.
+  // Each text is redacted separately. If they were joined first, an unclosed quote in one text
+  // would make the literals of the next look like SQL words, which are shown.
   return (texts) => texts.map(redact).join('; ')
 }

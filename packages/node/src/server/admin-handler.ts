@@ -11,7 +11,10 @@ type Body = Extract<
   { kind: 'status' | 'join' | 'changeRole' | 'setPolicy' | 'removeNode' | 'transferLeadership' }
 >
 
-/** Reports the status of the cluster, and changes its members. `remotePeer` is the peer id that the connection has proved. */
+/**
+ * Answers the requests that report the status of the cluster, or change its members, roles or
+ * leader. A joining node is identified by the peer id that its connection has proven.
+ */
 export function handleAdminRequest(
   replica: Replica,
   quotas: ClientQuotas,
@@ -34,7 +37,8 @@ export function handleAdminRequest(
       const value = { ...replica.status(body.value), ...archive.status, limits, ...caller }
       return { kind: 'status', value }
     })
-  // Many clients send this request at the same time when the leader is lost: it must be cheap.
+  // A status without databases does not refresh the memory figures. It has to be cheap, because
+  // many clients ask for it at the same time when the leader is lost.
   if (body.value.withoutDatabases) replica.leadership.waiters.wait(body.value, respond)
   else replica.memory.refresh(respond)
 }

@@ -14,31 +14,37 @@ import type { OpenTransaction, TransactionHandler } from './transaction-handler.
 
 /** A transaction or a request of one client, at this moment. */
 export interface ClientTask {
-  /** Unique on its stream. */
+  /** The id of the task, which is unique within its client stream. */
   readonly id: string
   readonly kind: Exclude<ActivityKind, 'client'>
-  /** Empty for a stream of all databases. */
+  /** The name of the database. Empty for a stream of all databases. */
   readonly database: string
   readonly startedMs: number
-  /** What it waits for, or else its request id at the SQL worker. Undefined: it runs elsewhere. */
+  /**
+   * What the task waits for, or else its request id at the SQL worker. Undefined if it is running,
+   * but not as a request of its own at the SQL worker.
+   */
   readonly progress: ActivityWait | number | undefined
-  /** It is, or waits to be, the one that writes to its database. */
+  /** Whether the task holds, or waits for, the writer of its database. */
   readonly needsWriter: boolean
   /** The id of the transaction that a statement is part of. */
   readonly transaction?: string
-  /** Its id on the stream, unless it is a transaction. */
+  /** The id of the request on the client stream. Absent for a transaction. */
   readonly requestId?: number
-  /** Set while a large commit is being replicated. */
+  /** The progress of a large commit, while that is being replicated. */
   readonly draft?: DraftProgress | undefined
-  /** Of a write that is no part of a transaction. */
+  /** The session and sequence number, if the task is a write outside a transaction. */
   readonly key?: RequestKey
-  /** Not redacted. */
+  /** Returns the SQL texts of the task. They are not redacted yet. */
   readSql(): readonly string[]
-  /** Fails it with CANCELLED, unless it is too late. */
+  /** Fails the task with CANCELLED, unless it is too late to stop it. */
   cancel(): void
 }
 
-/** Derives what one client is doing from its requests in flight and its transactions. It keeps no state, so requests pay nothing for it. */
+/**
+ * Derives what one client is doing from its requests in flight and its transactions. It keeps no
+ * state, so it adds no cost to requests.
+ */
 export class ClientActivity {
   readonly #replica: Replica
   readonly #responses: ResponseStream
@@ -67,10 +73,14 @@ export class ClientActivity {
     ]
   }
 
-  /** The rights of the client have changed. Unlike `cancel`, this lets the driver send its writes again. */
+  /**
+   * Stops all work of the client, because its rights have changed. Unlike `cancel`, this lets the
+   * driver send its writes again.
+   */
   stopAll(): void {
     for (const task of this.tasks()) {
-      // It ends with the connection, and its driver asks again with the new rights.
+      // A stream of commits ends with the connection, and the driver then requests it again with
+      // the new rights.
       if (task.kind === 'commits') continue
       if (task.transaction || !task.needsWriter || task.kind === 'transaction') task.cancel()
       else if (task.key) this.#replica.writes.interrupt(task.key)
@@ -124,7 +134,8 @@ export class ClientActivity {
           transaction: `t${transaction}`,
           readSql: () => sqlOfStep(responder),
           cancel: () => {
-            // It still runs if its client has ended the transaction, or is gone.
+            // The statement is interrupted directly, because it may still be running after its
+            // client has ended the transaction or is gone.
             this.#replica.sql.interrupt(stepId)
             this.#cancelTransaction(transaction)
           },
@@ -135,7 +146,7 @@ export class ClientActivity {
         if (progress === undefined || database === '') return undefined
         const readSql = (): string[] => ['COMMIT']
         const draft = this.#replica.writes.draftOf(value.request)
-        // Only a draft can still be stopped.
+        // A COMMIT can only be stopped while it is replicated as a draft (a large commit).
         const cancel = (): void => draft && this.#replica.writes.cancel(value.request)
         return { ...common, kind: 'write', progress, draft, needsWriter: false, readSql, cancel }
       }
@@ -176,7 +187,10 @@ function sqlOfStep({ request, uploadedSql }: Responder): readonly string[] {
   return peekStatement(request.value.statement)
 }
 
-/** `coalesced` keeps the texts of each request, which is read once for all its writes. */
+/**
+ * Returns the SQL of the write at `position` in a request. `coalesced` caches the texts of each
+ * request, so that a request is decoded once for all its writes.
+ */
 function sqlOfWrite(
   responder: Responder,
   { kind, value }: WriteOperation,

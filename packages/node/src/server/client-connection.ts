@@ -29,18 +29,24 @@ import { TransactionHandler } from './transaction-handler.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { WriteHandler } from './write-handler.ts'
 
-/** Of requests up to this size, only the number is limited. */
+/**
+ * Requests up to this size are limited only in number. Larger ones also count against the quota
+ * `requestBytes`.
+ */
 const SMALL_REQUEST_BYTES = 16 * 1024
 
-/** A request for metrics is tiny, and its response is large. */
+/**
+ * The maximum number of unanswered requests for metrics on one stream. Such a request is tiny, but
+ * its response is large.
+ */
 const METRICS_PER_STREAM_MAX = 4
 
 export interface ClientConnectionOptions {
-  /** Unique on this node. */
+  /** The id of the client stream, which is unique on this node. */
   readonly id: number
   readonly channel: Channel
   readonly login: Login
-  /** The version that the handshake has negotiated. */
+  /** The protocol version that the handshake has negotiated. */
   readonly protocol: number
   readonly audit: AuditLog
   readonly replica: Replica
@@ -55,7 +61,10 @@ export interface ClientConnectionOptions {
   readonly isInProcess: boolean
 }
 
-/** A client stream after the handshake: decodes requests, authorizes them, and dispatches them to handlers. */
+/**
+ * A client stream after the handshake: decodes requests, authorizes them, and dispatches them to
+ * handlers.
+ */
 export class ClientConnection implements ActiveClient {
   readonly startedMs: number
   /** Resolves when the stream is closed, and its requests have ended. */
@@ -157,7 +166,10 @@ export class ClientConnection implements ActiveClient {
     return this.#activity.tasks()
   }
 
-  /** Without its responses, the driver would send the cancelled requests again. */
+  /**
+   * Closes the stream when its requests are answered, or after `waitMs`. If the driver did not get
+   * the responses, it would send the cancelled requests again.
+   */
   disconnect(waitMs: number): void {
     this.#isCancelled = true
     const close = (): void => void this.#channel.close()
@@ -176,7 +188,10 @@ export class ClientConnection implements ActiveClient {
     this.#isDraining = true
   }
 
-  /** The SQL worker does not answer. Transactions that have begun end with their stream, which releases all that they hold. */
+  /**
+   * Called while the SQL worker does not answer. If the node is stalled and transactions are open,
+   * the stream is closed, which releases everything that they hold.
+   */
   onBlocked(error: QuorumliteError): void {
     this.#reads.onBlocked(error)
     this.#transactions.onBlocked(error)
@@ -187,7 +202,7 @@ export class ClientConnection implements ActiveClient {
     return this.#channel.close()
   }
 
-  /** The node stops or has failed. */
+  /** Aborts the stream, because the node is stopping or has failed. */
   close(reason: Error): void {
     this.#channel.abort(reason)
   }
@@ -198,7 +213,7 @@ export class ClientConnection implements ActiveClient {
     let responder: Responder
     try {
       request = decodeClientRequest(frame)
-      // Has no response.
+      // `grantCredit` has no response, so it needs no responder.
       if (request.body.kind === 'grantCredit') return this.#reads.grantCredit(request.body.value)
       responder = this.#responses.open(request.id, requestCountOf(request), request.body)
     } catch (cause) {
@@ -218,7 +233,11 @@ export class ClientConnection implements ActiveClient {
     this.#replica.wake()
   }
 
-  /** The probes of a gateway's driver are no use of its token. All other requests are, with or without an address. */
+  /**
+   * Records when, and for which HTTP client, a gateway has used its token. The status probes of the
+   * gateway's driver do not count as a use. All other requests do, with or without a forwarded
+   * address.
+   */
   #noteForwarded({ forwardedFor, body }: ClientRequest): void {
     const { forwarded } = this.#login
     if (!forwarded || (!forwardedFor && body.kind === 'status')) return
@@ -227,7 +246,8 @@ export class ClientConnection implements ActiveClient {
   }
 
   #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
-    // This request is counted already.
+    // The quota already includes this request, so `count` is subtracted to check whether there was
+    // room for one more before it.
     const refusal = this.#quotas.requests.refusal(stream, 1 - count)
     if (refusal && (BEGINS_WORK.has(body.kind) || isWaitingStatus(body))) throw refusal
   }
@@ -235,14 +255,18 @@ export class ClientConnection implements ActiveClient {
   #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
     // Uploads in memory have their own quota. The chunk of a file counts until it is on disk.
     if (body.kind === 'importChunk' && body.value.database === undefined) return
-    // The requests that fill the quota may wait for this transaction.
+    // A statement of the transaction that holds the writer is always admitted, because the requests
+    // that fill the quota may be waiting for that transaction.
     if (body.kind === 'step' && this.#transactions.isIdleWriter(body.value.transaction)) return
     const { requestBytes } = this.#quotas
     requestBytes.acquire(this.#responses, bytes)
     responder.whenAnswered(() => requestBytes.release(this.#responses, bytes))
   }
 
-  /** Dispatches the request if it is allowed. `isCurrent`: this node has applied all acknowledged changes of rights. */
+  /**
+   * Dispatches the request if it is allowed. `isCurrent` says that this node has applied all
+   * acknowledged changes of rights.
+   */
   #authorize(
     request: ClientRequest,
     bytes: number,
@@ -255,13 +279,14 @@ export class ClientConnection implements ActiveClient {
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
     if (this.#responses.isClosed || hasEnded)
       throw new QuorumliteError('CLOSED', 'the stream was closed')
-    // A spare does not learn of revocations.
+    // A spare refuses the requests of token holders, because it does not learn of revocations.
     const spareRefusal = principal !== SECRET_HOLDER && this.#replica.membership.spare.refusal
     if (spareRefusal) throw spareRefusal
     const refusal = authorize(principal, body, state.sessions)
     const isAct = isAdministrative(body)
-    // A follower may lack a grant. A new leader may lack a revocation, and would hold the request
-    // and run it after that.
+    // In two cases, the node catches up with the log and checks again. A follower may refuse a
+    // request only because it lacks a recent grant. A new leader may lack a revocation, and would
+    // queue the request and run it after applying that revocation.
     const mustCatchUp =
       !isCurrent &&
       principal !== SECRET_HOLDER &&
@@ -280,7 +305,10 @@ export class ClientConnection implements ActiveClient {
     this.#dispatch(request, responder)
   }
 
-  /** The handlers attribute uploads and the statements of transactions. */
+  /**
+   * Counts the request towards the usage of its database. For uploads and the statements of
+   * transactions, the handlers do that themselves.
+   */
   #attribute({ kind, value }: ClientRequest['body'], bytes: number, responder: Responder): void {
     if (kind === 'query' || kind === 'export')
       this.#responses.attribute(responder, value.database, 'reads', bytes)
@@ -291,7 +319,8 @@ export class ClientConnection implements ActiveClient {
   }
 
   #auditWhenAnswered(request: ClientRequest, responder: Responder): void {
-    // This stream has no end, and its reader must not stay unknown for so long.
+    // A stream of commits never ends, so it is audited when it begins instead of when it is
+    // answered.
     if (request.body.kind === 'commits')
       return this.#audit.recordRequest(this.#login, request, DONE)
     const wasLeader = this.#replica.raft.role === 'leader'
@@ -304,7 +333,8 @@ export class ClientConnection implements ActiveClient {
 
   #refuse(request: ClientRequest, responder: Responder, cause: unknown): void {
     const { body } = request
-    // The transaction would keep the writer.
+    // If its COMMIT is refused for an expired session, the transaction is rolled back. Otherwise it
+    // would keep holding the writer.
     if (body.kind === 'commit' && (cause as QuorumliteError).code === 'SESSION_EXPIRED')
       this.#transactions.abandon(body.value.transaction)
     if ((cause as QuorumliteError).code === 'PERMISSION_DENIED') {
@@ -401,7 +431,10 @@ export class ClientConnection implements ActiveClient {
     memory.refresh(() => responder.sendInTurn(() => ({ kind: 'metrics', value: currentMetrics() })))
   }
 
-  /** A follower answers writes with the address of the leader, which is more useful than a refusal. */
+  /**
+   * Whether a node that is stopping has to refuse this request. Writes count only on the leader: a
+   * follower answers them with the address of the leader, which is more useful than a refusal.
+   */
   #beginsWork({ kind, value }: ClientRequest['body']): boolean {
     if (kind === 'write' || (kind === 'begin' && !value.readOnly))
       return this.#replica.writes.isOpen
@@ -422,7 +455,10 @@ const DONE = { kind: 'done', value: { position: undefined } } as const
 
 const REDIRECTS: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER'])
 
-/** The other kinds may be needed to end these, and are not refused because of other clients. */
+/**
+ * The kinds of request that begin new work. The other kinds may be needed to end that work, so they
+ * are not refused when other clients have used up a quota.
+ */
 const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'write',
   'query',
@@ -435,7 +471,10 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'listAccess',
 ])
 
-/** A brief status that is answered at once is the driver's probe. */
+/**
+ * Whether this is a status request that may have to wait. A brief status that is answered at once
+ * is the driver's probe, and is exempt from the principal's quota of requests.
+ */
 function isWaitingStatus({ kind, value }: ClientRequest['body']): boolean {
   return kind === 'status' && (!value.withoutDatabases || Boolean(value.waitForLeaderMs))
 }

@@ -13,7 +13,10 @@ import type { Replica } from '../replica/replica.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
 import type { Quota } from './quotas/quota.ts'
 
-/** Forwards the streams of clients that cannot reach another member, and accepts those that other members forward. */
+/**
+ * Forwards the streams of clients that cannot reach another member, and accepts those that other
+ * members forward.
+ */
 export class ClientRelay {
   readonly #replica: Replica
   readonly #network: PeerNetwork
@@ -21,7 +24,10 @@ export class ClientRelay {
   readonly #acceptClient: (channel: Channel) => void
   #forwardedCount = 0
 
-  /** `acceptClient` gets a client stream before its handshake. */
+  /**
+   * `acceptClient` is called with each client stream that another member forwards to this node,
+   * before the handshake of that stream.
+   */
   constructor(
     replica: Replica,
     network: PeerNetwork,
@@ -45,7 +51,7 @@ export class ClientRelay {
   }
 
   #receive(relay: Channel, { principal, peer }: Login, request: RelayRequest): void {
-    // Otherwise a client could claim any peer id and address.
+    // Only members may forward streams. Otherwise a client could claim any peer id and address.
     const member = this.#replica.state.members.all().find(({ peerId }) => peerId === peer)
     if (!member || principal !== SECRET_HOLDER) {
       throw new QuorumliteError('NOT_A_MEMBER', 'only members may forward clients')

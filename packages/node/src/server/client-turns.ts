@@ -1,24 +1,39 @@
-// The thread that serves clients also runs Raft. So all work for clients runs in time slices, between
-// which timers fire and messages of peers are read.
+// The thread that serves clients also runs Raft. So all work for clients runs in time slices,
+// between which timers fire and messages of peers are read.
 
 import type { Clock } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
 
-/** Work for clients in one turn of the event loop. A commit takes several turns. */
+/**
+ * The time for client work in one turn of the event loop. It is short because a commit takes
+ * several turns.
+ */
 const SLICE_MS = 5
-/** The turn of one stream. It is a time, because requests differ in cost by a factor of 1,000. */
+/**
+ * The length of one stream's turn. It is a time instead of a number of requests, because requests
+ * differ in cost by a factor of 1,000.
+ */
 const TURN_MS = 1
-/** A stream is not read while its waiting tasks hold more. */
+/** A stream is not read while its waiting tasks hold more than this many bytes. */
 const BACKLOG_BYTES_MAX = 256 * 1024
-/** What a task counts as, besides its frame. */
+/** Each waiting task counts as this many bytes, in addition to its frame. */
 const TASK_BYTES = 1024
 
-/** Shares the thread between the client streams of a node. When a slice is used up, principals take turns, and so do the streams of each. */
+/**
+ * Shares the thread between the client streams of a node. When a slice is used up, principals take
+ * turns, and so do the streams of each.
+ */
 export class ClientTurns {
   readonly #clock: Clock
-  /** By principal. Both levels are in the order of their next turns. */
+  /**
+   * The streams that have waiting tasks, by principal. Both the principals and the streams of each
+   * are in the order of their next turns.
+   */
   readonly #waiting = new Map<number, Set<StreamTasks>>()
-  /** Undefined until the first task of this turn of the event loop. */
+  /**
+   * When the current time slice ends. Undefined until the first task of this turn of the event
+   * loop.
+   */
   #sliceEndMs: number | undefined
 
   constructor(clock: Clock) {
@@ -50,7 +65,8 @@ export class ClientTurns {
 
   readonly #runWaiting = (): void => {
     this.#sliceEndMs = undefined
-    // Iterators also visit what is added meanwhile.
+    // The iterator of a Map also visits entries that are added during the loop, so a principal that
+    // is added again gets another turn.
     for (const [principal, streams] of this.#waiting) {
       if (!this.#hasTime()) return
       const stream = streams.values().next().value!
@@ -86,7 +102,10 @@ export class StreamTasks {
     return this.#tasks.length > 0 && !this.#isHeld
   }
 
-  /** Runs `task` at once if the thread has time, otherwise in a turn of this stream. `bytes` is the memory that it holds. */
+  /**
+   * Runs `task` at once if the thread has time, otherwise in a turn of this stream. `bytes` is the
+   * memory that it holds.
+   */
   readonly schedule = (task: () => void, bytes: number = 0): void => {
     if (this.#isRunning || (this.#tasks.length === 0 && this.#turns.isFree)) return task()
     this.#tasks.push({ run: task, bytes: TASK_BYTES + bytes })
@@ -95,14 +114,17 @@ export class StreamTasks {
     if (this.hasNext) this.#turns.add(this)
   }
 
-  /** As `schedule`, and resolves with the result of `task`. */
+  /** Like `schedule`, but resolves with the result of `task`. */
   run<T>(task: () => T): Promise<T> {
     // An async function runs synchronously, and turns an exception into a rejection.
     const settle = async (): Promise<T> => task()
     return new Promise((resolve) => this.schedule(() => resolve(settle())))
   }
 
-  /** While the client does not read its responses, the stream is not read and gets no turns. */
+  /**
+   * Holds or releases the stream. It is held while the client does not read its responses: its
+   * requests are then not read, and it gets no turns.
+   */
   setHeld(isHeld: boolean): void {
     this.#isHeld = isHeld
     this.#adjustFlow()

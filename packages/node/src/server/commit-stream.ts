@@ -13,20 +13,32 @@ import { hasRole, type Login } from './access/login.ts'
 import { CreditStream } from './credit-stream.ts'
 import type { Responder } from './responder.ts'
 
-/** From one chunk to the next, unless that is full: commits that follow each other closely share one. */
+/**
+ * The pause between two chunks, unless the first one was full. Commits that follow each other
+ * closely then share a chunk.
+ */
 const BATCH_MS = 10
-/** Live queries wait for notices, and read replicas for prompt progress. So these are delayed only after a burst, to one chunk in this time. */
+/**
+ * Live queries wait for commit notices, and read replicas for prompt progress reports. So these
+ * chunks are sent at once. Only after a burst are they limited to one chunk in this time.
+ */
 const NOTICE_INTERVAL_MS = 4
 const NOTICE_BURST_MS = 4 * NOTICE_INTERVAL_MS
 const PROGRESS_MS = 1_000
-/** A node that has not heard from a leader for so long lets its client ask another one. */
+/**
+ * A node that has not heard from a leader for this time ends the stream, so that the client
+ * continues on another node.
+ */
 const STALENESS_MAX_MS = 2_000
 
-/** Sends the effects of entries as they are applied, until the client cancels or this node falls behind. */
+/**
+ * Sends the effects of entries as they are applied, until the client cancels or this node falls
+ * behind.
+ */
 export class CommitStream extends CreditStream {
   readonly #request: CommitsRequest
   readonly #login: Login
-  /** Empty: all databases. */
+  /** The names of the requested databases. Empty if the client wants all databases. */
   readonly #names: ReadonlySet<string>
 
   constructor(replica: Replica, request: CommitsRequest, login: Login, responder: Responder) {
@@ -45,7 +57,7 @@ export class CommitStream extends CreditStream {
     const { history, state, reads, clock } = this.replica
     const { after: minimum, pages, promptProgress = false } = this.#request
     const session = { consistency: 'session', minimum, stalenessMaxMs: 0 } as const
-    // The timeline is checked also for index 0.
+    // The wait below does not check the timeline for index 0, so that is done here.
     if (minimum?.index === 0) reads.assertSameTimeline(minimum)
     await this.waitUntilRecent(minimum ? session : LINEARIZABLE, timeoutMs)
     const includes = (database: Database | undefined): boolean => this.#includes(database)
@@ -85,7 +97,11 @@ export class CommitStream extends CreditStream {
     }
   }
 
-  /** `wait` ends when an effect has followed `index`. Notices of one database are not woken by others. */
+  /**
+   * Watches for the next applied entry after `index` that concerns this stream. `wait` resolves
+   * when there is one, or at `untilMs`. A stream of notices for one database is not woken by
+   * commits of other databases.
+   */
   #watchEffects(index: number): Disposable & { wait(untilMs: number): Promise<void> } {
     const { history, state, clock } = this.replica
     const { database, pages, promptProgress } = this.#request
@@ -107,7 +123,10 @@ export class CommitStream extends CreditStream {
     }
   }
 
-  /** A grant for a name does not cover earlier databases of that name: their drop has revoked theirs. */
+  /**
+   * Whether the client has requested this database and may see its commits. A grant for a name does
+   * not cover earlier databases of that name, because dropping them has revoked their grants.
+   */
   #includes(database: Database | undefined): boolean {
     if (this.#names.size > 0 && !(database && this.#names.has(database.name))) return false
     const role = this.#request.pages ? 'admin' : 'read'
@@ -117,7 +136,10 @@ export class CommitStream extends CreditStream {
     return hasRole(principal, role, database.name)
   }
 
-  /** Without this, the client would take the silence of a node that is cut off for that of the cluster. */
+  /**
+   * Throws if this node may be missing recent commits. Otherwise the client would take the silence
+   * of a node that is cut off to mean that the cluster has no commits.
+   */
   #assertCurrent(): void {
     const { messages, stalls, membership, nodeId } = this.replica
     if (membership.spare.refusal) throw membership.spare.refusal

@@ -3,7 +3,10 @@ import type { ReadRequirement } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { FeedChunkBody, Responder } from './responder.ts'
 
-/** An answer that the replica sends in chunks as its client grants credit. The SQL worker is not involved. */
+/**
+ * A response that the replica sends in chunks, with credit-based flow control: the client grants
+ * credit, and each chunk uses one unit of it. The SQL worker is not involved.
+ */
 export abstract class CreditStream {
   protected readonly replica: Replica
   protected readonly responder: Responder
@@ -17,7 +20,7 @@ export abstract class CreditStream {
     this.#credit = Math.min(window, CHUNK_CREDIT_MAX)
   }
 
-  /** Resolves after the last chunk. */
+  /** Produces and sends the chunks. Resolves after the last one. */
   protected abstract run(timeoutMs: number): Promise<void>
 
   /** Answers the request, with chunks or with an error. */
@@ -58,21 +61,34 @@ export abstract class CreditStream {
     )
   }
 
-  /** @throws QuorumliteError TIMEOUT */
+  /**
+   * Resolves when there is credit for another chunk.
+   *
+   * @throws QuorumliteError TIMEOUT
+   */
   protected async waitForCredit(timeoutMs: number): Promise<void> {
     if (this.#credit === 0) await this.pause(timeoutMs)
     if (this.#credit > 0) return
     throw new QuorumliteError('TIMEOUT', `the stream was not read for ${timeoutMs} ms`)
   }
 
-  /** Needs credit. @throws the cause if the stream has failed */
+  /**
+   * Sends a chunk. The caller has to wait for credit first.
+   *
+   * @throws the cause if the stream has failed
+   */
   protected async send(chunk: FeedChunkBody): Promise<void> {
     this.#throwIfFailed()
     this.#credit--
     await this.responder.sendChunk(chunk)
   }
 
-  /** Ends early with `wake`, and with the first credit. @throws the cause if the stream fails */
+  /**
+   * Waits for `durationMs`. The wait ends early if `wake` is called, or if a stream without credit
+   * is granted some.
+   *
+   * @throws the cause if the stream fails
+   */
   protected async pause(durationMs: number): Promise<void> {
     this.#throwIfFailed()
     const { clock } = this.replica

@@ -20,7 +20,10 @@ import { checkRequestKey } from './request-validation.ts'
 import type { Responder } from './responder.ts'
 
 const PROGRESS_INTERVAL_MS = 250
-/** A client ends its import when it makes no progress. The node does so this much later, for clients that are gone. */
+/**
+ * A client cancels its own import when that makes no progress. The node does so this much later, in
+ * case the client is gone.
+ */
 const CALLER_GRACE_MS = 1_000
 
 /** The uploads of one client stream, and the imports that use them. */
@@ -33,7 +36,10 @@ export class ImportHandler {
     this.#uploads = uploads
   }
 
-  /** The answer waits for the disk, which so sets the pace of the client. */
+  /**
+   * Adds a chunk to an upload. The chunk of a file is acknowledged only when it is written, so the
+   * disk sets the pace of the client.
+   */
   append(chunk: ImportChunk, responder: Responder): void {
     const target = chunk.database === undefined ? undefined : this.#targetOf(chunk.database)
     if (target) this.#admit(target, chunk.offset + chunk.data.length)
@@ -43,7 +49,10 @@ export class ImportHandler {
     else answer()
   }
 
-  /** `idleMs`: for how long it may make no progress; 0: no limit. If it rejects, it has not responded. */
+  /**
+   * Imports an uploaded file. `idleMs` is for how long the import may make no progress; 0 means no
+   * limit. If the promise rejects, no response was sent, and the caller has to send the error.
+   */
   async run(
     request: RequestKey,
     { database, upload, create }: ImportRequest,
@@ -60,7 +69,8 @@ export class ImportHandler {
     const file = await taken.file.finish()
     writes.provisional.hold(database)
     try {
-      // Creating it first is idempotent: it needs no sequence number. Release 0.2 has no provisional databases.
+      // Creating the database first is idempotent, so it needs no sequence number. Release 0.2 has
+      // no provisional databases.
       if (create && !state.databases.find(database) && !origin.hasLoginEnded)
         await writes.createInternally(database, state.databases.allowsLarge)
       // The client may have lost its right meanwhile.
@@ -87,14 +97,17 @@ export class ImportHandler {
   #admit({ pagesMax }: UploadTarget, bytes: number): void {
     const { raft, state, writes } = this.#replica
     if (raft.role !== 'leader') throw notLeader(raft, state)
-    // Before its term begins, the state of a leader may be outdated.
+    // A new leader skips the checks until it accepts writes, because its state may be outdated.
     if (writes.term === 0) return
     checkImportSize(Math.floor(bytes / PAGE_BYTES), pagesMax)
     if (bytes > TRANSACTION_BYTES_MAX)
       requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, 'a file above 256 MiB')
   }
 
-  /** Reports the progress of an import until it is answered, and withdraws it if there is none. */
+  /**
+   * Reports the progress of an import until it is answered. Withdraws the import if it makes no
+   * progress for `idleMs`.
+   */
   #watch(
     request: RequestKey,
     file: UploadedFile,
@@ -113,7 +126,7 @@ export class ImportHandler {
       const steps = pagesRead + (draft?.pagesDone ?? 0)
       if (steps > lastSteps) {
         advancedMs = clock.nowMs()
-        // The check reads some pages several times.
+        // The count is capped, because the check of the file reads some pages several times.
         const pagesDone = Math.min(draft?.pagesDone ?? pagesRead, pagesTotal)
         const progress: ImportProgress = { isReplicating: !!draft, pagesDone, pagesTotal }
         if (reports) responder.sendProgress(progress)

@@ -6,14 +6,17 @@ import type { Replica } from '../replica/replica.ts'
 import { CreditStream } from './credit-stream.ts'
 import type { Responder } from './responder.ts'
 
-/** While the stream is open, the disk keeps the pages that later checkpoints replace. */
+/**
+ * The stream fails if the client grants no credit for this time. While it is open, the disk has to
+ * keep the pages that later checkpoints replace.
+ */
 const IDLE_MS_MAX = 5 * 60_000
 const STALL_CHECK_MS = 250
 
 /** Writes a checkpoint, and sends its catalog and the requested pages from the disk. */
 export class PageStream extends CreditStream {
   readonly #request: PagesRequest
-  /** Set until the checkpoint is pinned. */
+  /** The timer that checks for a stalled node. It runs until the checkpoint is pinned. */
   #stallCheck: Timer | undefined
 
   constructor(replica: Replica, request: PagesRequest, responder: Responder) {
@@ -44,17 +47,24 @@ export class PageStream extends CreditStream {
     }
   }
 
-  /** `index`: the highest of `since`. */
+  /**
+   * Pins a checkpoint that is recent enough for the request. `index` is the highest log index in
+   * the request's `since`.
+   */
   #pin(index: number): Promise<PinnedCheckpoint> {
     const { snapshots, state } = this.replica
     const { consistency, minimum } = this.#request
     if (consistency === 'session' && minimum)
       return snapshots.pinCheckpoint(Math.max(index, minimum.index), { reusesLast: true })
-    // A stale stream takes the last checkpoint if a fragmented commit keeps the node from a new one.
+    // A stream with the consistency `stale` accepts the last checkpoint if an incomplete fragmented
+    // commit keeps the node from writing a new one.
     return snapshots.pinCheckpoint(consistency === 'stale' ? index : state.appliedIndex)
   }
 
-  /** The checkpoint needs the disk and the SQL worker. Without a chunk, the stream can still move to another node. */
+  /**
+   * Fails the stream if the node is stalled, because the checkpoint needs the disk and the SQL
+   * worker. No chunk was sent yet, so the client can still move to another node.
+   */
   #checkStall(): void {
     const { stalls, clock } = this.replica
     if (stalls.stall) this.interrupt(stalls.refusal('it cannot write a checkpoint'))

@@ -6,7 +6,9 @@ import type { ResponseBody } from './responder.ts'
 
 type Body = Extract<ClientRequestBody, { kind: 'beginPurge' | 'purge' | 'purgeNode' }>
 
-/** Answers the requests of `cluster.purge()`, and those that the leader sends to the members for it. */
+/**
+ * Answers the requests of `cluster.purge()`, and those that the leader sends to the members for it.
+ */
 export async function handlePurgeRequest(
   replica: Replica,
   files: UploadDisk,
@@ -42,7 +44,8 @@ function advance(
   if (progress.state === 'working' && stalls.stall)
     return { ...progress, state: 'unreachable', reason: stalls.refusal('it cannot purge').message }
   if (progress.state !== 'purged') return progress
-  // The database of an upload may have been dropped since it began.
+  // The purge is not complete while there is a scratch file for a database that does not exist.
+  // That database may have been dropped since the upload began.
   const upload = [...files.open].find(({ target }) => !state.databases.find(target.database))
   if (!upload) return progress
   const reason = `it has a scratch file for a load into '${upload.target.database}'`

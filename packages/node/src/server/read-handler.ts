@@ -23,7 +23,7 @@ type Body =
       { kind: 'pages' | 'commits' | 'waitFor' | 'listDatabases' | 'listAccess' }
     >
 
-/** Reads of one client stream. */
+/** Handles the read requests of one client stream. */
 export class ReadHandler {
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
@@ -38,7 +38,7 @@ export class ReadHandler {
     this.#quotas = quotas
   }
 
-  /** Streams of commits do not count: they never end. */
+  /** Whether a read is in progress. Streams of commits do not count, because they never end. */
   get isBusy(): boolean {
     return this.#streams.entries().some(([, stream]) => !(stream instanceof CommitStream))
   }
@@ -81,7 +81,10 @@ export class ReadHandler {
     this.#streams.get(requestId)?.grantCredit(chunks)
   }
 
-  /** Undefined before the request is dispatched, and after its end. */
+  /**
+   * Returns the stream that answers a request. Undefined before the request is dispatched, and
+   * after it has ended.
+   */
   find(requestId: number): ResultStream | CreditStream | undefined {
     return this.#streams.get(requestId)
   }

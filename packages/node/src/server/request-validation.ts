@@ -1,4 +1,4 @@
-// Limits that codecs do not check.
+// Validates requests beyond what their codecs check.
 
 import type { AttachedDatabase } from '@quorumlite/sql'
 import {
@@ -18,7 +18,10 @@ import {
 } from '@quorumlite/wire'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
-/** How many requests this stands for: more than one if it has coalesced writes. Throws MALFORMED if these exceed a limit. */
+/**
+ * Returns how many requests this message stands for, which is more than one if it has coalesced
+ * writes. Throws MALFORMED if those writes exceed a limit.
+ */
 export function requestCountOf({ id, body }: ClientRequest): number {
   if (body.kind !== 'write' || body.value.operation.kind !== 'execute') return 1
   const { request, operation } = body.value
@@ -32,28 +35,43 @@ export function requestCountOf({ id, body }: ClientRequest): number {
   throw malformed(`${count} coalesced writes in ${statements.length} bytes`)
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Checks the session, sequence number and low watermark of a write.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function checkRequestKey({ session, sequenceNumber, lowWatermark }: RequestKey): void {
   if (session === 0 || sequenceNumber === 0)
     throw invalid('a write needs a session and a number from 1')
-  // The cluster would delete the result of this very request.
+  // With such a watermark, the cluster would delete the result of this very request.
   if (lowWatermark > sequenceNumber) {
     throw invalid(`request ${sequenceNumber} has a low watermark above itself: ${lowWatermark}`)
   }
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Validates a request that sets a size limit, and returns it.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function checkedSizeLimit(request: SetSizeLimitRequest): SetSizeLimitRequest {
   if (request.database !== '') checkDatabaseName(request.database)
   if (request.pagesMax <= DATABASE_PAGES_MAX) return request
   throw invalid(`a limit of ${request.pagesMax} pages; at most ${DATABASE_PAGES_MAX}`)
 }
 
-/** Of the names of tables together, or of a stored text. The writer reads the settings in each transaction. */
+/**
+ * The maximum size of a stored cursor, and of all table names in the settings of the change feed
+ * together. It is small because the writer reads the settings in each transaction.
+ */
 const CAPTURE_TEXT_BYTES_MAX = 64 * 1024
 const CURSOR_NAME = /^[^\0]{1,256}$/
 
-/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Validates a request that configures or trims the change feed, or stores a cursor, and returns it.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function checkedCaptureRequest(request: CaptureRequest): CaptureRequest {
   const { kind, value } = request
   checkDatabaseName(value.database)
@@ -79,14 +97,23 @@ function textsOf({ kind, value }: CaptureRequest): string[] {
   return [value.settings?.tables.join() ?? '']
 }
 
-/** The id of a database. @throws QuorumliteError DATABASE_NOT_FOUND */
+/**
+ * Returns the id of the database with this name.
+ *
+ * @throws QuorumliteError DATABASE_NOT_FOUND
+ */
 export function requireDatabase({ databases }: StateMachine, name: string): number {
   const database = databases.find(name)
   if (database) return database.id
   throw new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`)
 }
 
-/** Undefined if there are none. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND */
+/**
+ * Validates the databases that a read attaches, and returns them with their ids. Returns undefined
+ * if the read attaches none.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND
+ */
 export function requireAttached(
   state: StateMachine,
   attach: readonly Attachment[] | undefined,

@@ -1,3 +1,6 @@
+// Sends responses to a client. `ResponseStream` tracks the requests in flight on one client stream
+// and applies backpressure. Each request gets a `Responder`, through which its handler answers.
+
 import assert from 'node:assert'
 import type { Channel } from '@quorumlite/transport'
 import {
@@ -26,11 +29,14 @@ export type ResponseBody = ClientResponse['body']
 export type ChunkBody = Extract<ResponseBody, { kind: 'rows' | 'exportChunk' }>
 export type FeedChunkBody = Extract<ResponseBody, { kind: 'pagesChunk' | 'commitsChunk' }>
 
-/** Gets the last response, unless that was sent before the listener was added. */
+/**
+ * Called with the last response to a request. It gets no argument if that response was sent before
+ * the listener was added.
+ */
 type AnswerListener = (response?: ResponseBody) => void
 
 interface Listener {
-  /** The request whose last response it waits for. */
+  /** The id of the request whose last response the listener waits for. */
   readonly id: number
   readonly call: AnswerListener
 }
@@ -44,9 +50,12 @@ const RESULT_PARTS_PROTOCOL = 4
 /** The result of a write or a step, which may be too large for one frame. */
 interface OutgoingResult {
   readonly result: Uint8Array
-  /** Builds the last response. */
+  /** Builds the last response. It gets an empty result if the result was sent in parts. */
   readonly toBody: (result: Uint8Array) => ResponseBody
-  /** Called whenever the client has taken a part, also one of an earlier result on its stream. */
+  /**
+   * Called whenever the client has taken a part of this result, or of an earlier result on the same
+   * stream.
+   */
   readonly onProgress?: (() => void) | undefined
   /** Called after the last response, also if the stream is closed by then. */
   readonly onSent?: (() => void) | undefined
@@ -54,7 +63,7 @@ interface OutgoingResult {
 
 /** Responds to one request, or to coalesced writes, whose ids are consecutive. */
 export class Responder {
-  /** Of requests. */
+  /** The number of requests that this responder answers. */
   readonly count: number
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
@@ -62,15 +71,18 @@ export class Responder {
   readonly id: number
   readonly request: ClientRequestBody
   readonly startedMs: number
-  /** Set by `attribute`. */
+  /** The database of the request. `ResponseStream.attribute` sets this field and the next two. */
   database = ''
   account: UsageAccount | undefined = undefined
   countsAs: 'reads' | 'writes' | undefined = undefined
-  /** Of a statement that was uploaded: its bytes move to the SQL worker. */
+  /**
+   * The SQL text of an uploaded statement, for `activity`. It is kept here because the uploaded
+   * bytes are transferred to the SQL worker.
+   */
   uploadedSql: readonly string[] | undefined = undefined
-  /** Of a statement in a transaction: its request id at the SQL worker. */
+  /** For a statement in a transaction: its request id at the SQL worker. Otherwise 0. */
   stepId = 0
-  /** Of a statement in a transaction: the id of that. */
+  /** For a statement in a transaction: the id of that transaction. Otherwise 0. */
   transaction = 0
   listeners: readonly Listener[] = NO_LISTENERS
 
@@ -102,7 +114,10 @@ export class Responder {
     onSent?.()
   }
 
-  /** Builds the response in a turn of the stream. For a request that has waited: many of them can become due together. */
+  /**
+   * Builds and sends the response when the stream gets its turn. Use this for a request that has
+   * waited, because many such requests can become due at the same time.
+   */
   sendInTurn(build: () => ResponseBody): void {
     this.stream.tasks.schedule(() => {
       try {
@@ -114,7 +129,10 @@ export class Responder {
     })
   }
 
-  /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
+  /**
+   * Sends one chunk of the response. Returns a promise to wait for before the next chunk, or
+   * undefined if the stream accepts more at once.
+   */
   sendChunk(body: ChunkBody | FeedChunkBody): Promise<void> | undefined {
     return this.stream.send(
       this.id,
@@ -140,18 +158,18 @@ export class Responder {
     this.stream.whenAnswered(this.id + this.count - 1, then)
   }
 
-  /** Responds to one of the coalesced writes. */
+  /** Returns a responder for the single write at `position` among the coalesced writes. */
   at(position: number): Responder {
     return new Responder(this.stream, this.id + position, 1, this.request, this.startedMs)
   }
 }
 
 export interface ResponseStreamOptions {
-  /** Unique on this node. */
+  /** The id of the client stream, which is unique on this node. */
   readonly id: number
   readonly channel: Channel
   readonly login: Login
-  /** The version that the handshake has negotiated. */
+  /** The protocol version that the handshake has negotiated. */
   readonly protocol: number
   readonly isInProcess: boolean
   readonly clock: Clock
@@ -159,7 +177,7 @@ export interface ResponseStreamOptions {
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
-  /** Only databases that exist get an account. */
+  /** Whether a database exists. Only existing databases get a usage account. */
   readonly hasDatabase: (name: string) => boolean
   readonly requests: Quota
   readonly unreadBytes: Quota
@@ -173,13 +191,16 @@ export class ResponseStream implements WriteOrigin {
   readonly isInProcess: boolean
   readonly tasks: StreamTasks
   readonly #options: ResponseStreamOptions
-  /** Requests without their last response. Coalesced writes share their responder. */
+  /**
+   * The requests that have not had their last response, by id. Coalesced writes share one
+   * responder.
+   */
   readonly #inFlight = new SequentialIdMap<Responder>()
   readonly #idleListeners: (() => void)[] = []
   /** Results that are sent in parts, one after the other. */
   readonly #largeResults: (OutgoingResult & { readonly id: number })[] = []
   #drained: Promise<void> | undefined
-  /** Sent since the channel is above its high-water mark. */
+  /** The bytes that were sent since the channel went above its high-water mark. */
   #unreadBytes = 0
   #isClosed = false
 
@@ -217,7 +238,10 @@ export class ResponseStream implements WriteOrigin {
     return this.#inFlight.entries()
   }
 
-  /** Throws MALFORMED if a request with one of these ids is in progress: their responses could not be told apart. */
+  /**
+   * Registers `count` requests from `id` on, and returns their responder. Throws MALFORMED if one
+   * of these ids is in flight, because the responses could not be told apart.
+   */
   open(id: number, count: number, request: ClientRequestBody): Responder {
     for (let next = id; next < id + count; next++) {
       if (this.#inFlight.has(next)) throw malformed(`request id ${next} is in use`)
@@ -228,7 +252,10 @@ export class ResponseStream implements WriteOrigin {
     return responder
   }
 
-  /** An authorized request uses this database. Its responses are added to the usage, and so are `receivedBytes`. */
+  /**
+   * Records that an authorized request uses `database`. `receivedBytes` and the responses to the
+   * request are added to the usage of that database and principal.
+   */
   attribute(
     responder: Responder,
     database: string,
@@ -243,7 +270,11 @@ export class ResponseStream implements WriteOrigin {
     responder.account.receivedBytes += receivedBytes
   }
 
-  /** Responds to `count` requests from `id` on. Reading pauses while the client does not read its responses. */
+  /**
+   * Sends a response to `count` requests from `id` on. While the client does not read its
+   * responses, the node reads no further requests from it, and this method returns a promise that
+   * resolves when the channel has drained.
+   */
   send(id: number, count: number, body: ResponseBody, isLast: boolean): Promise<void> | undefined {
     const responder = this.#inFlight.get(id)
     if (!responder) assert(false, `request ${id} has one last response`)
@@ -262,7 +293,10 @@ export class ResponseStream implements WriteOrigin {
     return this.#drained
   }
 
-  /** Sends a result as fast as the client reads it. Other responses pass between its parts. */
+  /**
+   * Sends a large result in parts, as fast as the client reads them. Other responses can be sent
+   * between the parts.
+   */
   sendInParts(id: number, outgoing: OutgoingResult): void {
     this.#options.unreadBytes.add(this, outgoing.result.length)
     if (this.#largeResults.push({ ...outgoing, id }) === 1) void this.#sendLargeResults()

@@ -19,12 +19,17 @@ import type { QuerySlots } from './quotas/query-slots.ts'
 import { requireAttached, requireDatabase } from './request-validation.ts'
 import type { ChunkBody, Responder } from './responder.ts'
 
-/** Chunks that the SQL worker produces before they are sent, whatever credit the client grants. Bounds the memory of a read. */
+/**
+ * The SQL worker may produce at most this many chunks that are not sent yet, however much credit
+ * the client grants. This bounds the memory of a read.
+ */
 const CHUNKS_AHEAD_MAX = 4
 
 export type StreamedRead = Extract<ClientRequest['body'], { kind: 'query' | 'export' }>
 
-/** Where a result was read: the same for all its chunks. */
+/**
+ * The log position and the node at which a result was read. They are the same for all its chunks.
+ */
 interface ResultOrigin {
   readonly position: LogPosition
   readonly nodeId: number
@@ -39,19 +44,29 @@ export class ResultStream {
   readonly #timeoutMs: number
   readonly #responder: Responder
   readonly #onEnd: () => void
-  /** At the SQL worker. Undefined while the read waits for its consistency level or a slot. */
+  /**
+   * The id of the request at the SQL worker. Undefined while the read waits for its consistency
+   * level or for a slot.
+   */
   #requestId: number | undefined
-  /** Set if the query needs a slot. */
+  /** Starts the query when it gets a slot of `QuerySlots`. Undefined if the read needs no slot. */
   #startInSlot: (() => void) | undefined
   #isCancelled = false
   #isRecent = false
   #hasFailed = false
-  /** The SQL worker may produce another chunk when the client has granted credit for it and an earlier one was sent. */
+  /**
+   * The number of further chunks that the client has granted credit for. To produce a chunk, the
+   * SQL worker needs both credit and one of `#freeChunks`, which is refilled as chunks are sent.
+   */
   #credit: number
   #freeChunks = 1
-  /** Grows with each chunk that the connection has taken. Otherwise a client that reads nothing could exceed its limit fourfold. */
+  /**
+   * How many unsent chunks the SQL worker may produce. It begins at 1, and grows with each chunk
+   * that the connection has taken. If it began at `CHUNKS_AHEAD_MAX`, a client that reads nothing
+   * could exceed its limit of unread bytes fourfold.
+   */
   #chunksAhead = 1
-  /** Chunks for which the client may still grant credit. */
+  /** The number of sent chunks for which the client has not returned credit yet. */
   #unacknowledged = 0
   #bytesSent = 0
   readonly #queue: ChunkBody[] = []
@@ -79,7 +94,10 @@ export class ResultStream {
       : Infinity
   }
 
-  /** Throws QuorumliteError ABORTED, DATABASE_NOT_FOUND, TOO_MANY_REQUESTS. */
+  /**
+   * Starts the read, once the node is recent enough for it. Throws QuorumliteError ABORTED,
+   * DATABASE_NOT_FOUND, TOO_MANY_REQUESTS.
+   */
   run(): void {
     if (this.#isCancelled) throw cancelled()
     this.#isRecent = true
@@ -113,7 +131,10 @@ export class ResultStream {
     this.#responder.fail(error)
   }
 
-  /** Credit counts only for chunks that were sent. */
+  /**
+   * Adds credit from the client. It can only return credit for chunks that were sent; any more is
+   * ignored.
+   */
   grantCredit(chunks: number): void {
     if (!this.#clientGrantsCredit) return
     const count = Math.min(chunks, this.#unacknowledged)
@@ -128,7 +149,10 @@ export class ResultStream {
     else if (this.#startInSlot && this.#slots.withdraw(this.#startInSlot)) this.fail(cancelled())
   }
 
-  /** The SQL worker does not answer. Only a read without results can move to another node, so the others wait until this one is stalled. */
+  /**
+   * Called while the SQL worker does not answer. A read that has sent no rows fails at once,
+   * because it can move to another node. Any other read fails only when this node is stalled.
+   */
   onBlocked(error: QuorumliteError): void {
     if (this.#requestId === undefined && !this.#startInSlot) return
     if (this.#origin && error.code !== 'NODE_STALLED') return
@@ -156,7 +180,11 @@ export class ResultStream {
     this.#slots.acquire(this.#startInSlot, database)
   }
 
-  /** The application decides when such a read ends, and may wait for another one first: so it is refused instead of delayed. */
+  /**
+   * Counts a streamed read or an export against the quota of open reads. Above the quota it is
+   * refused instead of delayed: the application decides when such a read ends, and may wait for
+   * another one first, which would deadlock.
+   */
   #countAsOpen(database: number): void {
     const { openReads } = this.#quotas
     const { stream } = this.#responder
@@ -202,7 +230,10 @@ export class ResultStream {
     })
   }
 
-  /** `index` is that of the snapshot. This node may have applied later commits since. */
+  /**
+   * Returns the origin of the result. `index` is the log index of the read's snapshot; this node
+   * may have applied later commits since.
+   */
   #originAt(index: number): ResultOrigin {
     const { reads, nodeId } = this.#replica
     this.#origin ??= { position: reads.positionAt(index), nodeId }
@@ -213,11 +244,14 @@ export class ResultStream {
     return this.#read.value.window > 0
   }
 
-  /** A row that is too large for one frame is sent in several chunks. */
+  /**
+   * Sends rows to the client. A row that is too large for one frame is split into several chunks.
+   */
   #sendRows(rows: Rows): void {
     if (this.#hasFailed) return
     const chunks = rowChunkCount(rows.cells.length)
-    // A read that has begun is bounded by its credit, except for rows that exceed all of it.
+    // A read that has begun is bounded by its credit, so the quota of unread bytes is only checked
+    // for its first rows, and for rows that need more than `CHUNKS_AHEAD_MAX` chunks.
     const isBounded = this.#bytesSent > 0 && chunks <= CHUNKS_AHEAD_MAX
     const refusal = isBounded ? undefined : this.#quotas.unreadBytes.refusal(this.#responder.stream)
     if (refusal) {
@@ -237,7 +271,7 @@ export class ResultStream {
 
   #send(chunk: ChunkBody): void {
     if (this.#hasFailed) return
-    // Most results are a single chunk.
+    // Most results are a single chunk, which is sent without the queue.
     if (chunk.value.last && !this.#isSending) {
       this.#onEnd()
       void this.#sendNow(chunk)
@@ -264,7 +298,10 @@ export class ResultStream {
     this.#isSending = false
   }
 
-  /** The frame is a copy, so the bytes from the SQL worker are not needed afterwards. */
+  /**
+   * Sends a chunk and frees its buffer. The frame is a copy, so the bytes from the SQL worker are
+   * not needed afterwards.
+   */
   #sendNow(chunk: ChunkBody): Promise<void> | undefined {
     const drained = this.#responder.sendChunk(chunk)
     freeBuffer(bytesOf(chunk))

@@ -43,7 +43,7 @@ export class StreamListener {
   readonly #options: StreamListenerOptions
   readonly #authenticator: Authenticator
   readonly #turns: ClientTurns
-  /** Includes closed ones whose requests still run. */
+  /** The open client connections, and closed ones whose requests are still running. */
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
   readonly #usage: Usage | undefined
@@ -73,7 +73,8 @@ export class StreamListener {
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
-    // It is part of the ids that `cancel` takes, which must not mean another client after a restart.
+    // Stream ids begin at a number that depends on the time. They are part of the activity ids that
+    // `cancel` takes, and such an id must not name another client after a restart.
     this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
     sql.on('sqlTime', ({ times }) => {
       for (const { database, principal, ms } of times)
@@ -151,14 +152,17 @@ export class StreamListener {
     void connection.ended.then(() => this.#connections.delete(connection))
   }
 
-  /** No transaction or read is open, and no large result is being sent. */
+  /** Whether no transaction or read is open, and no large result is being sent. */
   get isIdle(): boolean {
     return (
       this.transactions.count === 0 && [...this.#connections].every(({ isReading }) => !isReading)
     )
   }
 
-  /** The node is about to stop. Clients can finish what they have begun, and begin everything else on other nodes. */
+  /**
+   * Refuses new work, because the node is about to stop. Clients can finish what they have begun,
+   * and send everything else to other nodes.
+   */
   refuseNewWork(): void {
     this.#isDraining = true
     for (const connection of this.#connections) connection.refuseNewWork()
@@ -188,7 +192,9 @@ export class StreamListener {
     else if (admitted) accept(admitted.login, admitted.protocol)
   }
 
-  /** Accepts only the cluster secret. */
+  /**
+   * Authenticates a stream that only members may open. It accepts the cluster secret, and no token.
+   */
   #admitMember(channel: Channel, accept: () => void): void {
     this.#options.network.admit(channel).then(
       () => (this.#closed ? channel.abort(this.#closed) : accept()),

@@ -36,37 +36,55 @@ export interface OpenTransaction {
   readonly name: string
   readonly readOnly: boolean
   readonly concurrent: boolean
-  /** Undefined if it is read-only. */
+  /**
+   * The term, and for a concurrent transaction the epoch, in which the transaction began. A
+   * rollback uses it to confirm that what the transaction has read was committed. Undefined if the
+   * transaction is read-only.
+   */
   readonly basis: ReadBasis | undefined
-  /** It gives the writer up for other requests. */
+  /**
+   * Whether the transaction gives up the writer between its statements, so that other requests can
+   * run.
+   */
   yields: boolean
-  /** The id of its BEGIN on the stream. */
+  /** The request id of its BEGIN on the client stream. */
   readonly beginRequest: number
-  /** Set until BEGIN is answered. */
+  /** Fails the BEGIN and rolls the transaction back. Set only until BEGIN is answered. */
   refuseBegin?: ((error: QuorumliteError) => void) | undefined
   readonly startedMs: number
   /** The request id of its BEGIN at the SQL worker; 0 when that is answered. */
   beginning: number
-  /** Statements that are not answered. */
+  /** The statements of the transaction that are not answered yet. */
   readonly steps: Set<Responder>
   lastStep: Responder | undefined
 }
 
-/** Statements of a transaction in flight. The driver sends one at a time. */
+/**
+ * The maximum number of unanswered statements in one transaction. The driver sends one at a time.
+ */
 export const STEPS_PER_TRANSACTION_MAX = 4
 
-/** Errors of ended transactions that are kept for one stream until the client asks for them. */
+/**
+ * For each stream, the errors of at most this many ended transactions are kept until the client
+ * asks for them.
+ */
 const ENDED_MAX = 256
 
-/** Keep-alives that arrive faster are ignored, so that a flood does not reach the SQL worker. */
+/**
+ * Keep-alives that arrive within this time of the last one are ignored, so that a flood does not
+ * reach the SQL worker.
+ */
 const KEEP_ALIVE_GAP_MS = 100
-/** A BEGIN behind a transaction is refused at most so long before its timeout, so that the reason arrives in time. */
+/**
+ * A BEGIN that waits behind another transaction is refused up to this long before its timeout, so
+ * that the client receives the reason before it gives up.
+ */
 const REFUSAL_LEAD_MS = 250
 
 /**
- * Interactive transactions of one client stream. They are rolled back when it closes, and other
- * streams cannot use them: ids are counted from 1 on each node, so that a client's id may also be
- * in use at another leader.
+ * Handles the interactive transactions of one client stream. They are rolled back when the stream
+ * closes. Other streams cannot use them, because each node counts the ids from 1: an id that a
+ * client got from an earlier leader may belong to another client here.
  */
 export class TransactionHandler {
   readonly #replica: Replica
@@ -75,7 +93,10 @@ export class TransactionHandler {
   readonly #quotas: ClientQuotas
   readonly #stream: StreamIds
   readonly #open = new Map<number, OpenTransaction>()
-  /** Why the SQL worker ended a transaction, for the next request about it. */
+  /**
+   * The transactions that have ended without their client asking for it, each with the error that
+   * the next request about it gets.
+   */
   readonly #ended = new Map<number, { error: QuorumliteError; basis: ReadBasis | undefined }>()
   #closed = false
   #keptAliveAtMs = -Infinity
@@ -112,20 +133,24 @@ export class TransactionHandler {
   }
 
   /**
-   * The SQL worker does not answer. A transaction that has not begun can still move to another node,
-   * unless it has sent a statement: that may be the cause, and the driver would send it again.
+   * Called while the SQL worker does not answer. It refuses each BEGIN that is still waiting, so
+   * that the transaction can move to another node. The exception is a transaction that has sent a
+   * statement: that statement may be the cause, and the driver would send it again.
    */
   onBlocked(error: QuorumliteError): void {
     for (const { refuseBegin, steps } of this.#open.values())
       if (steps.size === 0) refuseBegin?.(error)
   }
 
-  /** By id. Includes those that wait for the writer. */
+  /** The open transactions by id, including those that still wait for the writer. */
   get open(): ReadonlyMap<number, Readonly<OpenTransaction>> {
     return this.#open
   }
 
-  /** Interrupts the statements of a transaction, and rolls it back. They and all later ones fail with `error`. */
+  /**
+   * Interrupts the statements of a transaction, and rolls it back. They and all later ones fail
+   * with `error`.
+   */
   interrupt(transaction: number, error: QuorumliteError): void {
     const open = this.#open.get(transaction)
     if (!open) return
@@ -147,14 +172,17 @@ export class TransactionHandler {
     return open !== undefined && !open.readOnly && !open.yields && open.steps.size === 0
   }
 
-  /** A chunk was uploaded. It may be part of the next statement of a transaction, which is then not idle. */
+  /**
+   * Tells the SQL worker that the write transactions of this stream are not idle. It is called for
+   * each uploaded chunk, which may be part of a transaction's next statement, and for keep-alives.
+   */
   touch(isKeepAlive = false): void {
     for (const [transaction, { readOnly }] of this.#open) {
       if (!readOnly) this.#replica.sql.send({ kind: 'touchTransaction', transaction, isKeepAlive })
     }
   }
 
-  /** The client still runs, and can reach this node. */
+  /** Records a keep-alive, which shows that the client is still running and can reach this node. */
   keepAlive(): void {
     const nowMs = this.#replica.clock.nowMs()
     if (!this.isBusy || nowMs < this.#keptAliveAtMs + KEEP_ALIVE_GAP_MS) return
@@ -267,7 +295,8 @@ export class TransactionHandler {
       },
     )
     open.beginning = requestId
-    // A client that has stopped waiting must not get the writer.
+    // The BEGIN is withdrawn at its timeout, so that a client that has stopped waiting does not get
+    // the writer.
     const waitMs = timeoutMs || limits.requestTimeoutMs
     const leadMs = Math.min(REFUSAL_LEAD_MS, Math.floor(waitMs / 10))
     let timer = clock.setTimer(waitMs - leadMs, () => {
@@ -290,7 +319,10 @@ export class TransactionHandler {
     throw limitExceeded('TOO_MANY_REQUESTS', limit, message)
   }
 
-  /** If its BEGIN was refused or is held back, the driver sends the statement again. */
+  /**
+   * Returns the transaction that the BEGIN with this request id has opened. If that BEGIN was
+   * refused or is held back, it throws NOT_EXECUTED, and the driver sends the statement again.
+   */
   #begunBy(beginRequest: number): number {
     for (const [transaction, open] of this.#open)
       if (open.beginRequest === beginRequest) return transaction
@@ -342,7 +374,8 @@ export class TransactionHandler {
   ): void {
     if (result.length <= RESULT_PART_BYTES) return responder.send(toStepResult(result))
     if (readOnly) {
-      // As for the rows of a query. The driver repeats the statement.
+      // Like the rows of a query, a large result is refused if the client has too many unread
+      // bytes. The driver then repeats the statement.
       const refusal = this.#quotas.unreadBytes.refusal(this.#stream)
       if (refusal) return responder.fail(refusal)
       return responder.sendResult({ result, toBody: toStepResult })
@@ -357,7 +390,11 @@ export class TransactionHandler {
     })
   }
 
-  /** If the transaction was ended before or during a request, the SQL worker does not know why. */
+  /**
+   * Returns the error for a statement that the SQL worker has refused. If the transaction was ended
+   * before or during the statement, the recorded reason is used, which the SQL worker does not
+   * know.
+   */
   #reasonOf(transaction: number, failure: Failure): QuorumliteError {
     const ended = this.#ended.get(transaction)?.error
     const isReason = failure.code === 'TRANSACTION_LOST' || ended?.code === 'CANCELLED'
@@ -370,8 +407,8 @@ export class TransactionHandler {
     if (open?.readOnly) return this.#rollback({ transaction }, responder)
     checkRequestKey(request)
     const ended = this.#ended.get(transaction)?.error
-    // It was rolled back before its first COMMIT arrived: no copy of the request can have
-    // succeeded.
+    // The transaction was rolled back before its first COMMIT arrived, so no copy of this request
+    // can have succeeded.
     if (ended) throw ended
     // A transaction that is not open on this stream may be committing, or committed. If it is
     // neither, this records that the request was not executed: another copy may still arrive on the
@@ -382,7 +419,8 @@ export class TransactionHandler {
     if (open) responder.stream.attribute(responder, open.name, undefined, 0)
     this.#forget(transaction)
     const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))
-    // Otherwise the transaction would keep the writer.
+    // If the commit will not run, the transaction is rolled back. Otherwise it would keep holding
+    // the writer.
     if (open && !willRun) sql.ask({ kind: 'rollback', transaction }, () => undefined)
   }
 

@@ -1,6 +1,9 @@
 import type { QuorumliteError } from '@quorumlite/wire'
 
-/** The open interactive transactions of all client streams. Tells a stream when the SQL worker has ended one of its own. */
+/**
+ * The open interactive transactions of all client streams. Tells a stream when the SQL worker has
+ * ended one of its own.
+ */
 export class TransactionRegistry {
   readonly #onEnded = new Map<number, (error: QuorumliteError) => void>()
   #nextId = 1
@@ -9,7 +12,10 @@ export class TransactionRegistry {
     return this.#onEnded.size
   }
 
-  /** Returns the id of the transaction. `onEnded` is called if it ends before `close`. */
+  /**
+   * Registers a transaction and returns its id. `onEnded` is called if the SQL worker ends the
+   * transaction before `close` is called.
+   */
   open(onEnded: (error: QuorumliteError) => void): number {
     const id = this.#nextId++
     this.#onEnded.set(id, onEnded)
@@ -20,7 +26,7 @@ export class TransactionRegistry {
     this.#onEnded.delete(id)
   }
 
-  /** The SQL worker has rolled the transaction back. */
+  /** Tells the stream of a transaction that the SQL worker has rolled it back. */
   end(id: number, error: QuorumliteError): void {
     const onEnded = this.#onEnded.get(id)
     this.#onEnded.delete(id)

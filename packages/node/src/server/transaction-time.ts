@@ -8,11 +8,12 @@ import {
 } from '@quorumlite/wire'
 import { SECRET_HOLDER } from './access/login.ts'
 
-/** Stands for no limit. Timers cannot be set for much more. */
+/** The duration of a transaction that has no time limit. Timers cannot be set for much longer. */
 const WEEK_MS = 7 * 24 * 3_600_000
 
 /**
- * The time that a transaction gets: see "Write transactions" in docs/limits.md.
+ * Decides how long a transaction may stay open, and how long its client may be silent. See "Write
+ * transactions" in docs/limits.md.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if its caller asks for more than the maximum
  */
@@ -33,14 +34,16 @@ export function grantTime(
       hint: 'Give a lower `timeoutMs` or `durationMs`, or raise this limit on all nodes. `durationMs: Infinity` asks for the maximum.',
     })
   }
-  // A snapshot keeps no other request waiting, so it is not closed earlier than that of a query.
+  // A read-only transaction keeps no other request waiting, so it may keep its snapshot at least as
+  // long as a query may.
   const leastMs = readOnly ? limits.snapshotAgeMaxMs : 0
   const durationMs = Math.min(Math.max(wantedMs || TRANSACTION_DEFAULT_MS, leastMs), maxMs)
   const silenceLimit = keepsAlive ? 'transactionSilenceMs' : 'contendedTransactionIdleMs'
   return {
     durationMs,
     limit: durationMs === maxMs ? limit : undefined,
-    // A client in the process of the node cannot be lost without it.
+    // A client in the process of the node needs no keep-alives, because it cannot die without the
+    // node.
     silenceLimit: isInProcess ? undefined : silenceLimit,
     yields: isToken && !isAsked && !long,
   }

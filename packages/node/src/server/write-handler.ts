@@ -45,7 +45,7 @@ const SESSION_TTL_MS_MIN = 10_000
 const SESSION_TTL_MS_MAX = 24 * 3_600_000
 const SESSION_TTL_MS_DEFAULT = 10 * 60_000
 
-/** Sessions and writes of one client stream, and the files that it uploads. */
+/** Handles the sessions and writes of one client stream, and the files that it uploads. */
 export class WriteHandler {
   readonly #replica: Replica
   readonly #uploads: Uploads
@@ -79,7 +79,8 @@ export class WriteHandler {
   }
 
   #write({ request, operation }: WriteRequest, timeoutMs: number, responder: Responder): void {
-    // Takes an upload immediately: the client may reuse its number after the response.
+    // Both paths take their upload synchronously, because the client may reuse the number of the
+    // upload after the response.
     if (operation.kind !== 'import')
       return this.#submit(request, this.#toOperation(operation, timeoutMs, responder), responder)
     const respond = respondWith(this.#replica, responder)
@@ -143,7 +144,8 @@ export class WriteHandler {
 
   #requireVersion(version: number, feature: string): void {
     const { raft, state, writes } = this.#replica
-    // The cluster version of any other node may be outdated.
+    // Only a leader that accepts writes checks the cluster version. That of any other node may be
+    // outdated.
     if (writes.term === 0) throw notLeader(raft, state)
     requireClusterVersion(state, version, feature)
   }
@@ -190,7 +192,7 @@ export class WriteHandler {
   }
 }
 
-/** Passes outcomes of writes on to the client. */
+/** Returns a callback that sends the outcomes of writes to the client. */
 export function respondWith(replica: Replica, responder: Responder): Respond {
   return (outcome, position) => {
     const target = position === undefined ? responder : responder.at(position)
@@ -207,9 +209,9 @@ export function respondWith(replica: Replica, responder: Responder): Respond {
       ? outcome.result
       : encodeRecordedResult({ kind: 'resultNotKept', limit: 'keptResultBytesMax' })
     const send = (): void => target.sendResult({ result, toBody, onSent })
-    // The write is committed, and need not wait until the SQL worker has published it. But a
-    // service reads the databases of its own node directly (`db.local`), and expects to find its
-    // writes there.
+    // The write is committed, so a remote client need not wait until the SQL worker has published
+    // it. A client in this process does wait: it can read the databases of the node directly
+    // (`db.local`), and expects to find its writes there.
     if (!target.isInProcess) return send()
     replica.published.whenPublished(index, send, { deadlineMs: Infinity, expire: send })
   }

@@ -9,10 +9,15 @@ import {
 } from '@quorumlite/wire'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 
-/** The end of the range of a `Date`. */
+/** The latest time that a `Date` can hold. */
 const TIME_MS_MAX = 8.64e15
 
-/** The change as it enters the log. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Validates a change of principals, grants or tokens, and returns it in the form in which it enters
+ * the log.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function checkedAccessChange(change: AccessChange, wallMs: number): AccessChange {
   const { kind, value } = change
   if (kind === 'revokeToken') {

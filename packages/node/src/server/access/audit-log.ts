@@ -22,7 +22,7 @@ const LOGIN_FAILURES = [
   'incomplete',
 ] as const
 
-/** Why a handshake has failed. Only the operator learns it. */
+/** Why a handshake has failed. The reason goes to the audit log, and never to the client. */
 export interface LoginFailure {
   readonly reason: (typeof LOGIN_FAILURES)[number]
   readonly tokenId?: string
@@ -32,12 +32,18 @@ export interface LoginFailure {
 type Act = Pick<AuditEvent, 'action' | 'details'>
 type Outcome = Pick<AuditEvent, 'outcome' | 'code'>
 
-/** Refusals of one principal that become events in a period. Further ones are only counted, so that they cannot fill a log. */
+/**
+ * At most this many refusals of one principal become events in each period. Further ones are only
+ * counted, so that they cannot fill a log.
+ */
 const REFUSAL_EVENTS_MAX = 10
 const REFUSAL_PERIOD_MS = 10_000
 const DETAIL_CHARS_MAX = 128
 
-/** Requests that are reported only if they are refused. Every other kind is an administrative act, also a new one. */
+/**
+ * The kinds of request that are audited only if they are refused. Every other kind is always
+ * audited as an administrative action, including any kind that is added later.
+ */
 const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'execute',
   'executeUploaded',
@@ -61,7 +67,8 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'activity',
   'tokenUses',
   'reportArchive',
-  // The beginning of a purge is reported, and the round that finds it complete.
+  // A purge sends these repeatedly. Only `beginPurge`, and the round that finds the purge complete,
+  // are audited.
   'purge',
   'purgeNode',
 ])
@@ -87,7 +94,10 @@ export class AuditLog {
   readonly #onEvent: NodeEventListener
   readonly #loginFailures: MetricFamily<Counter>
   readonly #denials: Counter
-  /** In the current period: the refusals of each principal, and apart from those its cancellations. */
+  /**
+   * The number of refusals of each principal in the current period. Its cancellations are counted
+   * under a separate key.
+   */
   readonly #counts = new Map<string, number>()
   #periodEndMs = -Infinity
 
@@ -112,7 +122,8 @@ export class AuditLog {
   ): void {
     const outcome = outcomeOf(response)
     if (outcome.outcome === 'denied') this.#denials.add()
-    // It is the only act that needs no role.
+    // Cancelling is the only audited action that needs no role, so its events are rate-limited like
+    // refusals.
     else if (request.kind === 'cancelActivity' && !administersAny(principal)) {
       if (!this.#admits(`${principal.name} cancels`)) return
     }
@@ -166,7 +177,10 @@ function administersAny({ grants }: Login['principal']): boolean {
   return [...grants.values()].includes('admin')
 }
 
-/** Takes the texts, numbers and flags of a request. Statements and keys are bytes, and so are left out. */
+/**
+ * Returns the action and details of a request for its audit event. The details are its strings,
+ * numbers and booleans. Statements and keys are bytes, and so are left out.
+ */
 function describe(request: ClientRequestBody): Act {
   const operation = request.kind === 'write' ? request.value.operation : request
   const act = operation.kind === 'changeAccess' ? operation.value : operation
@@ -177,7 +191,7 @@ function describe(request: ClientRequestBody): Act {
     else if (typeof value === 'number' || typeof value === 'boolean') details[name] = value
   }
   if (act.kind === 'configureChanges') details['enabled'] = act.value.settings !== undefined
-  // The request may claim another id.
+  // The id is computed from the token, because the request may claim a different one.
   if (act.kind === 'createToken') details['id'] = tokenIdOf(act.value)
   return { action: act.kind, details }
 }
@@ -193,7 +207,8 @@ function outcomeOf(response: ClientResponseBody): Outcome {
   }
   if (response.kind === 'cancelOutcome' && response.value.outcome !== 'cancelled')
     return { outcome: response.value.outcome === 'finished' ? 'failed' : 'unknown' }
-  // It is empty after the parts of a large result, which is never a failure.
+  // The result is empty if it was large and has been sent in parts. Such a result is never a
+  // failure.
   const encoded = response.kind === 'writeResult' ? response.value.result : undefined
   const result = encoded?.length ? decodeRecordedResult(encoded) : undefined
   if (result?.kind === 'failure') return { outcome: 'failed', code: result.value.code }
@@ -201,7 +216,10 @@ function outcomeOf(response: ClientResponseBody): Outcome {
   return { outcome: 'succeeded' }
 }
 
-/** A text from a client must not forge lines of a log, or put a token there by mistake. */
+/**
+ * Shortens and sanitizes a text from a client, so that it cannot forge log lines, or put a token
+ * into the log by mistake.
+ */
 function printable(text: string): string {
   const start = text.slice(0, DETAIL_CHARS_MAX)
   return looksLikeKey(start) ? '(hidden)' : start.replaceAll(/[^ -~]/g, '?')

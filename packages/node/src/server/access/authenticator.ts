@@ -14,13 +14,19 @@ import type { AuditLog, LoginFailure } from './audit-log.ts'
 import { SECRET_HOLDER, type Login, JOINING_NODE } from './login.ts'
 import type { Logins } from './logins.ts'
 
-/** Checked in place of an unknown token, so that the refusal takes the same time. */
+/**
+ * A proof for an unknown token is checked against this verifier, so that its refusal takes as long
+ * as that of a wrong proof.
+ */
 const DECOY: TokenVerifier = {
   storedKey: new Uint8Array(MAC_BYTES),
   serverKey: new Uint8Array(MAC_BYTES),
 }
 
-/** Runs the handshake of streams that accept tokens: client and relay streams those of clients, join streams only join tokens. */
+/**
+ * Runs the handshake of the streams that accept tokens. Client and relay streams accept the tokens
+ * of clients, and join streams accept join tokens.
+ */
 export class Authenticator {
   readonly #replica: Replica
   readonly #network: PeerNetwork
@@ -42,17 +48,21 @@ export class Authenticator {
     this.#connections = connections
   }
 
-  /** Resolves with the negotiated version as well; with undefined if the stream was refused and closed. */
+  /**
+   * Authenticates a stream. Resolves with the login and the negotiated protocol version, or with
+   * undefined if the stream was refused and closed.
+   */
   async admit(channel: Channel): Promise<{ login: Login; protocol: number } | undefined> {
     let failure: LoginFailure = { reason: 'wrong_secret' }
     let forwardedFor: string | undefined
     const findToken: FindToken = async (id, isProven, claimed) => {
       forwardedFor = claimed
-      // A spare does not learn of revocations.
+      // A spare cannot verify tokens, because it does not learn of revocations.
       if (this.#replica.membership.spare.isActive) throw cannotVerify()
       let result = this.#verify(channel, id, isProven)
-      // The token may be newer than the state of this node. All refusals wait, so that they cannot
-      // be told apart.
+      // The token may be newer than the state of this node, so the node catches up and checks
+      // again. It does so for every kind of refusal, so that a client cannot tell them apart by
+      // their timing.
       if ('reason' in result) {
         await this.#catchUp()
         result = this.#verify(channel, id, isProven)
@@ -89,7 +99,12 @@ export class Authenticator {
     return this.#logins.open(channel, tokenId, this.#replica.state.access)
   }
 
-  /** Within the handshake, so that the client gets the error. @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Counts the stream against its principal's quota of connections until it closes. This happens
+   * within the handshake, so that the client receives the error.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   #count(channel: Channel, token: TokenState): void {
     const { id } = isJoinToken(token)
       ? JOINING_NODE
@@ -125,7 +140,7 @@ export class Authenticator {
   }
 }
 
-/** For strangers, and so without details. */
+/** This error goes to clients that are not authenticated, so it gives no details. */
 function cannotVerify(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the node cannot verify the token now')
 }

@@ -1,5 +1,5 @@
-// What each request requires. The switches are exhaustive: a new kind of request does not compile
-// without its rule.
+// Decides which role each request needs. The switches are exhaustive: a new kind of request does
+// not compile without its rule.
 
 import {
   ALL_DATABASES,
@@ -14,10 +14,13 @@ import type { Principal } from '../../replica/state-machine/access-table.ts'
 import type { SessionTable } from '../../replica/state-machine/session-table.ts'
 import { hasRole, SECRET_HOLDER } from './login.ts'
 
-/** Undefined: the request is allowed. */
+/** The error with which a request is refused, or undefined if it is allowed. */
 type Refusal = QuorumliteError | undefined
 
-/** A refusal does not depend on whether a database or session exists. */
+/**
+ * Checks whether `principal` may make this request. A refusal does not reveal whether a database or
+ * session exists.
+ */
 export function authorize(
   principal: Principal,
   { kind, value }: ClientRequestBody,
@@ -27,7 +30,7 @@ export function authorize(
   switch (kind) {
     case 'query':
       return needsRole(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
-    // The free space of a file contains deleted rows.
+    // Raw pages need the role `admin`, because their free space contains deleted rows.
     case 'export':
     case 'pages':
       return needsRole(principal, 'admin', value.database)
@@ -35,7 +38,8 @@ export function authorize(
       if (value.databases?.length)
         return needsEach(principal, value.pages ? 'admin' : 'read', value.databases)
       if (value.pages) return needsRole(principal, 'admin', value.database)
-      // Without a name, `CommitStream` leaves out the other databases.
+      // A stream of all databases needs no role: `CommitStream` leaves out those that the principal
+      // may not read.
       return value.database === '' ? undefined : needsRole(principal, 'read', value.database)
     case 'begin':
       return (
@@ -67,18 +71,19 @@ export function authorize(
         if (refusal) return refusal
       }
       return value.sessions.length > 0 ? undefined : needsWriter(principal)
-    // These are part of another request of the same stream, which is authorized.
+    // These requests belong to an earlier request of the same stream, which was authorized.
     case 'step':
     case 'rollback':
     case 'cancel':
     case 'grantCredit':
       return undefined
-    // `redact` removes other databases from the response.
+    // Everyone may send these. `redact` removes the databases that the principal may not read from
+    // the response.
     case 'status':
     case 'listDatabases':
     case 'waitFor':
       return undefined
-    // `ActivityHandler` applies `maySee` and `mayCancel`.
+    // `ActivityHandler` checks each entry with `maySee` and `mayCancel`.
     case 'activity':
     case 'cancelActivity':
       return undefined
@@ -117,7 +122,8 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
       return needsRole(principal, 'admin', value.database)
     case 'dropDatabase':
       return needsRole(principal, 'admin', value.name)
-    // These would give the administrator of one database more memory or more rights.
+    // These need the role for all databases. Otherwise the administrator of one database could give
+    // itself more memory or more rights.
     case 'createDatabase':
     case 'copyDatabase':
     case 'setSizeLimit':
@@ -126,12 +132,18 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
   }
 }
 
-/** Whether `principal` may cancel what `owner` does in a database. An empty name stands for none, as of a client. */
+/**
+ * Whether `principal` may cancel what `owner` does in `database`. The name is empty for an entry
+ * that belongs to no database, such as a whole client.
+ */
 export function mayCancel(principal: Principal, owner: Principal, database: string): boolean {
   return principal.id === owner.id || hasRole(principal, 'admin', database)
 }
 
-/** As `mayCancel`. The role that allows metrics and slow statements sees everything. */
+/**
+ * Whether `principal` may see what `owner` does in `database`. It sees what it may cancel. With the
+ * role `read` for all databases, which also allows metrics and slow statements, it sees everything.
+ */
 export function maySee(principal: Principal, owner: Principal, database: string): boolean {
   return mayCancel(principal, owner, database) || hasRole(principal, 'read', ALL_DATABASES)
 }
@@ -166,7 +178,10 @@ function needsWriter(principal: Principal): Refusal {
   return denied(principal, 'write', 'any database')
 }
 
-/** Session ids can be guessed, also before they exist. So an unknown session is refused like one of another principal. */
+/**
+ * Checks that the session belongs to `principal`. Session ids can be guessed, even before they
+ * exist, so an unknown session is refused like a session of another principal.
+ */
 function needsSession(principal: Principal, session: number, sessions: SessionTable): Refusal {
   if (sessions.ownerOf(session) === principal.id || hasRole(principal, 'admin', ALL_DATABASES))
     return undefined

@@ -7,9 +7,9 @@ import type { Login } from './login.ts'
 const NO_SESSION = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
 
 /**
- * Answers a node that has proven a join token. It gets the cluster secrets only after the log has
- * bound the token to its key, so that under any leader one node at most gets them, and that node
- * again after a crash.
+ * Sends the cluster secrets to a node that has proven a join token. They are sent only after a log
+ * entry has bound the token to the key of that node. So at most one node gets them, even if the
+ * leader changes, and that node can get them again after a crash.
  */
 export async function answerJoinToken(
   channel: Channel,
@@ -19,7 +19,7 @@ export async function answerJoinToken(
   audit: AuditLog,
 ): Promise<void> {
   const claim = async (): Promise<JoinGrant> => {
-    // The handshake also accepts a cluster secret.
+    // The handshake also accepts the cluster secret, in which case there is no token to claim.
     if (tokenId === undefined)
       throw new QuorumliteError('PERMISSION_DENIED', 'this stream needs a join token')
     const change = { kind: 'claimToken', value: { id: tokenId, peer } } as const

@@ -6,18 +6,23 @@ import type { Principal } from '../../replica/state-machine/access-table.ts'
 export interface Login {
   /** The peer id that the connection has proven. */
   readonly peer: string
-  /** See `Channel.remoteAddress`. */
+  /** The network address of the client. See `Channel.remoteAddress`. */
   readonly address: string
-  /** Undefined for the cluster secret. */
+  /**
+   * The id of the token that the client has proven. Undefined if it has proven the cluster secret.
+   */
   readonly tokenId?: string
   readonly principal: Principal
   /**
-   * The stream of a token was closed, by a revocation or otherwise. Later revocations do not reach
-   * it, so its waiting writes must not run. The driver sends them again, and they are authorized
-   * again.
+   * True if the client has used a token and its stream is closed, by a revocation or otherwise.
+   * Later revocations do not reach this login, so its waiting writes must not run. The driver sends
+   * them again, and they are then authorized again.
    */
   readonly hasEnded: boolean
-  /** Of a gateway's stream: the HTTP client that has used it last, and when. See `forwardedAddress`. */
+  /**
+   * Set if the client is an HTTP gateway: the address of the HTTP client that last used this
+   * stream, and when it did. See `forwardedAddress`.
+   */
   forwarded?: { address: string; atMs: number } | undefined
   /**
    * Calls `stop` if the token or one of its rights ends before `until` resolves, also after the
@@ -26,12 +31,13 @@ export interface Login {
   whenRevoked?(stop: () => void, until: Promise<void>): void
 }
 
-/** The longest form of an IPv6 address. */
+/** The length of the longest form of an IPv6 address. */
 const IP_CHARS_MAX = 45
 
 /**
- * The address to record for a request. Any client can claim to be a gateway, so the address that it
- * names never replaces that of its own connection: `203.0.113.7 via gateway 10.0.0.5:40112`.
+ * Returns the address to record for a request that a gateway may have forwarded. Any client can
+ * claim to be a gateway, so the address that it names is only added to the address of its own
+ * connection: `203.0.113.7 via gateway 10.0.0.5:40112`.
  */
 export function forwardedAddress(address: string, forwardedFor: string | undefined): string {
   const isValid = forwardedFor && forwardedFor.length <= IP_CHARS_MAX && isIP(forwardedFor) !== 0
@@ -48,7 +54,10 @@ export const SECRET_HOLDER: Principal = {
 /** Stands for the holders of join tokens, which open no client stream. */
 export const JOINING_NODE: Principal = { id: -1, name: JOIN_PRINCIPAL, grants: new Map() }
 
-/** Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of them. */
+/**
+ * Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of
+ * them.
+ */
 export function hasRole({ grants }: Principal, role: AccessRole, database: string): boolean {
   return includes(grants.get(ALL_DATABASES), role) || includes(grants.get(database), role)
 }

@@ -9,7 +9,10 @@ import {
 import { hasRole, type Login } from './login.ts'
 import type { TokenUses } from './token-uses.ts'
 
-/** The wall clock may jump, so a timer does not wait for an expiry in one step. */
+/**
+ * The expiry of a token is checked at least this often, because the wall clock may jump while a
+ * timer runs.
+ */
 const EXPIRY_CHECK_MS = 10_000
 
 /**
@@ -20,7 +23,7 @@ const EXPIRY_CHECK_MS = 10_000
 export class Logins {
   readonly #clock: Clock
   readonly #uses: TokenUses
-  /** Also those whose stream is closed while its requests still run. */
+  /** The logins of open streams, and of closed streams whose requests are still running. */
   readonly #open = new Set<TokenLogin>()
   #revision: object | undefined
 
@@ -29,7 +32,10 @@ export class Logins {
     this.#uses = uses
   }
 
-  /** Returns undefined, having closed the stream, if the token has ended during the handshake. */
+  /**
+   * Creates the login for a stream whose token is verified. If the token was revoked or has expired
+   * during the handshake, it closes the stream and returns undefined.
+   */
   open(channel: Channel, tokenId: string, access: AccessTable): Login | undefined {
     const token = access.token(tokenId)
     const principal = token && access.principal(token.principal)
@@ -50,7 +56,11 @@ export class Logins {
     return this.#uses.list(access)
   }
 
-  /** Called before applied entries are published, so that a stream cannot read what was written after its revocation. */
+  /**
+   * Updates all logins to the current rights, and closes the streams that have lost one. It is
+   * called before applied entries are published, so that a stream cannot read what was written
+   * after its revocation.
+   */
   refresh(access: AccessTable): void {
     if (access.revision === this.#revision) return
     this.#revision = access.revision

@@ -10,7 +10,9 @@ import {
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 import { hasRole } from './login.ts'
 
-/** Their messages describe the node, and may name any database. */
+/**
+ * The messages of these errors describe the node and may name any database, so they are replaced.
+ */
 const NODE_ERRORS: readonly ErrorCode[] = ['DIVERGED', 'NODE_FAILED', 'STORAGE_DAMAGED']
 const OUT_OF_SERVICE = 'the node is out of service'
 

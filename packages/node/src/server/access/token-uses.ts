@@ -6,14 +6,17 @@ import { forwardedAddress, type Login } from './login.ts'
 
 type TokenLogin = Login & { readonly tokenId: string }
 
-/** Keeps the uses across restarts. They only inform operators, so neither call fails a node. */
+/**
+ * The file that keeps the last use of each token across restarts. The uses only inform operators,
+ * so an error of either method does not fail the node.
+ */
 export interface TokenUseFile {
-  /** Empty if the file is missing or unreadable. */
+  /** Returns no uses if the file is missing or unreadable. */
   read(): Promise<readonly TokenUse[]>
   write(uses: readonly TokenUse[]): Promise<void>
 }
 
-/** A crash loses the uses of at most this time. */
+/** The uses are saved at this interval, so a crash loses at most the last minute of them. */
 const SAVE_INTERVAL_MS = 60_000
 
 /**
@@ -29,7 +32,10 @@ export class TokenUses {
   #isChanged = false
   #saving: Promise<void> | undefined
 
-  /** `saved`: the content of `file`. Without a file, the uses end with the process. */
+  /**
+   * `saved` is the content that was read from `file`. Without a file, the uses are lost when the
+   * process ends.
+   */
   constructor(
     clock: Clock,
     disk: Pick<DiskQueue, 'run'>,
@@ -42,7 +48,7 @@ export class TokenUses {
     this.#uses = new Map(saved.map((use) => [use.id, use]))
   }
 
-  /** The token is in use until the stream of its login is closed. */
+  /** Counts the token of `login` as in use until `closed` resolves. */
   add(login: TokenLogin, closed: Promise<unknown>): void {
     this.#open.add(login)
     void closed.then(() => {
@@ -51,14 +57,14 @@ export class TokenUses {
     })
   }
 
-  /** Also forgets tokens that no longer exist. */
+  /** Returns the last use of each token, and forgets tokens that no longer exist. */
   list(access: AccessTable): TokenUse[] {
     for (const login of this.#open) this.#record(login)
     for (const id of this.#uses.keys()) if (!access.token(id)) this.#uses.delete(id)
     return [...this.#uses.values()]
   }
 
-  /** Saves from now on, until the clock is closed. */
+  /** Saves the uses at regular intervals, until the clock is closed. */
   start(state: { readonly access: AccessTable }): void {
     if (!this.#file) return
     this.#clock.setTimer(SAVE_INTERVAL_MS, () => {
@@ -73,14 +79,19 @@ export class TokenUses {
     if (!file || (!this.#isChanged && this.#open.size === 0)) return
     const uses = this.list(access)
     this.#isChanged = false
-    // A disk that fails is reported by the storage. The next call tries again.
+    // The error is not reported here, because the storage reports a failing disk. The next call
+    // tries again.
     this.#saving = this.#disk
       .run('write', () => file.write(uses))
       .catch(() => void (this.#isChanged = true))
     await this.#saving
   }
 
-  /** A gateway keeps its streams open to all nodes, so only its latest request tells who uses the token. */
+  /**
+   * Records a use of the login's token. For a gateway, the time and address are those of its latest
+   * request: it keeps streams open to all nodes, so an open stream does not show that the token is
+   * used.
+   */
   #record({ tokenId: id, address: own, forwarded }: TokenLogin): void {
     const atMs = Math.floor(forwarded?.atMs ?? this.#clock.wallMs())
     if (atMs < (this.#uses.get(id)?.atMs ?? 0) && forwarded) return

@@ -58,7 +58,7 @@ export class ClientQuotas {
     return this.#replica.writes.isOpen ? [...usage, ...this.#leaderUsage()] : usage
   }
 
-  /** Limits that only the leader enforces. */
+  /** The usage of the limits that only the leader enforces. */
   #leaderUsage(): LimitUsage[] {
     const { state, writes, limits } = this.#replica
     const { sessions } = state

@@ -1,22 +1,26 @@
 import { Quota } from './quota.ts'
 
-/** Queries of one client stream that the SQL worker runs, or whose rows the client has not read. */
+/**
+ * The maximum number of queries of one client stream that the SQL worker is running, or whose rows
+ * the client has not read yet.
+ */
 export const QUERIES_PER_STREAM_MAX = 32
 
 const LIMITS = {
   queriesMax: QUERIES_PER_STREAM_MAX,
   queriesPerStreamMax: 2 * QUERIES_PER_STREAM_MAX,
 }
-/** Each stream has a quota of its own. */
+/** Each stream has a `Quota` of its own, so all its queries can be counted under one fixed user. */
 const USER = { id: 0, principal: 0 }
 
 /**
- * Lets further queries of a stream wait, in order: each running one holds a connection, a snapshot
- * and some chunks. As many slots again are kept for databases with less than their share, so that
- * long queries of one database do not stop those of the others.
+ * Limits the running queries of one client stream, because each holds a connection, a snapshot and
+ * some chunks. Further queries wait in order. The same number of slots again is reserved for
+ * databases that have less than their share, so that long queries of one database do not stop the
+ * queries of the others.
  */
 export class QuerySlots {
-  /** With the id of its database. */
+  /** The `start` function of each waiting query, with the id of its database. */
   readonly #waiting = new Map<() => void, number>()
   readonly #running = new Quota(LIMITS, 'queries', { description: 'queries', hasShares: true })
 
@@ -27,7 +31,7 @@ export class QuerySlots {
     start()
   }
 
-  /** Returns false if `start` does not wait. */
+  /** Removes a waiting query. Returns false if `start` was not waiting. */
   withdraw(start: () => void): boolean {
     return this.#waiting.delete(start)
   }

@@ -2,9 +2,12 @@ import assert from 'node:assert'
 import { limitExceeded, Tally, type LimitUsage, type QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 
-/** Who uses a resource. It needs the fields for the scopes of that resource. */
+/**
+ * Who uses a resource. The optional fields are needed if the resource has a limit per stream (`id`)
+ * or per client (`peer`).
+ */
 export interface QuotaUser {
-  /** Of the client stream. */
+  /** The id of the client stream. */
   readonly id?: number
   readonly peer?: string
   readonly principal: number
@@ -13,7 +16,10 @@ export interface QuotaUser {
 /** The ids of a client stream and of its principal. */
 export type StreamIds = Required<Omit<QuotaUser, 'peer'>>
 
-/** A group of users with a common limit. Each user belongs to the one with the key `keyOf`, if any. */
+/**
+ * A level at which a resource is limited: stream, client, principal or node. Users with the same
+ * `keyOf` form a group that shares the limit. A user without a key is not limited in this scope.
+ */
 interface Scope {
   readonly name: 'PerStreamMax' | 'PerClientMax' | 'PerPrincipalMax' | 'Max'
   readonly subject: string
@@ -23,19 +29,25 @@ interface Scope {
 type Key = number | string
 
 export interface QuotaOptions {
-  /** Follows an amount in error messages. */
+  /**
+   * Names what is counted, such as 'unanswered requests'. It follows the amount in error messages.
+   */
   readonly description: string
   readonly hint?: string
-  /** Added to what the quota has counted in a group. */
+  /** Returns an amount to add to what the quota itself has counted for a group of users. */
   readonly correction?: (scope: Scope) => (key: Key) => number
   /**
-   * The limit of the node refuses only those who have their share: it is divided equally between
-   * the principals that use the resource, and each part between the databases in which they do.
+   * If true, the limit of the node refuses only users who already have their fair share. The limit
+   * is divided equally between the principals that use the resource, and each principal's part
+   * between the databases in which it does so.
    */
   readonly hasShares?: boolean
 }
 
-/** The id of the holders of the cluster secret. They are members, or have to act in an emergency. */
+/**
+ * The principal id of the holders of the cluster secret. Limits per principal do not apply to them,
+ * because they are members, or operators who may have to act in an emergency.
+ */
 const UNLIMITED_PRINCIPAL = 0
 
 const SCOPES: readonly Scope[] = [
@@ -50,10 +62,16 @@ const SCOPES: readonly Scope[] = [
 ]
 
 const PRINCIPAL_HINT = 'Use fewer at a time, or give each service a principal of its own.'
-/** With shares, a stream may use this part of its own limit also when that of the node is reached. */
+/**
+ * With `hasShares`, a stream may use this fraction of its own limit even when the limit of the node
+ * is reached.
+ */
 const GUARANTEED_RATIO = 1 / 32
 
-/** Counts a resource in each scope for which it has a limit: `openReadsPerStreamMax`, `openReadsMax` and so on. */
+/**
+ * Counts a resource in each scope for which it has a limit: `openReadsPerStreamMax`, `openReadsMax`
+ * and so on.
+ */
 export class Quota {
   readonly #options: QuotaOptions
   readonly #scopes: { scope: Scope; limit: keyof NodeLimits; max: number; used: Tally<Key> }[]
@@ -69,17 +87,17 @@ export class Quota {
     assert(this.#scopes.length > 0, `${resource} has a limit`)
   }
 
-  /** In its widest scope, without corrections. */
+  /** The amount in use in the widest scope of this quota, without `correction`. */
   get total(): number {
     return this.#scopes.at(-1)!.used.total
   }
 
-  /** Whether `amount` fits, by default anything at all. */
+  /** Whether `amount` fits within all limits. With the default of 1, whether there is any room. */
   hasRoom(user: QuotaUser, amount: number = 1, database: number = 0): boolean {
     return !this.#findFull(user, amount, database)
   }
 
-  /** Undefined if it has room. */
+  /** Returns the error for `amount` if it does not fit, and otherwise undefined. */
   refusal(user: QuotaUser, amount: number = 1, database: number = 0): QuorumliteError | undefined {
     const full = this.#findFull(user, amount, database)
     if (!full) return undefined
@@ -89,14 +107,19 @@ export class Quota {
     return limitExceeded('TOO_MANY_REQUESTS', limit, message, hint ? { hint } : {})
   }
 
-  /** Below the limits it adds any amount, so that no request is refused forever. @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Counts `amount`, unless a limit is already reached. The amount itself may exceed a limit, so
+   * that no request is too large to ever be admitted.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   acquire(user: QuotaUser, amount: number = 1, database?: number): void {
     const refusal = this.refusal(user, 1, database)
     if (refusal) throw refusal
     this.add(user, amount, database)
   }
 
-  /** Counts what cannot be refused. */
+  /** Counts `amount` without checking the limits, for use that cannot be refused. */
   add(user: QuotaUser, amount: number = 1, database: number = 0): void {
     for (const { scope, used } of this.#scopes) {
       const key = scope.keyOf(user)
@@ -113,7 +136,7 @@ export class Quota {
     this.add(user, -amount, database)
   }
 
-  /** The fullest group of each scope. */
+  /** Returns the usage of each limit, which is that of the fullest group in its scope. */
   usage(): LimitUsage[] {
     return this.#scopes.map(({ scope, limit, max, used }) => {
       const correction = this.#options.correction?.(scope)

@@ -1,7 +1,7 @@
 import type { Replica } from '../../replica/replica.ts'
 import { Quota } from './quota.ts'
 
-/** How often refused clients cause a log entry that lets sessions expire. */
+/** Refused clients cause a log entry that lets sessions expire, at most once in this time. */
 const EXPIRY_INTERVAL_MS = 1000
 
 /** Opens sessions within their limits. Sessions whose entries are not applied yet count, too. */
@@ -26,14 +26,16 @@ export class SessionOpener {
   }
 
   /**
-   * Resolves with the id of the session. In a full table it replaces one that has never written.
+   * Opens a session, and resolves with its id. If the session table is full, the new session
+   * replaces one that has never written.
    *
    * @throws QuorumliteError TOO_MANY_REQUESTS, NOT_LEADER, NO_LEADER
    */
   async open(peer: string, owner: number, ttlMs: number): Promise<number> {
     const { state, limits, writes } = this.#replica
     const user = { peer, principal: owner }
-    // Any other node has to answer NOT_LEADER: its table may be outdated.
+    // Only the leader checks the limits. Any other node has to answer NOT_LEADER, because its
+    // session table may be outdated.
     const refusal = writes.isOpen ? this.#opening.refusal(user) : undefined
     if (refusal) {
       await this.#expireSessions()
@@ -43,14 +45,18 @@ export class SessionOpener {
     this.#opening.add(user)
     try {
       const value = { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) }
-      // Publishing waits for a long statement, whose token this client may have come to revoke.
+      // This waits only until the entry is applied, not published. Publishing waits for a long
+      // statement, and this client may need the session to revoke the token of that statement.
       return await writes.proposeInternal({ kind: 'openSession', value }, 'applied')
     } finally {
       this.#opening.release(user)
     }
   }
 
-  /** Sessions expire only when an entry is applied. If abandoned ones fill the table, no client can cause an entry. */
+  /**
+   * Proposes an entry that changes nothing, because sessions expire only when an entry is applied.
+   * If abandoned sessions fill the table, no client could cause an entry otherwise.
+   */
   async #expireSessions(): Promise<void> {
     const { clock, writes } = this.#replica
     if (clock.nowMs() < this.#nextExpiryMs) return

@@ -5,16 +5,22 @@ import { limitExceeded, PAGE_BYTES, QuorumliteError, sizeOf, Tally } from '@quor
 import type { NodeLimits } from '../../api/limits.ts'
 import { Quota, type QuotaUser } from './quota.ts'
 
-/** Each file takes a descriptor, so it counts as at least this part of the quota of its principal. */
+/**
+ * Each file takes a file descriptor, so it counts as at least this fraction of its principal's
+ * quota.
+ */
 const FILE_SHARE_MIN = 1 / 64
 
-/** The files for one database may take this many times its size limit, so that a file fits beside the one of an earlier attempt. */
+/**
+ * The files for one database may take this many times its size limit, so that a file fits beside
+ * the one of an earlier attempt.
+ */
 const FILES_PER_DATABASE = 2
 
 /** The database into which a file is loaded. */
 export interface UploadTarget {
   readonly database: string
-  /** Its size limit. */
+  /** The size limit of the database, in pages. */
   readonly pagesMax: number
 }
 
@@ -28,7 +34,7 @@ export class UploadDisk {
   readonly #limits: NodeLimits
   readonly #bytesByDatabase = new Tally<string>()
   #last: Promise<unknown> = Promise.resolve()
-  /** Of all files. */
+  /** The bytes on disk of all uploads together. */
   writtenBytes = 0
 
   constructor(disk: ScratchDisk, queue: DiskQueue, limits: NodeLimits) {
@@ -38,21 +44,30 @@ export class UploadDisk {
     this.quota = new Quota(limits, 'scratchBytes', { description: 'bytes of files' })
   }
 
-  /** One operation at a time, in the order of the calls: uploads must leave threads for the storage. */
+  /**
+   * Runs a file operation. Only one runs at a time, in the order of the calls, so that uploads
+   * leave threads of the pool to the storage.
+   */
   run<T>(operation: (disk: ScratchDisk) => Promise<T>): Promise<T> {
     const result = this.#last.then(() => this.#queue.run('untimed', () => operation(this.#disk)))
     this.#last = result.catch(() => undefined)
     return result
   }
 
-  /** A file of `user` that has counted as `before` now has `bytes`. Returns what it counts as. @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Counts the growth of a file to `bytes` against the quota of `user`. `before` is the amount that
+   * was charged for the file so far. Returns the amount that is charged now.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   charge(user: QuotaUser, before: number, bytes: number): number {
     const bytesMax = this.#limits.scratchBytesPerPrincipalMax
     const charged = Math.max(bytes, Math.ceil(bytesMax * FILE_SHARE_MIN))
     if (!this.quota.hasRoom(user, charged - before)) {
       const message = `the files that this principal loads would take more than ${bytesMax} bytes on the leader`
       const hint = 'Load fewer files at a time, or this one with the cluster secret.'
-      // Uploads that do not fit together would all start again, for ever.
+      // Only an upload that has not begun may be retried. Otherwise uploads that do not fit
+      // together would all start again, forever.
       const options = { hint, retryable: before === 0 && charged <= bytesMax }
       throw limitExceeded('TOO_MANY_REQUESTS', 'scratchBytesPerPrincipalMax', message, options)
     }
@@ -60,7 +75,12 @@ export class UploadDisk {
     return charged
   }
 
-  /** Refuses `added` bytes of a file that has `bytes`, if its database has no room for them. @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Throws if `added` more bytes would exceed the scratch space that the uploads for this database
+   * may take. `bytes` is the size of the file so far.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   requireShare({ database, pagesMax }: UploadTarget, bytes: number, added: number): void {
     const sharePages = FILES_PER_DATABASE * pagesMax
     if (this.#bytesByDatabase.of(database) + added <= sharePages * PAGE_BYTES) return
@@ -69,14 +89,18 @@ export class UploadDisk {
     throw limitExceeded('TOO_MANY_REQUESTS', 'databaseBytesMax', message, options)
   }
 
-  /** `bytes` is negative when a file is closed. */
+  /**
+   * Counts `bytes` towards the uploads for this database. The amount is negative when a file is
+   * closed.
+   */
   addToShare({ database }: UploadTarget, bytes: number): void {
     this.#bytesByDatabase.add(database, bytes)
   }
 
   /**
-   * The pages of the files need as much space again when they are loaded. So uploads take at most
-   * half of what is above the reserve, and never stop the writes of others.
+   * Throws DISK_LOW if the disk has no room for `bytes` more of an upload. Loading a file needs its
+   * size again for the pages. So uploads take at most half of the space above the reserve, and
+   * never stop the writes of other clients.
    */
   async requireRoom(file: UploadFile, bytes: number): Promise<void> {
     const { diskReserveBytes } = this.#limits
@@ -89,11 +113,13 @@ export class UploadDisk {
   }
 }
 
-/** A database file on its way to disk. */
+/** A database file that a client is uploading into a scratch file. */
 export class FileUpload {
-  /** With those that are not written yet. */
+  /** The bytes received so far, including those that are not written yet. */
   bytes = 0
-  /** Set until the upload is taken. */
+  /**
+   * The timer that discards the upload when it is idle. It runs until a request takes the upload.
+   */
   expiry: Timer | undefined
   readonly target: UploadTarget
   readonly #disk: UploadDisk
@@ -109,7 +135,11 @@ export class FileUpload {
     this.#user = user
   }
 
-  /** Resolves when `data` is written. After a failure, all later calls reject, too. @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Resolves when `data` is written. After a failure, all later calls reject, too.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   append(data: Uint8Array): Promise<void> {
     if (this.#failure) throw this.#failure
     this.#disk.requireShare(this.target, this.bytes, data.length)
@@ -124,7 +154,7 @@ export class FileUpload {
     })
   }
 
-  /** Resolves when all is written. */
+  /** Resolves with the file when all its chunks are written. */
   finish(): Promise<UploadedFile> {
     const pagesRead = new Int32Array(new SharedArrayBuffer(4))
     return this.#withFile(async ({ id }) => ({ id, bytes: this.bytes, pagesRead }))
@@ -137,7 +167,7 @@ export class FileUpload {
     this.#failure = why
     this.#disk.quota.release(this.#user, this.#charged)
     this.#disk.addToShare(this.target, -this.bytes)
-    // The content is of no use any more, so an error loses nothing.
+    // An error of closing the file is ignored, because its content is no longer needed.
     void this.#disk
       .run(async () => {
         this.#disk.writtenBytes -= this.#writtenBytes

@@ -9,7 +9,7 @@ interface Request {
   whenAnswered(then: () => void): void
 }
 
-/** Buffers double up to this size. */
+/** The buffer of an upload grows by doubling up to this size. */
 const SMALL_UPLOAD_BYTES_MAX = 4 << 20
 
 /**
@@ -19,7 +19,9 @@ const SMALL_UPLOAD_BYTES_MAX = 4 << 20
  */
 class Upload {
   bytes = 0
-  /** Set until the upload is taken. */
+  /**
+   * The timer that discards the upload when it is idle. It runs until a request takes the upload.
+   */
   expiry: Timer | undefined
   readonly user: StreamIds
   readonly #bytesMax: number
@@ -47,13 +49,16 @@ class Upload {
 }
 
 /**
- * The uploads in memory. The largest one of each group is not counted and never refused: otherwise
- * uploads that do not fit together could all fail and start again forever. It is not the oldest,
- * because a client could keep that place with a single byte.
+ * The quota for uploads in memory. The largest upload of each group of users is not counted and
+ * never refused: otherwise uploads that do not fit together could all fail and start again forever.
+ * The exemption is not for the oldest upload, because a client could keep that place with a single
+ * byte.
  */
 export class UploadMemory {
   readonly quota: Quota
-  /** With the size that each has, or asks for. */
+  /**
+   * Each upload with its size. During `append`, the size includes the chunk that is being checked.
+   */
   readonly #uploads = new Map<Upload, number>()
 
   constructor(limits: NodeLimits) {
@@ -70,7 +75,11 @@ export class UploadMemory {
     })
   }
 
-  /** @throws QuorumliteError TOO_MANY_REQUESTS */
+  /**
+   * Adds `data` to an upload if the quota allows it.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS
+   */
   append(upload: Upload, data: Uint8Array): void {
     this.#uploads.set(upload, upload.bytes + data.length)
     const refusal = this.quota.refusal(upload.user, data.length)
@@ -89,8 +98,9 @@ export class UploadMemory {
 }
 
 /**
- * What a client uploads on one stream, in consecutive chunks: large requests in memory, and files on
- * disk. They are kept until they are taken, or stop growing.
+ * The uploads of one client stream, which arrive in consecutive chunks. Large requests are kept in
+ * memory, and database files on disk. An upload is kept until a request takes it, or until it has
+ * stopped growing for `uploadIdleMs`.
  */
 export class Uploads {
   readonly #user: StreamIds
@@ -98,7 +108,10 @@ export class Uploads {
   readonly #disk: UploadDisk
   readonly #limits: NodeLimits
   readonly #clock: Clock
-  /** An expired one keeps its number, so that the client learns what has happened to it. */
+  /**
+   * The uploads by their number. An expired upload keeps its entry, so that the client learns what
+   * has happened to it.
+   */
   readonly #uploads = new Map<number, Upload | FileUpload | 'expired'>()
 
   constructor(
@@ -116,8 +129,9 @@ export class Uploads {
   }
 
   /**
-   * A chunk at offset 0 replaces what was uploaded under the same number. A file has a `target`, and
-   * gets a promise that resolves when the chunk is on disk.
+   * Adds a chunk to an upload. A chunk at offset 0 replaces what was uploaded under the same
+   * number. The chunk of a database file has a `target`, and for it the method returns a promise
+   * that resolves when the chunk is on disk.
    *
    * @throws QuorumliteError if a limit is exceeded; TIMEOUT if the upload has expired
    */
@@ -148,7 +162,12 @@ export class Uploads {
     return undefined
   }
 
-  /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT, TIMEOUT */
+  /**
+   * Removes an upload and returns all its bytes. They count against the quota until `request` is
+   * answered.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT, TIMEOUT
+   */
   take(id: number, request: Request): Uint8Array<ArrayBuffer> {
     const upload = this.#take(id, request)
     if (upload instanceof Upload) return upload.content
