@@ -11,12 +11,17 @@ export class BackgroundTasks {
     this.#sequencer = sequencer
   }
 
-  /** Tasks check it between their steps, and end early. */
+  /**
+   * True if the storage is closing or has failed. Tasks check this between their steps, and end
+   * early.
+   */
   get stopping(): boolean {
     return this.#stopping || this.#sequencer.failed !== undefined
   }
 
-  /** Never rejects. */
+  /**
+   * Runs `task` after the earlier tasks, or skips it if `stopping` is true by then. Never rejects.
+   */
   run(task: () => Promise<void>): Promise<void> {
     this.#last = this.#last.then(async () => {
       if (this.stopping) return
@@ -36,7 +41,10 @@ export class BackgroundTasks {
     return this.#last
   }
 
-  /** Waits for the current step. The next start finds the remaining work. */
+  /**
+   * Stops the tasks, and waits for the current step. The next start of the node finds the remaining
+   * work.
+   */
   async stop(): Promise<void> {
     this.#stopping = true
     await this.#last

@@ -25,7 +25,10 @@ export function pinCheckpoint(
   }
 }
 
-/** `readRoots` is called with the first batch. */
+/**
+ * Yields the pages of a database in batches. `readRoots` is called only when the first batch is
+ * requested, so the pages are those of the checkpoint at that time.
+ */
 export async function* readPages(
   blocks: BlockStore,
   readRoots: () => Roots,

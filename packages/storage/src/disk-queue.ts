@@ -1,15 +1,23 @@
 // Bounds the disk operations that a node has in libuv's thread pool. The pool belongs to the whole
-// process and has four threads by default. An operation on a hung disk keeps its thread, and without
-// a free one the host's own file operations, DNS lookups and compression would stand still too.
+// process and has four threads by default. An operation on a hung disk keeps its thread, and
+// without a free one the host's own file operations, DNS lookups and compression would stand still
+// too.
 
 /**
- * - `append`: to the journal. Never queued, since the journal writes one record at a time.
+ * The kinds of disk operation. All but `untimed` are timed, which means that they count for the
+ * detection of a stalled disk.
+ * - `append`: an append to the journal. It is never queued, since the journal writes one record at
+ *   a time.
  * - `write`, `read`: one short call.
- * - `untimed`: may take long on a sound disk, such as a compaction, or uses another disk.
+ * - `untimed`: an operation that may take long on a healthy disk, such as a compaction, or that
+ *   uses another disk.
  */
 export type DiskOperation = 'append' | 'write' | 'read' | 'untimed'
 
-/** Besides one append. With a single one, a compaction would hold up the writes that the journal needs. */
+/**
+ * The maximum number of running operations, not counting one append. With only one, a compaction
+ * would hold up the writes that the journal needs.
+ */
 const RUNNING_MAX = 2
 
 export class DiskQueue {
@@ -22,9 +30,9 @@ export class DiskQueue {
   #writes = 0
 
   /**
-   * A number that stays the same for as long as the oldest timed operation waits and no append
-   * ends; undefined if there is no such operation. Appends count because LevelDB delays writes
-   * while it compacts.
+   * A number that changes when the disk makes progress: when the oldest timed operation ends, or
+   * any append does. Undefined if no timed operation is unfinished. Appends count because LevelDB
+   * delays writes while it compacts, even though the disk works.
    */
   get progress(): number | undefined {
     const [oldest] = this.#unfinished
@@ -36,7 +44,10 @@ export class DiskQueue {
     return this.#writes
   }
 
-  /** Calls `start` when a thread may be used, in the order of the calls. It must use one at a time, and only an append may call `run`. */
+  /**
+   * Calls `start` as soon as it may use a thread of the pool, in the order of the calls. `start`
+   * must use only one thread at a time. Only the `start` of an append may call `run` itself.
+   */
   async run<T>(kind: DiskOperation, start: () => Promise<T>): Promise<T> {
     const number = ++this.#lastNumber
     if (kind !== 'untimed') this.#unfinished.add(number)

@@ -1,4 +1,4 @@
-// Errors of disks and databases as QuorumliteErrors, which say what to do.
+// Turns errors of the disk and of LevelDB into QuorumliteErrors, which say what to do.
 
 import { isCorruption } from '@quorumlite/pages'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -7,7 +7,10 @@ const REJOIN =
   'Acknowledged data was lost on this disk, so the node must not continue with it: move the data directory away, ' +
   'and let the node rejoin from a peer under a new id.'
 
-/** `what` names the row, record or file; `why` completes the sentence. */
+/**
+ * Builds a STORAGE_DAMAGED error. `what` names the row, record or file, and `why` says what is
+ * wrong with it.
+ */
 export function corrupted(what: string, why: string, cause?: unknown): QuorumliteError {
   return new QuorumliteError('STORAGE_DAMAGED', `${what} is corrupt: ${why}`, {
     hint: REJOIN,
@@ -32,7 +35,7 @@ export function closed(): QuorumliteError {
   return new QuorumliteError('CLOSED', 'the storage is closed')
 }
 
-/** The error with which all later writes are rejected. */
+/** Builds the error for a failed write. All later writes are rejected with the same error. */
 export function writeFailed(cause: unknown): QuorumliteError {
   if (cause instanceof QuorumliteError) return cause
   // After a compaction has met a damaged table, LevelDB refuses all writes.
@@ -86,7 +89,7 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
   })
 }
 
-/** `what` names the row or record that could not be read. */
+/** Builds the error for a failed read. `what` names the row or record that could not be read. */
 export function readFailed(what: string, error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const code = (error as { code?: unknown }).code

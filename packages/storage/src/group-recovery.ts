@@ -29,7 +29,10 @@ export interface RecoveredGroup {
   readonly superblock: Superblock
   readonly checkpoint: CheckpointRow | undefined
   readonly log: LogIndex
-  /** The journal segment with the latest hard state. Undefined if the superblock on disk contains it. */
+  /**
+   * The journal segment with the latest hard state. Undefined if the superblock on disk has the
+   * latest hard state.
+   */
   readonly hardStateSegment: number | undefined
   /** A snapshot that was being received when the node stopped. */
   readonly staging: StagingRow | undefined
@@ -65,7 +68,10 @@ export async function readSuperblocks(level: StorageLevel): Promise<Map<number, 
   }
 }
 
-/** `replay` has processed the whole journal. */
+/**
+ * Recovers the log, checkpoint and staged snapshot of a group. `replay` must have been given all
+ * journal records of the group.
+ */
 export async function recoverGroup(
   level: StorageLevel,
   id: number,

@@ -76,7 +76,7 @@ export class LevelGroupStorage implements GroupStorage {
   #appendedEntries = 0
   #checkpointedPages = 0
 
-  /** `onLogShortened`: called when journal segments may have become obsolete. */
+  /** `onLogShortened` is called when journal segments may have become obsolete. */
   constructor(
     shared: SharedStorage,
     recovered: RecoveredGroup,
@@ -223,7 +223,10 @@ export class LevelGroupStorage implements GroupStorage {
     }
   }
 
-  /** The pages of a dropped database leave the disk soon, however small it is. */
+  /**
+   * Requests a garbage collection if a database of `before` was dropped, so that its pages leave
+   * the disk soon, however small it was.
+   */
   #collectDropped(before: Roots = new Map()): void {
     const roots = this.#roots
     if ([...before.keys()].some((database) => !roots.has(database))) this.requestCollection()

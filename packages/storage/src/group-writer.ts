@@ -11,7 +11,10 @@ import { type CheckpointRow, encodeCheckpoint } from './rows/rows.ts'
 import { type Superblock, type SuperblockChange, encodeSuperblock } from './rows/superblock.ts'
 import type { NumberedBatch, WritePriority, WriteSequencer } from './write-sequencer.ts'
 
-/** Fills a batch, and returns what changes in the superblock. A throw rejects this write only. */
+/**
+ * Fills a batch, and returns the changes to the superblock. If it throws, only this write is
+ * rejected.
+ */
 type FillBatch = (batch: NumberedBatch) => SuperblockChange
 
 const doNothing = (): void => {}
@@ -59,25 +62,31 @@ export class GroupWriter {
     return this.#checkpoint
   }
 
-  /** The journal segment with the latest hard state. Undefined if the superblock on disk contains it. */
+  /**
+   * The journal segment with the latest hard state. Undefined if the superblock on disk has the
+   * latest hard state.
+   */
   get hardStateSegment(): number | undefined {
     return this.#hardStateSegment
   }
 
-  /** Takes over a row that is durable. Only now may the blocks of the previous one be deleted. */
+  /**
+   * Makes `row`, which is durable, the current checkpoint. Only now may the blocks of the previous
+   * checkpoint be deleted.
+   */
   adoptCheckpoint(row: CheckpointRow): void {
     using _replaced = this.#retained
     this.#retained = this.#blocks.retain(row.roots.values())
     this.#checkpoint = row
   }
 
-  /** Takes over a hard state that the next write makes durable. */
+  /** Updates the hard state in memory only. The next write makes it durable. */
   deferHardState(hardState: HardState): void {
     if (this.#sequencer.failed !== undefined) throw this.#sequencer.failed
     this.#superblock = { ...this.#superblock, hardState }
   }
 
-  /** Takes over what the journal has made durable. */
+  /** Updates the superblock in memory after the journal has made an append durable. */
   applyAppend(
     hardState: HardState,
     appended: {
@@ -92,7 +101,10 @@ export class GroupWriter {
     this.#hardStateSegment = segment
   }
 
-  /** Resolves when the batch is durable. `applied` is called before the next write begins. */
+  /**
+   * Writes one batch, and resolves when it is durable. `applied` is called before the next write
+   * begins.
+   */
   write(priority: WritePriority, fill: FillBatch, applied: () => void = doNothing): Promise<void> {
     assert(this.#isConverted(), 'a superblock of release 0.2 is replaced after the conversion')
     let change: SuperblockChange = {}
@@ -107,7 +119,8 @@ export class GroupWriter {
       },
       applied: (writeNumber) => {
         this.#superblock = { ...this.#superblock, ...change, writeNumber }
-        // After a concurrent append, the journal has a newer hard state.
+        // If an append has ended during this write, the journal has a newer hard state than the
+        // written superblock, and its segment is still needed.
         if (written.journalRecord === this.#superblock.journalRecord) {
           this.#durableCommit = written.hardState.commit
           this.#hardStateSegment = undefined
@@ -117,7 +130,10 @@ export class GroupWriter {
     })
   }
 
-  /** Replaces the checkpoint row in the same batch. The blocks of its roots are durable. */
+  /**
+   * Like `write`, but also replaces the checkpoint row in the same batch. The blocks that `roots`
+   * reach must already be durable.
+   */
   writeCheckpoint(
     priority: WritePriority,
     {
@@ -148,7 +164,10 @@ export class GroupWriter {
     await this.write('urgent', () => ({}))
   }
 
-  /** Moves the hard state from older segments of the journal to the superblock, so that they can be released. */
+  /**
+   * If the latest hard state is only in a journal segment before `segment`, writes it to the
+   * superblock, so that those segments can be released.
+   */
   async releaseSegmentsBefore(segment: number): Promise<void> {
     if ((this.#hardStateSegment ?? Infinity) < segment) await this.write('background', () => ({}))
   }

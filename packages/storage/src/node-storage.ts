@@ -30,11 +30,14 @@ import type {
 } from './storage.ts'
 import { WriteSequencer } from './write-sequencer.ts'
 
-/** Where the blocks are. */
+/** Opens and cleans up the LevelDB that holds the blocks (pages and page maps). */
 export interface BlockLocation {
-  /** Without `isInUse`, no root reaches a block, and existing ones may be deleted. */
+  /**
+   * Opens the database. If `isInUse` is false, no root refers to a block, so existing blocks may be
+   * deleted.
+   */
   open(isInUse: boolean): Promise<StorageLevel>
-  /** Without `isInUse`, they are deleted. */
+  /** Called after the database was closed. If `isInUse` is false, the blocks are deleted. */
   onClosed(isInUse: boolean): Promise<void>
 }
 
@@ -48,11 +51,11 @@ export interface StorageParts {
   readonly level: StorageLevel
   readonly blocks: BlockLocation
   readonly files: JournalFiles
-  /** Absent if the databases were given. */
+  /** Absent if the caller has passed its own databases instead of a directory. */
   readonly directories?: StorageDirectories
 }
 
-/** What has to exist before the storage does. */
+/** The parts that `recover` opens before it can construct the storage. */
 interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'blocks'> {
   readonly disk: DiskQueue
   readonly files: JournalFiles
@@ -67,7 +70,10 @@ export class LevelNodeStorage implements NodeStorage {
   readonly #closeBlocks: (isInUse: boolean) => Promise<void>
   readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
-  /** Also before it is durable: a write of the directory row must not undo an earlier one. */
+  /**
+   * Like `#owner`, but including changes that are not durable yet. Each write of the directory row
+   * starts from this value, so that it does not undo an earlier write that is still in progress.
+   */
   #latestOwner: DirectoryOwner
   #closing: Promise<void> | undefined
 
@@ -111,7 +117,10 @@ export class LevelNodeStorage implements NodeStorage {
     for (const group of groups) this.#addGroup(group)
   }
 
-  /** Throws STORAGE_DAMAGED; the caller then closes `parts.level`. */
+  /**
+   * Recovers the storage from its parts. If it throws, for example STORAGE_DAMAGED, the caller has
+   * to close `parts.level`.
+   */
   static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
     const { files, directories } = parts
     const recovered = await recoverStorage(parts.level, files, options)
@@ -231,9 +240,9 @@ export class LevelNodeStorage implements NodeStorage {
     try {
       if (this.failed === undefined && this.counters.syncedWrites > 0) {
         for (const group of this.#groups.values()) await group.flush()
-        // A corrupt last record of LevelDB's log looks like a torn write and is dropped. So the
-        // last write contains no new data, only the number of the journal's last record, for which
-        // the same holds.
+        // A corrupt last record of LevelDB's log looks like a torn write, and is dropped silently.
+        // So the storage ends with a write that has no new data. That write records the number of
+        // the journal's last record, whose corruption would otherwise look like a torn write too.
         await this.#writeDirectory()
       }
     } finally {
@@ -254,12 +263,16 @@ export class LevelNodeStorage implements NodeStorage {
     const { journal } = this.#shared
     const { lastSegment } = journal
     const groups = [...this.#groups.values()]
-    // Otherwise a group that is rarely written would keep an old segment for its last vote.
+    // Each group first moves its hard state out of old segments. Otherwise a group that is rarely
+    // written would keep an old segment just for its last vote.
     for (const group of groups) await group.releaseSegmentsBefore(lastSegment)
     await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
-  /** Writes these rows again as they are, or as deleted. They are read when no other write runs. */
+  /**
+   * Writes these rows again with their current values, or as deleted. The values are read while no
+   * other write runs.
+   */
   #touchRows(keys: readonly Uint8Array[]): Promise<void> {
     const others = keys.filter((key) => Buffer.compare(key, directoryKey()) !== 0)
     return this.#writeDirectory({
@@ -273,7 +286,10 @@ export class LevelNodeStorage implements NodeStorage {
     })
   }
 
-  /** `more`: other rows of the same batch. */
+  /**
+   * Writes the directory row, which has the node's identity and the range of the journal. `more`
+   * adds other rows to the same batch.
+   */
   #writeDirectory(more?: Partial<Conversion>): Promise<void> {
     const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
@@ -293,7 +309,10 @@ export class LevelNodeStorage implements NodeStorage {
   }
 }
 
-/** Has the errors of the storage, and refuses writes after any part of the storage has failed. */
+/**
+ * Wraps the database of the blocks, so that failed reads throw the errors of this package, and
+ * writes are refused after any part of the storage has failed.
+ */
 function toBlockLevel(level: RowStore, sequencer: WriteSequencer): RowStore {
   const rethrow = (error: unknown): never => {
     throw readFailed('a block', error)

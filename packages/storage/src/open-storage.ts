@@ -32,9 +32,9 @@ const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }
 
 /**
- * Opens the durable state of one node, or creates it if the directory is new. Verifies the log
- * and all rows. Blocks are verified when they are read, and after a crash also
- * here, which takes about 1.5 s for each GB.
+ * Opens the durable state of one node, or creates it if the directory is new. Verifies the log and
+ * all rows. Blocks are verified when they are read. After a crash they are also verified here,
+ * which takes about 1.5 s for each GB.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory,
  * STORAGE_DAMAGED if acknowledged data is missing or altered, DISK_FULL, INVALID_ARGUMENT if this
@@ -66,21 +66,25 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
   }
 }
 
-/** Directories that this thread has opened: a file lock does not apply to the process that holds it. */
+/**
+ * Directories that this thread has opened: a file lock does not apply to the process that holds it.
+ */
 const openHere = new Set<string>()
 
-/** Throws STORAGE_LOCKED. */
+/** Throws STORAGE_LOCKED if this process has the storage at `location` open. */
 export async function assertNotOpenHere(location: string): Promise<void> {
   if (openHere.has(resolve(location)) || (await holdsLock(location)))
     throw locked(location, new Error('this process has opened it'))
 }
 
-/** LevelDB ignores this subdirectory. */
+/** The directory of the journal. It is inside LevelDB's directory, and LevelDB ignores it. */
 export function journalLocation(location: string): string {
   return join(location, 'journal')
 }
 
-/** LevelDB ignores this subdirectory, too. */
+/**
+ * The directory of the blocks. It is inside the directory of the main LevelDB, which ignores it.
+ */
 export function blocksLocation(location: string): string {
   return join(location, 'blocks')
 }
@@ -95,8 +99,9 @@ export async function assertBlocksExist(location: string): Promise<void> {
 }
 
 /**
- * Exists while the blocks are open. LevelDB ends the process at some kinds of corrupt tables, so
- * after a crash all tables are verified: otherwise every start would end without an error.
+ * A file of this name exists while the blocks are open, so finding it at a start means that the
+ * node has crashed. All tables are verified then: some kinds of corrupt table make LevelDB end the
+ * process, and every start would otherwise end that way, without an error.
  */
 const OPEN_MARKER = 'OPEN'
 
@@ -126,7 +131,10 @@ export function blockDirectory(
   }
 }
 
-/** Blocks that no root reaches are left to the garbage collection. */
+/**
+ * Builds the parts of a storage from the caller's own databases. Unused blocks are not deleted
+ * here, but left to the garbage collection.
+ */
 function toParts({ level, blocks, files }: LevelOptions): StorageParts {
   const open = async (): Promise<StorageLevel> => {
     assertByteEncodings(blocks)
@@ -165,8 +173,9 @@ async function openDirectory({
 }
 
 /**
- * The least that LevelDB accepts: 64 tables of 2 MiB. It maps open tables into memory, so that its
- * default of 1,000 would add a second copy of the databases to the resident size of the process.
+ * The lowest limit of open files that LevelDB accepts, which allows 64 tables of 2 MiB. LevelDB
+ * maps open tables into memory, so its default of 1,000 would add a second copy of the databases to
+ * the resident size of the process.
  */
 const OPEN_FILES_MAX = 74
 

@@ -32,13 +32,16 @@ import type { NodeStorage, StorageLevel } from './storage.ts'
 export interface InspectionProgress {
   readonly phase: 'files' | 'rows' | 'databases'
   readonly done: number
-  /** 0 if unknown. */
+  /** The number of items in this phase, or 0 if that is not known. */
   readonly total: number
 }
 
 export interface InspectionOptions {
   readonly onProgress?: (progress: InspectionProgress) => void
-  /** Checks the content if the storage can be recovered. A thrown error becomes a finding. It must not write. */
+  /**
+   * Further checks of the content, which run only if the storage can be recovered. An error that
+   * the function throws or reports becomes a finding. It must not write to the storage.
+   */
   readonly inspectContent?: (
     storage: NodeStorage,
     report: (error: unknown) => void,
@@ -48,7 +51,7 @@ export interface InspectionOptions {
 export interface StorageInspection {
   /** The first 100 errors, usually STORAGE_DAMAGED. */
   readonly findings: readonly QuorumliteError[]
-  /** Includes errors that are not listed. */
+  /** The number of all errors, including those that `findings` does not list. */
   readonly findingsTotal: number
   readonly tables: number
   readonly rows: number
@@ -119,7 +122,10 @@ export async function inspectStorage(
   }
 }
 
-/** Undefined if the files are corrupt: then LevelDB opens an empty directory, only to check the lock. */
+/**
+ * Opens a copy of the LevelDB in `scratch`. If the files are corrupt (`isSound` is false), LevelDB
+ * opens an empty directory only to check the lock, and the result is undefined.
+ */
 async function openCopy(
   location: string,
   names: readonly string[],
@@ -140,7 +146,10 @@ async function openCopy(
   return undefined
 }
 
-/** Verifies the files of the blocks, and returns the number of their tables. */
+/**
+ * Verifies the LevelDB files of the blocks and copies them to `scratch`. Returns the number of
+ * their tables.
+ */
 async function copyBlocks(
   location: string,
   scratch: string,
@@ -156,7 +165,8 @@ async function copyBlocks(
     (done, total) => onProgress?.({ phase: 'files', done, total }),
   )
   for (const error of errors.slice(0, -1)) report(error)
-  // LevelDB may end the process when it reads a corrupt table.
+  // The inspection ends here after an error, because LevelDB may end the process when it reads a
+  // corrupt table.
   if (errors.length > 0) throw errors.at(-1)
   await mkdir(to)
   await copyLevelFiles(from, to, tables)
@@ -203,7 +213,7 @@ async function inspectRows(
   return rows
 }
 
-/** Verifies checksum and fields. */
+/** Verifies the checksum and the fields of a row. */
 function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
   const name = parseKey(key)
   switch (name?.kind) {
@@ -250,7 +260,10 @@ async function inspectContent(
   }
 }
 
-/** Only a new storage needs randomness. */
+/**
+ * Only a new storage needs randomness, for its id. So a call means that the inspected database is
+ * empty.
+ */
 const NO_RANDOM = {
   bytes: (): Uint8Array => {
     throw corrupted('the database', 'it is empty')

@@ -16,7 +16,7 @@ export interface PurgedParts {
   readonly blocks: BlockStore
   readonly collector: GarbageCollector
   readonly tasks: BackgroundTasks
-  /** The rows and the blocks. */
+  /** The two LevelDB databases: one for the blocks, and one for the rows. */
   readonly levels: readonly RewrittenLevel[]
   /** Makes the deletions of files durable. */
   readonly syncDirectories: () => Promise<void>
@@ -26,9 +26,9 @@ export class LevelStoragePurge implements StoragePurge {
   readonly #parts: PurgedParts
   readonly #writer: GroupWriter
   readonly #installs: SnapshotInstalls
-  /** The blocks of the roots of the checkpoint with which the purge has begun. */
+  /** The block numbers of the roots of the checkpoint that was current when the purge began. */
   readonly #roots: ReadonlySet<number>
-  /** Roots from this block on are of later checkpoints. */
+  /** Roots with this block number or a higher one belong to later checkpoints. */
   readonly #nextBlock: number
   #firstNewSegment: number | undefined
 
@@ -86,7 +86,10 @@ export class LevelStoragePurge implements StoragePurge {
     return new Set([...(this.#writer.checkpoint?.roots.values() ?? [])].map(({ block }) => block))
   }
 
-  /** Runs `step` between the other deletions and compactions. Its error fails only the purge; a failed write fails the storage by itself. */
+  /**
+   * Runs `step` between the other deletions and compactions. An error of `step` fails only the
+   * purge. If a write has failed, the storage has already failed itself.
+   */
   async #inBackground<T>(step: () => Promise<T>): Promise<T> {
     let result: Promise<T> | undefined
     await this.#parts.tasks.run(async () => void (await Promise.allSettled([(result = step())])))
@@ -94,7 +97,10 @@ export class LevelStoragePurge implements StoragePurge {
     return await result!
   }
 
-  /** A storage that has failed or is closing skips its tasks, which must not count as done. */
+  /**
+   * Throws CLOSED if the storage has failed or is closing. It skips its tasks then, and a skipped
+   * step must not count as done.
+   */
   #assertOpen(): void {
     if (this.#parts.tasks.stopping) throw closed()
   }

@@ -37,7 +37,10 @@ export interface RecoveredStorage {
   readonly groups: readonly RecoveredGroup[]
 }
 
-/** Creates the journal if the storage is new. Throws STORAGE_DAMAGED. */
+/**
+ * Reads and checks all durable state, or creates the journal if the storage is new. Throws
+ * STORAGE_DAMAGED.
+ */
 export async function recoverStorage(
   level: StorageLevel,
   files: JournalFiles,
@@ -137,7 +140,10 @@ async function readWriteNumbers(
   return { lastWrite, lastWriteOf }
 }
 
-/** Every write rewrites the row of its owner, so the row must be from the owner's last write. */
+/**
+ * Checks that a superblock or the directory row is from the last write of its owner. Every write
+ * rewrites the row of its owner, so anything else means that LevelDB has lost a write.
+ */
 function checkLastWrite(
   row: string,
   written: number,

@@ -13,11 +13,17 @@ import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 export type StorageLevel = AbstractLevel<Buffer | Uint8Array | string, Uint8Array, Uint8Array>
 
 interface OpenOptions {
-  /** Maximum size of the recent log entries that each group keeps in memory, in bytes. Default: 6 MiB. */
+  /**
+   * Maximum size of the recent log entries that each group keeps in memory, in bytes. Default: 6
+   * MiB.
+   */
   readonly logCacheBytes?: number
   /** Size of a journal segment in bytes. Default: 8 MiB. */
   readonly segmentBytes?: number
-  /** Entries in a block of a page map, for a directory that has no blocks yet. Default: 128. */
+  /**
+   * The number of entries in a block of a page map. It applies only to a directory that has no
+   * blocks yet. Default: 128.
+   */
   readonly fanOut?: number | undefined
   /** Generates the storage id of a new directory. Default: the system's randomness. */
   readonly random?: { bytes(count: number): Uint8Array }
@@ -26,14 +32,17 @@ interface OpenOptions {
 export interface DirectoryOptions extends OpenOptions {
   /** A directory that nothing else uses. It is created with mode 0700 if it does not exist. */
   readonly location: string
-  /** Called with the directory of the blocks when it is verified, so that another thread can be the first to open it. */
+  /**
+   * Called with the directory of the blocks after its files are verified and before the storage
+   * opens it, so that another thread can be the first to open it.
+   */
   readonly beforeBlocksOpen?: ((location: string) => Promise<void>) | undefined
 }
 
 export interface LevelOptions extends OpenOptions {
-  /** An opened or opening database. The storage closes it. */
+  /** The database for the rows, which is open or being opened. The storage closes it. */
   readonly level: StorageLevel
-  /** Another one, for the blocks. */
+  /** A second database, for the blocks. */
   readonly blocks: StorageLevel
   /** The journal's files. Only one storage at a time may use them. */
   readonly files: JournalFiles
@@ -41,7 +50,10 @@ export interface LevelOptions extends OpenOptions {
 
 export type StorageOptions = DirectoryOptions | LevelOptions
 
-/** A member as this node last knew it: its addresses are dialled before the log has been replayed. */
+/**
+ * A member as this node last knew it. A starting node dials these addresses before it has replayed
+ * its log.
+ */
 export interface KnownMember {
   readonly nodeId: number
   readonly peerId: string
@@ -51,35 +63,50 @@ export interface KnownMember {
   readonly spare?: boolean | undefined
 }
 
-/** Written when the node founds or joins a cluster, and when the list of members changes. */
+/**
+ * Who this node is, and which cluster it belongs to. It is written when the node founds or joins a
+ * cluster, and again when a field such as the list of members changes.
+ */
 export interface NodeIdentity {
   readonly nodeId: number
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly timeline?: Timeline
   readonly peerId: string
-  /** The option `keyGeneration` when the key of `peerId` was created. Absent: 1. */
+  /**
+   * The value of the option `keyGeneration` when the key of `peerId` was created. If absent, it is
+   * 1.
+   */
   readonly keyGeneration?: number
-  /** The rotations that have led to that key, the oldest first. */
+  /** The key rotations that have led to the current key, the oldest first. */
   readonly keySuccessions?: readonly KeySuccession[]
   /** The highest cluster version that this node has applied, if that is above the founding one. */
   readonly clusterVersion?: number
   readonly members: readonly KnownMember[]
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]
-  /** With `founders`: the cluster version of the first checkpoint. Absent: 1. */
+  /**
+   * The cluster version of the first checkpoint, which is set together with `founders`. If absent,
+   * it is 1.
+   */
   readonly foundingVersion?: number
   /** The recoveries that have led to `timeline`, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
   /** The recovery of this directory that has begun `timeline`. */
   readonly recovery?: StoredRecovery | undefined
-  /** Written before the checkpoint of a new timeline, and without effect unless that follows. */
+  /**
+   * A recovery that is in progress. It is written before the checkpoint of the new timeline, and
+   * has no effect unless that checkpoint is written too.
+   */
   readonly nextRecovery?: StoredRecovery | undefined
-  /** Why this node must not serve again. Only a recovery of the directory deletes it. */
+  /** Why this node must not serve again. Only a recovery of the directory deletes this field. */
   readonly end?: NodeEnd | undefined
-  /** Nodes of other timelines that have data which this one lacks. */
+  /** Nodes of other timelines that have data which this node lacks. */
   readonly rivals?: readonly Rival[] | undefined
-  /** The scrubber continues after this page. */
+  /**
+   * The last page that the scrubber, the background check of all pages on disk, has verified. It
+   * continues after this page.
+   */
   readonly scrubbed?: PagePosition | undefined
 }
 
@@ -88,7 +115,9 @@ export interface StoredRecovery {
   readonly forks: readonly TimelineFork[]
   /** A hash of the databases and rights with which the timeline has begun. */
   readonly content: string
-  /** Of the other members before the recovery, which the option `peers` may lack. */
+  /**
+   * The addresses that the other members had before the recovery. The option `peers` may lack them.
+   */
   readonly formerAddresses: readonly string[]
 }
 
@@ -97,14 +126,14 @@ export interface NodeEnd {
   readonly code: ErrorCode
   readonly message: string
   readonly hint: string
-  /** That of the node which has ended this one. */
+  /** If a node of another timeline has made this node stop: the timeline of that node. */
   readonly timeline?: Timeline
 }
 
 export interface Rival extends Pick<Member, 'peerId' | 'storageId' | 'entry' | 'addresses'> {
-  /** For the operator. */
+  /** Describes the conflict for the operator. */
   readonly problem: string
-  /** The option `peers` of this node when it met the other one. */
+  /** The option `peers` that this node had when it met the other node. */
   readonly peers: string
 }
 
@@ -125,13 +154,13 @@ export interface InspectedPages {
   readonly pages: readonly DatabasePage[]
   /** Pages whose blocks are missing or corrupt. Page 0 stands for the page map of the database. */
   readonly corrupt: readonly PagePosition[]
-  /** Pass it as `after` to continue. Undefined at the end. */
+  /** The position to pass as `after` to continue the inspection. Undefined after the last page. */
   readonly next: PagePosition | undefined
 }
 
 export interface AppendWrite {
   readonly hardState?: HardState | undefined
-  /** Consecutive. They replace the log from the index of the first one on. */
+  /** Entries with consecutive indexes. They replace the log from the index of the first one on. */
   readonly entries?: readonly Entry[] | undefined
   /** Raft's `mustSync`: makes the write durable even if it only moves the commit index. */
   readonly mustSync?: boolean | undefined
@@ -145,12 +174,18 @@ export interface AppendWrite {
  * - CLOSED.
  */
 export interface NodeStorage extends AsyncDisposable {
-  /** 32 hexadecimal digits, generated with the directory: a wiped directory gets another one. */
+  /**
+   * The id of this storage, in 32 hexadecimal digits. It is generated when the directory is
+   * created, so a wiped directory gets another one.
+   */
   readonly storageId: string
   /** Undefined until this node has founded or joined a cluster. */
   readonly identity: NodeIdentity | undefined
   writeIdentity(identity: NodeIdentity): Promise<void>
-  /** Changes some fields. Unlike `identity`, it includes the writes that are still in progress. */
+  /**
+   * Changes some fields of the identity. The other fields keep their latest values, including those
+   * of writes that are still in progress and that `identity` does not show yet.
+   */
   updateIdentity(changes: Partial<NodeIdentity>): Promise<void>
   /**
    * Converts a directory of release 0.2, which that release refuses afterwards. Until then, only
@@ -162,15 +197,18 @@ export interface NodeStorage extends AsyncDisposable {
   convert(onProgress?: (pages: number) => void): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
-  /** For `BlockPages`. It blocks the calling thread. */
+  /** Reads a block from disk, for `BlockPages`. It blocks the calling thread. */
   readBlockSync(block: number): Uint8Array | undefined
   /** Ids of the groups that have durable state. */
   groups(): readonly number[]
   /** The error of the first failed write; no write is possible after it. */
   readonly failed: Error | undefined
-  /** Runs all operations of this storage. Other files of the node use it too, so that one bound holds for all. */
+  /**
+   * The queue that runs all disk operations of this storage. The other files of the node use it
+   * too, so that one limit on threads holds for all.
+   */
   readonly disk: DiskQueue
-  /** Counted since the storage was opened. */
+  /** Counts of the writes since the storage was opened. */
   readonly counters: StorageCounters
   /** Resolves when the background deletions that were started are done. */
   settled(): Promise<void>
@@ -192,9 +230,10 @@ export interface GroupStorage extends RaftStorage {
   readonly id: number
 
   /**
-   * Writes entries and hard state; resolves when they are durable. Only one call at a time
-   * (asserted). It takes one synced write for each MiB. A hard state that only moves the commit
-   * index is written with the next append, unless `mustSync` is set: Raft may lose it.
+   * Writes entries and hard state, and resolves when they are durable. Only one call may run at a
+   * time (asserted). It takes one synced write for each MiB. A hard state that only moves the
+   * commit index is written with the next append, unless `mustSync` is set, because Raft allows
+   * that index to be lost.
    */
   append(write: AppendWrite): Promise<void>
 
@@ -208,18 +247,19 @@ export interface GroupStorage extends RaftStorage {
   readonly interruptedCheckpoint: Index | undefined
 
   /**
-   * Begins with the pages of the last checkpoint, which stays as it is until `finish`. `index` is at
-   * most `lastIndex()`. Appends continue meanwhile.
+   * Begins a checkpoint at `index`, which is at most `lastIndex()`. The writer starts with the
+   * pages of the last checkpoint, which stays unchanged until `finish`. Appends continue meanwhile.
    */
   beginCheckpoint(index: Index): CheckpointWriter
 
-  /** In ascending order. */
+  /** Returns the ids of the databases that have pages in the checkpoint, in ascending order. */
   databasesWithPages(): readonly number[]
   /** All pages of the database in the order of their numbers, in batches of limited size. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
-   * Reads at most `pagesMax` pages after a position (undefined: from the first one), and lists corrupt
-   * ones instead of throwing. Skips the blocks in `intact`, and adds those that it finds intact.
+   * Reads at most `pagesMax` pages after a position (undefined: from the first one), and lists
+   * corrupt ones instead of throwing. Skips the blocks in `intact`, and adds those that it finds
+   * intact.
    */
   inspectPages(
     after: PagePosition | undefined,
@@ -227,31 +267,46 @@ export interface GroupStorage extends RaftStorage {
     intact?: BlockSet,
   ): Promise<InspectedPages>
 
-  /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
+  /**
+   * Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's
+   * index.
+   */
   compact(throughIndex: Index): Promise<void>
   /**
-   * Does one step of deleting the blocks that nothing uses, if there may be enough of them; a whole
-   * pass if it is late. Resolves with whether there may be more to do. Call it at regular intervals.
-   * Never rejects: a failure fails the storage.
+   * Does one step of deleting unused blocks, if there may be enough of them. If the collection has
+   * fallen behind the writes, it does a whole pass. Resolves with whether there may be more to do.
+   * Call it at regular intervals. It never rejects: an error fails the storage instead.
    */
   collectGarbage(): Promise<boolean>
   /** Makes a collection due, for example after corrupt blocks were replaced. */
   requestCollection(): void
-  /** Begins to erase from the files all that neither the last checkpoint nor the log after it has. */
+  /**
+   * Begins a purge, which erases from the files all data that is neither in the last checkpoint nor
+   * in the log after it.
+   */
   beginPurge(): StoragePurge
 
-  /** The index after which the log, up to the record that contains `index`, has at most `bytesMax` bytes in whole records. */
+  /**
+   * Returns the lowest index after which the log takes at most `bytesMax` bytes. The log is counted
+   * in whole journal records, up to the record that contains `index`.
+   */
   indexBeforeBytes(bytesMax: number, index: Index): Index
 
-  /** Undefined if there is no checkpoint. Its pages stay on disk until it is disposed. */
+  /**
+   * Returns the last checkpoint, whose pages stay on disk until the result is disposed. Returns
+   * undefined if there is no checkpoint.
+   */
   pinCheckpoint(): PinnedCheckpoint | undefined
-  /** Keeps the pages of these roots on disk until the result is disposed. They have to be pinned or retained at this moment. */
+  /**
+   * Keeps the pages of these roots on disk until the result is disposed. The roots must still be
+   * pinned or retained at the time of the call.
+   */
   retainRoots(encodedRoots: readonly Uint8Array[]): Disposable
 
   /**
-   * Starts to receive a snapshot; the current state stays in use. Discards a suspended snapshot.
-   * One at a time (asserted). With `merge`, the snapshot contains only changed pages, which replace
-   * those of the existing checkpoint.
+   * Starts to receive a snapshot, while the current state stays in use. A suspended snapshot is
+   * discarded. Only one snapshot may be received at a time (asserted). With `merge`, the snapshot
+   * contains only changed pages, which replace those of the existing checkpoint.
    */
   beginInstall(options?: { readonly merge?: boolean }): Promise<SnapshotStaging>
   /**
@@ -261,15 +316,30 @@ export interface GroupStorage extends RaftStorage {
   resumeInstall(): Promise<SnapshotStaging | undefined>
 }
 
-/** The steps that erase deleted data. The caller sets their pace, and may stop after any of them. One runs at a time. */
+/**
+ * The steps that erase deleted data from the files. The caller sets their pace, runs one at a time,
+ * and may stop after any of them.
+ */
 export interface StoragePurge {
-  /** Resolves with whether appends go to a file that has never had older data. Otherwise, call it again after an append. */
+  /**
+   * Moves the journal to a new file. Resolves with true once appends go to a file that has never
+   * had older data. After false, call it again after the next append.
+   */
   renewJournal(): Promise<boolean>
-  /** Resolves with whether all older files of the journal are gone. The log in them has to be compacted first. */
+  /**
+   * Removes the journal files from before `renewJournal`, and resolves with whether all of them are
+   * gone. The log entries in them have to be compacted first.
+   */
   removeOldJournal(): Promise<boolean>
-  /** Discards a suspended snapshot. Resolves with what keeps pages of earlier checkpoints on disk, if anything does. */
+  /**
+   * Discards a suspended snapshot. Resolves with what keeps pages of earlier checkpoints on disk,
+   * if anything does.
+   */
   findUserOfOldPages(): Promise<'snapshot' | 'reader' | undefined>
-  /** Deletes unused blocks, and rewrites the files of blocks and rows. Yields after each bounded step. */
+  /**
+   * Deletes unused blocks, and rewrites the files of blocks and rows. Yields after each bounded
+   * step.
+   */
   eraseGarbage(): AsyncGenerator<void>
   /** Makes the deletions of files durable. */
   finish(): Promise<void>
@@ -280,19 +350,31 @@ export interface PinnedCheckpoint extends Disposable {
   mapOf(database: number): PageMap
 }
 
-/** Pages that nothing reads yet. One call runs at a time. */
+/**
+ * The pages of a checkpoint or snapshot that is being written, which no reader sees yet. Only one
+ * call may run at a time.
+ */
 interface NewPages {
-  /** The database with all changes so far. */
+  /** Returns the page map of a database, with all changes so far. */
   mapOf(database: number): PageMap
-  /** Drops all other databases. */
+  /** Drops all databases whose ids are not in `databases`. */
   keepOnly(databases: ReadonlySet<number>): void
 }
 
-/** Methods reject with ABORTED if a snapshot or another checkpoint has replaced the last one. */
+/**
+ * Writes a new checkpoint. Its methods reject with ABORTED if a snapshot or another checkpoint has
+ * meanwhile replaced the checkpoint that it began with.
+ */
 export interface CheckpointWriter extends NewPages, Disposable {
-  /** Writes synced batches of 256 KiB. Rejects with DamagedBlockError if a page map cannot be read. */
+  /**
+   * Writes changed pages, in synced batches of 256 KiB. Rejects with DamagedBlockError if a page
+   * map cannot be read.
+   */
   write(changes: readonly PageChange[]): Promise<void>
-  /** The database begins with this root instead, which has to be pinned or retained at this moment. */
+  /**
+   * Makes the database start from this root, instead of its root in the last checkpoint. The root
+   * must still be pinned or retained at the time of the call.
+   */
   setRoot(database: number, encodedRoot: Uint8Array): void
   /** Replaces the checkpoint in one atomic write. */
   finish(checkpoint: Checkpoint): Promise<void>
@@ -300,16 +382,23 @@ export interface CheckpointWriter extends NewPages, Disposable {
 
 /** A snapshot that is being received. */
 export interface SnapshotStaging extends NewPages {
-  /** For `BlockPages`, with the roots of `mapOf`. It blocks the calling thread. */
+  /**
+   * Reads a block that the page maps of `mapOf` refer to, for `BlockPages`. It blocks the calling
+   * thread.
+   */
   readBlockSync(block: number): Uint8Array | undefined
   /** True if the snapshot contains only changed pages. */
   readonly merges: boolean
-  /** The log index that each received page is current to. With `merges`, includes the pages of the checkpoint. */
+  /**
+   * The log index that each received page is current to. With `merges`, includes the pages of the
+   * checkpoint.
+   */
   readonly coverage: Coverage
   /**
-   * `covered`: all pages up to `through`, including these, are current to `index`. Pages that are
-   * covered survive `suspend`, and a crash except for the last ones. After an error, such as
-   * DamagedBlockError, only `suspend` and `abort` may be called.
+   * Adds pages to the snapshot. `covered` states that all pages up to `through`, including these,
+   * are current to the log index `index`. Covered pages survive `suspend`, and all but the last
+   * ones also survive a crash. After an error, such as DamagedBlockError, only `suspend` and
+   * `abort` may be called.
    */
   putPages(
     changes: readonly PageChange[],
@@ -324,7 +413,10 @@ export interface SnapshotStaging extends NewPages {
    * has to contain the checkpoint's last entry.
    */
   finish(checkpoint: Checkpoint, hardState?: HardState): Promise<void>
-  /** Stops; `resumeInstall` continues. Does nothing after `finish` or `abort`. */
+  /**
+   * Stops receiving, and keeps the covered pages so that `resumeInstall` can continue. Does nothing
+   * after `finish` or `abort`.
+   */
   suspend(): Promise<void>
   /** Discards what was received. Does nothing after `finish`. */
   abort(): Promise<void>

@@ -11,7 +11,10 @@ import { closed, writeFailed } from './errors.ts'
 import { encodeWriteRow } from './rows/rows.ts'
 import type { RowStore } from './rows/row-store.ts'
 
-/** If both are queued, urgent and background writes alternate. */
+/**
+ * The queue in which a write waits. While both queues have writes, urgent and background writes
+ * alternate.
+ */
 export type WritePriority = 'urgent' | 'background'
 
 export interface NumberedBatch {
@@ -24,7 +27,10 @@ export interface WriteJob {
   readonly priority: WritePriority
   /** The group whose superblock the batch contains, or DIRECTORY_OWNER. */
   readonly owner: number
-  /** Called after the previous write was applied. A throw rejects this write only. */
+  /**
+   * Fills the batch. It is called after the previous write was applied. If it throws, only this
+   * write is rejected.
+   */
   fill(batch: NumberedBatch): void
   /** Called when the batch is durable, before the next write is filled. */
   applied(number: number): void
@@ -35,8 +41,8 @@ interface QueuedJob extends WriteJob {
   reject(error: unknown): void
 }
 
-// A constant, because an object literal would not fit abstract-level's types, which lack
-// classic-level's `sync`.
+// The options of a synced write. They are a constant because an object literal would not fit the
+// types of abstract-level, which lack the option `sync` of classic-level.
 const SYNCED = { sync: true }
 
 export class WriteSequencer {
@@ -69,7 +75,10 @@ export class WriteSequencer {
     return this.#lastNumber
   }
 
-  /** Resolves when the batch is durable. After a failed write, all writes are rejected with the same error. */
+  /**
+   * Resolves when the batch is durable. After a failed write, all writes are rejected with the same
+   * error.
+   */
   write(job: WriteJob): Promise<void> {
     if (this.#failed !== undefined) return Promise.reject(this.#failed)
     if (this.#closed) return Promise.reject(closed())
@@ -136,9 +145,9 @@ export class WriteSequencer {
     try {
       await batch.write(SYNCED)
     } catch (error) {
-      // It is unknown whether the write survives a restart. After a failed fsync, the kernel may
-      // have dropped the dirty pages, and a second fsync would succeed without writing them. Never
-      // retried.
+      // A failed write is never retried. It is unknown whether it survives a restart: after a
+      // failed fsync, the kernel may have dropped the dirty pages, and a second fsync would succeed
+      // without writing them.
       job.reject(this.fail(error))
       return
     }
@@ -149,7 +158,7 @@ export class WriteSequencer {
       job.applied(number)
       job.resolve()
     } catch (error) {
-      // A bug: memory and disk differ, so nothing more may be written.
+      // An error in `applied` is a bug. Memory and disk now differ, so nothing more may be written.
       job.reject(this.fail(error))
     }
   }

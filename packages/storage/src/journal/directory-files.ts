@@ -14,17 +14,23 @@ import type { JournalFile, JournalFiles } from './journal-files.ts'
  */
 const SYNCED_WRITE_FLAG: number | undefined =
   process.platform === 'linux' ? constants.O_DSYNC : undefined
-/** New files are synced in steps of this size, so that other writes to the disk are not delayed for long. */
+/**
+ * New files are synced in steps of this size, so that other writes to the disk are not delayed for
+ * long.
+ */
 const STEP_BYTES = 256 * 1024
-/** Zeros are written in single pages: Linux caches larger writes as one unit, and would write all of it for each record. */
+/**
+ * New files are filled with zeros one page at a time. Linux caches a larger write as one unit, and
+ * would later write that whole unit to disk for each record.
+ */
 const ZERO_PAGE = new Uint8Array(4096)
 
 export interface DirectoryFilesOptions {
-  /** `rewrite` does nothing, other changes are rejected. */
+  /** If true, `rewrite` does nothing, and all other changes are rejected. */
   readonly readOnly?: boolean
 }
 
-/** The directory must exist. */
+/** Returns the journal files in the directory `location`, which must exist. */
 export function journalDirectory(
   location: string,
   { readOnly = false }: DirectoryFilesOptions = {},

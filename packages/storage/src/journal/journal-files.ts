@@ -3,14 +3,16 @@
 /** Numbers of the first and last segment, inclusive. */
 export interface JournalRange {
   readonly first: number
-  /** This segment may still be empty. */
+  /** The last segment, which may still be empty. */
   readonly last: number
 }
 
-/** Only one file is written at a time. */
+/** The segment files of a journal. Only one file is written at a time. */
 export interface JournalFiles {
   list(): Promise<readonly { readonly number: number; readonly size: number }[]>
-  /** The whole file; undefined if it does not exist. Uses `scratch` as buffer if it is large enough. */
+  /**
+   * The whole file; undefined if it does not exist. Uses `scratch` as buffer if it is large enough.
+   */
   read(number: number, scratch: Uint8Array): Promise<Uint8Array | undefined>
   /**
    * Writes bytes that the file already contains, and syncs them. A sync alone is not enough: after
@@ -27,7 +29,10 @@ export interface JournalFiles {
 }
 
 export interface JournalFile {
-  /** Resolves when the bytes are durable. The file grows if necessary. `bytes` must not change meanwhile. */
+  /**
+   * Resolves when the bytes are durable. The file grows if necessary. `bytes` must not change
+   * meanwhile.
+   */
   write(bytes: Uint8Array, offset: number): Promise<void>
   /** Returns fewer than `length` bytes at the end of the file. */
   readSync(offset: number, length: number): Uint8Array

@@ -30,21 +30,21 @@ const OFFSET = {
 const ENTRY_HEADER_BYTES = 16
 
 export interface RecordFields {
-  /** Consecutive from 1, in all groups. */
+  /** The number of the record. Numbers are consecutive from 1, across all groups. */
   readonly number: number
-  /** The last write to LevelDB that was durable before this record. */
+  /** The number of the last write to LevelDB that was durable before this record. */
   readonly levelWrite: number
   readonly group: number
-  /** Generation of the log. */
+  /** The generation of the group's log, which rises when a snapshot replaces the log. */
   readonly generation: number
   readonly hardState: HardState
   /** The record replaces all entries of the log from this index on. */
   readonly firstIndex: Index
-  /** Consecutive from `firstIndex`. */
+  /** The entries, with consecutive indexes from `firstIndex` on. */
   readonly entries: readonly Entry[]
 }
 
-/** Entries from `startIndex` up to the next run have this term. */
+/** A run of entries with the same term. It reaches from `startIndex` up to the next run. */
 export interface TermRun {
   readonly startIndex: Index
   readonly term: Term
@@ -73,7 +73,7 @@ export function segmentSeed(storageId: string, segment: number): number {
   return crc32(`${storageId}/${segment}`)
 }
 
-/** Returns a copy without checksums; `addRecordChecksums` completes it. */
+/** Encodes a record into a new buffer, without its checksums. `addRecordChecksums` adds them. */
 export function encodeRecord(fields: RecordFields): Uint8Array {
   const { hardState, entries } = fields
   let length: number = OFFSET.entries
@@ -122,7 +122,10 @@ function headerChecksum(bytes: Uint8Array, seed: number): number {
   return crc32(bytes.subarray(OFFSET.format, OFFSET.headerChecksum), seed)
 }
 
-/** The bytes of the valid record at `offset`. Undefined if there is none, or if its number is below `numberMin`. */
+/**
+ * The bytes of the valid record at `offset`. Undefined if there is none, or if its number is below
+ * `numberMin`.
+ */
 export function recordAt(
   segment: Uint8Array,
   offset: number,
@@ -156,7 +159,7 @@ export function recordAfter(
   return undefined
 }
 
-/** Decodes a verified record. Throws FORMAT_VERSION if another version wrote it. */
+/** Decodes a verified record. Throws FORMAT_VERSION if the record has an unknown format. */
 export function readRecord(bytes: Uint8Array): FoundRecord {
   const view = viewOf(bytes)
   const number = readU64(view, OFFSET.number)

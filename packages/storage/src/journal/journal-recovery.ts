@@ -20,10 +20,13 @@ export interface RecoveredJournal {
   readonly lastRecord: number
   /** The last segment that contains a record, or the first segment. */
   readonly segmentInUse: number
-  /** Offset of the end of its records, and the bytes before it in the same page. */
+  /**
+   * `end` is the offset after the last record of that segment. `lastPage` has the bytes before
+   * `end` that are in the same 4 KiB page.
+   */
   readonly end: number
   readonly lastPage: Uint8Array
-  /** Sizes of all existing files. */
+  /** The size in bytes of each existing file, by segment number. */
   readonly sizes: ReadonlyMap<number, number>
 }
 
@@ -77,8 +80,8 @@ export async function recoverJournal(
     inUse = { segmentInUse: segment, end, lastPage: lastPageOf(bytes, end) }
     unacknowledged = { bytes: bytes.slice(begin, end), offset: begin }
   }
-  // If the process was killed, the last record may exist only in the system's cache. Now that it
-  // counts, it is synced.
+  // If the process was killed, the last record may exist only in the cache of the operating system.
+  // The node relies on it from now on, so it is written again and synced.
   if (unacknowledged) {
     await files.rewrite(inUse.segmentInUse, unacknowledged.bytes, unacknowledged.offset)
   }

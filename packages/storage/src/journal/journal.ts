@@ -41,7 +41,7 @@ export class Journal {
   readonly #segmentBytes: number
   readonly #saveRange: () => Promise<void>
   readonly #recovered: RecoveredJournal
-  /** Sizes of the existing segments. */
+  /** The size in bytes of each existing segment, by its number. */
   readonly #sizes: Map<number, number>
   readonly #reusableFiles: number[] = []
   readonly #obsoleteFiles: number[] = []
@@ -55,7 +55,9 @@ export class Journal {
   #nextSegment: Promise<number> | undefined
   #lastAppend: Promise<unknown> = Promise.resolve()
   #lastTrim: Promise<unknown> = Promise.resolve()
-  /** Files with lower numbers may have data that a purge erases, so they are not reused. */
+  /**
+   * Files with lower numbers than this may have data that a purge erases, so they are not reused.
+   */
   #firstReusable = 0
   /** This segment takes no further record, because a purge has ended it. */
   #endedSegment: number | undefined
@@ -103,7 +105,10 @@ export class Journal {
     return this.#lastSegment
   }
 
-  /** Larger appends are split into several records, which limits how much is read for one entry. */
+  /**
+   * The maximum size of the entries in one record. Larger appends are split into several records,
+   * which limits how much is read for one entry.
+   */
   get recordBytesMax(): number {
     return this.#segmentBytes / RECORDS_PER_SEGMENT_MIN
   }
@@ -113,7 +118,10 @@ export class Journal {
     return this.#records
   }
 
-  /** Resolves when the record is durable. Records are written one at a time, in the order of the calls. */
+  /**
+   * Resolves when the record is durable. Records are written one at a time, in the order of the
+   * calls.
+   */
   append(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<WrittenRecord> {
     const append = this.#lastAppend.then(() => this.#disk.run('append', () => this.#append(fields)))
     this.#lastAppend = append.catch(() => undefined)
@@ -128,7 +136,8 @@ export class Journal {
     const bytes = encodeRecord({ ...fields, number, levelWrite })
     try {
       const writer = await this.#writerFor(bytes.length)
-      // LevelDB may have failed meanwhile, perhaps at the row that names this segment.
+      // A write to LevelDB may have failed meanwhile, perhaps that of the directory row that names
+      // this segment.
       this.#assertWritable()
       const segment = writer.number
       const offset = writer.end
@@ -141,8 +150,8 @@ export class Journal {
       if (writer.end > this.#segmentBytes / 2) this.#prepareNextSegment()
       return { number, segment, offset, byteLength: bytes.length, bytes }
     } catch (error) {
-      // Not retried: it is unknown what reached the disk, and after a failed sync a second one may
-      // succeed without writing.
+      // A failed append is not retried: it is unknown what reached the disk, and after a failed
+      // sync a second one may succeed without writing.
       throw this.#sequencer.fail(error)
     }
   }
@@ -152,7 +161,10 @@ export class Journal {
     if (failed !== undefined) throw failed
   }
 
-  /** The writer of the current segment, or of the next one if the record does not fit. An empty segment takes any record. */
+  /**
+   * The writer of the current segment, or of the next one if the record does not fit. An empty
+   * segment takes any record.
+   */
   async #writerFor(byteLength: number): Promise<SegmentWriter> {
     const { segmentInUse, end, lastPage } = this.#recovered
     this.#writer ??= new SegmentWriter(segmentInUse, this.#files.open(segmentInUse), end, lastPage)
@@ -173,8 +185,8 @@ export class Journal {
     try {
       return await next
     } catch (error) {
-      // Disk space may be free again. Other errors are not retried: a failed sync could then seem
-      // to succeed.
+      // A full disk gets one more attempt, because space may be free again. Other errors are not
+      // retried, because a failed sync could then seem to succeed.
       if (!isDiskFull(error)) throw error
       return await this.#createNextSegment()
     }
@@ -198,7 +210,7 @@ export class Journal {
     return number
   }
 
-  /** Throws STORAGE_DAMAGED if the record does not match its checksum. */
+  /** Reads the record at `location`. Throws STORAGE_DAMAGED if it does not match its checksum. */
   readSync(location: RecordLocation): Uint8Array {
     if (this.#closed) throw closed()
     const { segment, offset, byteLength } = location
@@ -216,7 +228,10 @@ export class Journal {
     return record
   }
 
-  /** Releases all segments before `segment`, which is at most `lastSegment`: the last record determines the next number. */
+  /**
+   * Releases all segments before `segment`. That must be at most `lastSegment`, because recovery
+   * needs the last record to continue the numbering.
+   */
   async trim(segment: number): Promise<void> {
     const trim = this.#trim(segment)
     this.#lastTrim = Promise.allSettled([this.#lastTrim, trim])
@@ -242,8 +257,9 @@ export class Journal {
   }
 
   /**
-   * No file that exists or is being created will be reused: its end may have old records. Resolves
-   * with the number of the first segment that has none.
+   * Excludes from reuse every file that exists or is being created, because a reused file keeps old
+   * records at its end. A purge calls this. Resolves with the number of the first segment that will
+   * have no old records.
    */
   retireFiles(): Promise<number> {
     return this.#betweenAppends(() => {
@@ -253,7 +269,10 @@ export class Journal {
     })
   }
 
-  /** Has the next record begin a new segment. That is created first, so that no append waits for it. */
+  /**
+   * Makes the next record begin a new segment. The new segment is created first, so that no append
+   * has to wait for it.
+   */
   async endSegment(): Promise<void> {
     const { current, next } = await this.#betweenAppends(() => {
       this.#prepareNextSegment()
@@ -262,14 +281,17 @@ export class Journal {
     try {
       await next
     } catch (error) {
-      // Disk space may be free at the next call.
+      // After a full disk, the failed attempt is forgotten, because space may be free at the next
+      // call.
       if (isDiskFull(error) && this.#nextSegment === next) this.#nextSegment = undefined
       throw error
     }
     this.#endedSegment = current
   }
 
-  /** Removes the files that were released. Resolves with whether none before `segment` is left. */
+  /**
+   * Removes the files that were released. Resolves with true if no file before `segment` is left.
+   */
   async removeFilesBefore(segment: number): Promise<boolean> {
     if (this.#closed) throw closed()
     const removed = this.#lastTrim.then(async () => {
@@ -285,7 +307,10 @@ export class Journal {
     return this.#writer?.number ?? this.#lastSegment
   }
 
-  /** An append that has taken the next segment has not made it the current one yet. */
+  /**
+   * Runs `step` while no append is running. During an append, the next segment may be taken but not
+   * yet the current one, so `step` would miss it.
+   */
   #betweenAppends<T>(step: () => T): Promise<T> {
     const result = this.#lastAppend.then(() => {
       this.#assertWritable()

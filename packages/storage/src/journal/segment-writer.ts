@@ -6,17 +6,20 @@ import { freeBuffer } from '@quorumlite/runtime'
 import type { JournalFile } from './journal-files.ts'
 
 const PAGE_BYTES = 4096
-/** A larger buffer is freed after the write. */
+/** A write buffer that is larger than this is freed after the write. */
 const BUFFER_BYTES_MAX = 256 * 1024
 
 export class SegmentWriter {
   readonly number: number
   readonly #file: JournalFile
   #end: number
-  /** Begins with the written bytes of the last page. */
+  /** The write buffer. It begins with the bytes that were already written to the last page. */
   #buffer: Uint8Array = new Uint8Array(4 * PAGE_BYTES)
 
-  /** `end`: offset of the next record. `lastPage`: the bytes before it in the same page. */
+  /**
+   * `end` is the offset of the next record. `lastPage` has the bytes before `end` that are in the
+   * same page.
+   */
   constructor(number: number, file: JournalFile, end: number, lastPage: Uint8Array) {
     this.number = number
     this.#file = file
@@ -48,7 +51,9 @@ export class SegmentWriter {
     this.#file.close()
   }
 
-  /** A buffer of at least `size` bytes that begins with the first `kept` bytes of the current one. */
+  /**
+   * A buffer of at least `size` bytes that begins with the first `kept` bytes of the current one.
+   */
   #bufferOf(size: number, kept: number): Uint8Array {
     if (size <= this.#buffer.length) return this.#buffer
     const larger = new Uint8Array(size)

@@ -4,7 +4,10 @@
 const POLYNOMIAL_REVERSED = 0x82f63b78
 const MASK_DELTA = 0xa282ead8
 
-/** Table i has the effect of a byte that is followed by i other bytes. */
+/**
+ * Eight lookup tables of 256 entries. Table i has the effect on the CRC of a byte that is followed
+ * by i other bytes.
+ */
 const TABLES: Int32Array = makeTables()
 
 export function crc32c(bytes: Uint8Array): number {
@@ -23,7 +26,9 @@ function addBytes(crc: number, bytes: Uint8Array, start: number, end: number): n
   return crc
 }
 
-/** Adds pairs of words. A last single word is ignored. */
+/**
+ * Adds pairs of 32-bit words to the CRC. If the number of words is odd, the last one is ignored.
+ */
 function addWords(crc: number, words: Int32Array): number {
   const tables = TABLES
   for (let i = 1; i < words.length; i += 2) {
@@ -42,7 +47,10 @@ function addWords(crc: number, words: Int32Array): number {
   return crc
 }
 
-/** LevelDB stores checksums in this form, because it also computes checksums of data that contains checksums. */
+/**
+ * Masks a CRC as LevelDB does before it stores one. LevelDB masks them because it also computes
+ * checksums of data that contains checksums.
+ */
 export function maskCrc(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0
 }

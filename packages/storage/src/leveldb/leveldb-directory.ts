@@ -31,7 +31,10 @@ export async function verifyLevelDirectory(
   }
 }
 
-/** Reports all errors instead of throwing the first one. Returns the tables that are in use. */
+/**
+ * Verifies the files like `verifyLevelDirectory`, but reports each error to `onError` instead of
+ * throwing the first one. Returns the tables that are in use.
+ */
 export async function inspectLevelFiles(
   location: string,
   onError: (error: unknown) => void,
@@ -48,7 +51,9 @@ export async function inspectLevelFiles(
   }
 }
 
-/** Verifies all files but the tables, and returns the names of those. */
+/**
+ * Verifies all files except the content of the tables, and returns the file names of the tables.
+ */
 async function verifyFiles(location: string, onError: (error: unknown) => void): Promise<string[]> {
   const names = await list(location)
   if (!names.includes('CURRENT')) {
@@ -59,7 +64,8 @@ async function verifyFiles(location: string, onError: (error: unknown) => void):
   const { logNumber, tableSizes } = await readCurrentManifest(location)
   await verifyLogs(location, names, logNumber)
   const tables: string[] = []
-  // There are 500 tables for each GiB. An asynchronous stat takes ten times as long.
+  // The loop uses `statSync`, because there are 500 tables for each GiB and an asynchronous stat
+  // takes ten times as long.
   const present = new Set(names)
   for (const [number, size] of tableSizes) {
     const stem = String(number).padStart(6, '0')
@@ -104,8 +110,8 @@ async function verifyLogs(
     .filter(({ number }) => number >= logNumber)
     .sort((a, b) => b.number - a.number)
   if (logNumber > 0 && logs.at(-1)?.number !== logNumber) {
-    // LevelDB would ignore this. It happens when the last edit of the MANIFEST is corrupt and looks
-    // like a torn write.
+    // LevelDB would ignore the missing log file. This happens when the last edit of the MANIFEST is
+    // corrupt and looks like a torn write.
     throw corrupted(`log file ${logNumber} in ${location}`, 'it is missing')
   }
   let newerRecords = 0
@@ -114,7 +120,10 @@ async function verifyLogs(
   }
 }
 
-/** Returns the number of records. Only the last record of the newest file with records may be torn. */
+/**
+ * Verifies a log file, and returns the number of its records. Only the last record of the newest
+ * file with records may be torn.
+ */
 async function verifyLog(file: string, hasSuccessor: boolean): Promise<number> {
   const { records, corruption } = readLevelLog(await readFile(file))
   if (corruption !== undefined && (corruption.isFollowed || hasSuccessor)) {
@@ -148,7 +157,10 @@ async function list(location: string): Promise<string[]> {
   })
 }
 
-/** Names and sizes of all files. If they are equal before and after, no other process wrote in between. */
+/**
+ * Returns the names and sizes of all files as one string. If it is equal before and after a check,
+ * no other process wrote in between.
+ */
 export async function fingerprint(location: string, ignoredPrefix?: string): Promise<string> {
   const names = (await list(location))
     .filter((name) => ignoredPrefix === undefined || !name.startsWith(ignoredPrefix))

@@ -4,9 +4,11 @@ import { readLevelLog, type LogCorruption } from './leveldb-log.ts'
 import { readVarint } from './varint.ts'
 
 export interface Manifest {
-  /** The oldest log file whose content is not in tables yet; 0 if the database was never written to. */
+  /**
+   * The oldest log file whose content is not in tables yet; 0 if the database was never written to.
+   */
   readonly logNumber: number
-  /** In bytes, by the numbers of the tables. */
+  /** The size in bytes of each table that is in use, by table number. */
   readonly tableSizes: ReadonlyMap<number, number>
   /** An invalid edit. LevelDB silently drops it if it is the last one. */
   readonly corruption: LogCorruption | undefined

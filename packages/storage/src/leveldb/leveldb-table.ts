@@ -14,7 +14,7 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb)
 const BLOCK_TRAILER_BYTES = 5
 const UNCOMPRESSED = 0
 const SNAPPY = 1
-/** The densest element of Snappy makes 64 bytes of 3. */
+/** The highest compression ratio of Snappy: its densest element expands 3 bytes to 64. */
 const SNAPPY_RATIO_MAX = 22
 
 interface BlockHandle {
@@ -55,21 +55,28 @@ function findBlockCorruption(bytes: Uint8Array, { offset, size }: BlockHandle): 
   return undefined
 }
 
-/** The decompressed content of a block. Its checksum must be verified: snappyjs trusts its input. */
+/**
+ * Returns the decompressed content of a block, or undefined if it cannot be decompressed. The
+ * caller must have verified the block's checksum, because snappyjs trusts its input.
+ */
 function readBlock(bytes: Uint8Array, { offset, size }: BlockHandle): Uint8Array | undefined {
   const content = bytes.subarray(offset, offset + size)
   const type = bytes[offset + size]
   if (type === UNCOMPRESSED) return content
   if (type !== SNAPPY) return undefined
   try {
-    // snappyjs refuses a Uint8Array of another context, as under Jest, but no Buffer.
+    // snappyjs refuses a Uint8Array from another JavaScript context, as under Jest, but accepts any
+    // Buffer.
     return snappy.uncompress(Buffer.from(content), size * SNAPPY_RATIO_MAX)
   } catch {
     return undefined
   }
 }
 
-/** The values of a block's entries: shared key length, key length, value length, rest of the key, value. */
+/**
+ * Yields the value of each entry in a block. An entry consists of the shared key length, the length
+ * of the rest of the key, the value length, the rest of the key, and the value.
+ */
 function* blockValues(content: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(content.buffer, content.byteOffset, content.byteLength)
   const restarts = view.getUint32(content.length - 4, true)

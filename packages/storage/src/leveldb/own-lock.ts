@@ -16,7 +16,7 @@ export async function holdsLock(location: string): Promise<boolean> {
     // A descriptor that was inherited from the parent process has no lock.
     return (await readFile(`/proc/self/fdinfo/${descriptor}`, 'utf8')).includes('lock:')
   }
-  // Descriptors may be closed meanwhile.
+  // Errors are ignored, because a descriptor may be closed while it is inspected.
   const found = await Promise.all(descriptors.map((each) => isLock(each).catch(() => false)))
   return found.includes(true)
 }

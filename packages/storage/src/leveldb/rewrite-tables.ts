@@ -10,7 +10,7 @@ export interface RewrittenLevel {
   readonly level: RowStore
   /** Writes these keys again as they are: with their values, or as deleted. */
   readonly touch: (keys: readonly Uint8Array[]) => Promise<void>
-  /** The names of the files in its directory. */
+  /** Returns the names of the files in the directory of the database. */
   readonly listFiles: () => Promise<readonly string[]>
 }
 
@@ -21,9 +21,9 @@ interface Table {
   readonly largest: Buffer
 }
 
-/** About 32 MiB. */
+/** The number of tables that one step rewrites, which is about 32 MiB. */
 const TABLES_PER_STEP = 16
-/** All keys of both databases are between these. */
+/** All keys of both LevelDB databases (rows and blocks) are between `KEY_MIN` and `KEY_MAX`. */
 const KEY_MIN = Buffer.of(0)
 const KEY_MAX = Buffer.alloc(32, 0xff)
 
@@ -38,7 +38,8 @@ export async function* rewriteTables(database: RewrittenLevel): AsyncGenerator<v
   for (let isFirst = true; ; isFirst = false) {
     const tables = listTables(level).filter(({ number }) => isFirst || old.has(number))
     if (tables.length === 0) break
-    // A new version of its smallest key makes a compaction include the table, whatever its level is.
+    // Writing a new version of a table's smallest key makes a compaction include that table,
+    // whatever its level is.
     const keys = tables.map(({ smallest }) => smallest).sort((a, b) => a.compare(b))
     for (let i = 0; i < keys.length; i += TABLES_PER_STEP) {
       await database.touch(keys.slice(i, i + TABLES_PER_STEP))
@@ -49,7 +50,10 @@ export async function* rewriteTables(database: RewrittenLevel): AsyncGenerator<v
   yield* awaitDeletions(database)
 }
 
-/** Writes the memory to a table and begins a new log. LevelDB then deletes the files that nothing uses. */
+/**
+ * Makes LevelDB write its memtable to a table and begin a new log. LevelDB then deletes the files
+ * that nothing uses.
+ */
 async function flush(level: RowStore): Promise<void> {
   await level.compactRange?.(KEY_MAX, KEY_MAX)
 }
@@ -60,14 +64,18 @@ async function compactFully(level: RowStore, first: Buffer, last: Buffer): Promi
     listTables(level)
       .filter(({ smallest, largest }) => smallest.compare(last) <= 0 && largest.compare(first) >= 0)
       .reduce((deepest, table) => Math.max(deepest, table.level), 1)
-  // LevelDB's own compactions may move a value below the level at which its deletion arrives.
+  // The compaction repeats while the range gets deeper, because LevelDB's own compactions may move
+  // a value below the level that its deletion has reached.
   for (let reached = 0, deepest = deepestLevel(); deepest > reached; deepest = deepestLevel()) {
     await level.compactRange?.(first, last)
     reached = deepest
   }
 }
 
-/** A replaced table stays on disk while a read uses it. Ends when each present file is deleted, or is a table in use. */
+/**
+ * Yields until each table or log file that exists now is deleted, or is a table in use. A replaced
+ * table stays on disk while a read uses it.
+ */
 async function* awaitDeletions({ level, listFiles }: RewrittenLevel): AsyncGenerator<void> {
   let unused = (await listFiles()).filter((name) => /^\d+\.(ldb|sst|log)$/.test(name))
   for (;;) {
@@ -80,7 +88,10 @@ async function* awaitDeletions({ level, listFiles }: RewrittenLevel): AsyncGener
   }
 }
 
-/** Parses Version::DebugString of LevelDB. A database in memory has no tables. */
+/**
+ * Lists the tables by parsing the output of LevelDB's Version::DebugString. A database in memory
+ * has no tables.
+ */
 function listTables(database: RowStore): Table[] {
   const tables: Table[] = []
   let level = 0

@@ -7,12 +7,15 @@ import { Worker } from 'node:worker_threads'
 
 import { findTableCorruption } from './leveldb-table.ts'
 
-/** Fewer bytes are verified faster than a thread starts. */
+/**
+ * Tables with fewer bytes than this in total are verified in the calling thread, which is faster
+ * than starting another one.
+ */
 const THREAD_BYTES_MIN = 8 * 1024 * 1024
 
 export interface TableCheck {
   readonly file: string
-  /** Undefined if all blocks match their checksums. */
+  /** Why the table is corrupt. Undefined if all its blocks match their checksums. */
   readonly corruption: string | undefined
 }
 
@@ -25,7 +28,10 @@ export async function* checkTables(files: readonly string[]): AsyncGenerator<Tab
   yield* checkInThread(files)
 }
 
-/** Synchronous, with one buffer for all files, which is faster: nothing else runs in this thread. */
+/**
+ * Verifies one table file. It reads synchronously and reuses one buffer for all files, which is
+ * faster. Blocking does no harm, because large checks have a thread of their own.
+ */
 export function checkTable(file: string): TableCheck {
   const descriptor = openSync(file, 'r')
   try {
@@ -43,7 +49,10 @@ export function checkTable(file: string): TableCheck {
 
 let buffer = Buffer.alloc(0)
 
-/** If the thread ends early, for example for lack of memory, this thread verifies the remaining files. */
+/**
+ * If the thread ends early, for example for lack of memory, this thread verifies the remaining
+ * files.
+ */
 async function* checkInThread(files: readonly string[]): AsyncGenerator<TableCheck> {
   const entry = new URL('../../dist/leveldb/table-check-entry.js', import.meta.url)
   const worker = new Worker(entry, { workerData: files })

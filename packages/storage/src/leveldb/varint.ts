@@ -1,6 +1,9 @@
 // LevelDB's variable-length integers: seven bits in each byte, the lowest first.
 
-/** Does not check for truncation: callers have verified a checksum of the bytes. */
+/**
+ * Returns the integer at `offset`, and the offset after it. It does not check for truncation,
+ * because callers have verified a checksum of the bytes.
+ */
 export function readVarint(bytes: Uint8Array, offset: number): { value: number; end: number } {
   let value = 0
   let end = offset

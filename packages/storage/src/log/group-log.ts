@@ -17,7 +17,9 @@ import type { LogIndex, LogRecord, LogRecordLocation } from './log-index.ts'
 export class GroupLog {
   readonly #journal: Pick<Journal, 'readSync'>
   readonly #index: LogIndex
-  /** The record that was read last. A follower that is far behind reads one record in several steps. */
+  /**
+   * The record that was read last. A follower that is far behind reads one record in several steps.
+   */
   #lastRead:
     | { readonly location: LogRecordLocation; readonly entries: readonly Entry[] }
     | undefined

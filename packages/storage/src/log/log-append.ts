@@ -14,14 +14,18 @@ export interface Appended {
   /** The records that contain entries. */
   readonly records: readonly LogRecord[]
   readonly lastIndex: Index
-  /** Number and segment of the last record. */
+  /**
+   * `journalRecord` is the number of the last record that was written, and `segment` is its
+   * segment.
+   */
   readonly journalRecord: number
   readonly segment: number
 }
 
 /**
- * Resolves when all entries are durable. A crash may leave only the first records: the entries that
- * they replace conflict with the leader's log, so they may be lost.
+ * Resolves when all entries are durable. A crash may leave only the first records of an append.
+ * That is safe, because the entries that they replace conflict with the leader's log and may be
+ * lost.
  */
 export async function appendToJournal(
   journal: Journal,
@@ -35,7 +39,8 @@ export async function appendToJournal(
   for (const chunk of splitBySize(entries, journal.recordBytesMax)) {
     const firstIndex = chunk[0]?.index ?? lastIndex + 1
     const chunkLast = chunk.at(-1)?.index ?? lastIndex
-    // After a crash, the log may end here, and the commit index must not be behind its end.
+    // After a crash, the log may end with this record, and the commit index must not be beyond the
+    // end of the log.
     const commit = Math.min(hardState.commit, chunkLast)
     const written = await journal.append({
       group,
@@ -53,7 +58,9 @@ export async function appendToJournal(
   return appended
 }
 
-/** Checks invariants of Raft. A failure is a bug in the node; the append must not become durable. */
+/**
+ * Checks invariants of Raft. A failure is a bug in the node; the append must not become durable.
+ */
 export function assertAppend(
   superblock: Superblock,
   { hardState, entries = [] }: AppendWrite,
@@ -73,7 +80,7 @@ export function assertAppend(
   assert(first.index > superblock.compactedIndex, 'compacted entries are never replaced')
   assert(first.index <= superblock.lastIndex + 1, 'the log has no gaps')
   let expected = first.index
-  // assert() for each entry would allocate an array of arguments.
+  // The loop avoids calling assert() for each entry, which would allocate an array of arguments.
   for (const { index } of entries) if (index !== expected++) assert.fail('entries are consecutive')
 }
 
@@ -88,7 +95,10 @@ function termsOf(entries: readonly Entry[]): readonly TermRun[] {
   return terms
 }
 
-/** A larger entry is a chunk of its own. Returns one empty chunk for no entries. */
+/**
+ * Splits entries into chunks of at most `bytesMax` bytes. A larger entry is a chunk of its own.
+ * Returns one empty chunk if there are no entries.
+ */
 function splitBySize(entries: readonly Entry[], bytesMax: number): (readonly Entry[])[] {
   const chunks: (readonly Entry[])[] = []
   let start = 0

@@ -10,10 +10,11 @@ import { FREED_BYTES_MIN, freeBuffer } from '@quorumlite/runtime'
 import type { RecordLocation, TermRun } from '../journal/journal-record.ts'
 
 /**
- * Records are evicted when they exceed both limits, although the cache may be larger. Followers
- * that keep up need only a few. Buffers that survive two collections of V8's young generation move
- * to the old one, and a busy node would cause a full collection each second. Fragments of a large
- * transaction are few, and are sent soon.
+ * Cached records are evicted when they exceed both of these limits, even if the configured cache is
+ * larger. Followers that keep up need only a few records. Buffers that survive two collections of
+ * V8's young generation move to the old one, so a larger cache would cause a full collection each
+ * second on a busy node. The limit on records keeps the fragments of a large transaction, which are
+ * few and are sent soon.
  */
 const RECENT_BYTES_MAX = 256 * 1024
 const RECENT_RECORDS_MAX = 8
@@ -23,7 +24,10 @@ export interface LogRecord extends RecordLocation {
   readonly firstIndex: Index
   readonly lastIndex: Index
   readonly terms: readonly TermRun[]
-  /** Undefined if the record is not in memory. `push` takes them over, and frees them later. */
+  /**
+   * The encoded record, or undefined if it is not in memory. `push` takes ownership of the bytes,
+   * and frees them later.
+   */
   readonly bytes: Uint8Array | undefined
 }
 
@@ -35,7 +39,10 @@ export interface LogRecordLocation extends RecordLocation {
 
 interface IndexedRecord extends RecordLocation {
   readonly firstIndex: Index
-  /** Undefined after eviction. Not decoded, because many small objects would burden the garbage collector. */
+  /**
+   * The encoded record, or undefined after its eviction. It is not kept decoded, because many small
+   * objects would burden the garbage collector.
+   */
   bytes: Uint8Array | undefined
 }
 
@@ -46,7 +53,7 @@ export class LogIndex {
   #compactedIndex: Index
   #lastIndex: Index
   #cacheBytes = 0
-  /** Position of the first record that is not evicted. */
+  /** The position in `#records` of the first record that is not evicted. */
   #cachedFrom = 0
 
   constructor(compactedIndex: Index, compactedTerm: Term, cacheBytesMax: number) {
@@ -69,13 +76,16 @@ export class LogIndex {
     return this.#records[0]?.segment
   }
 
-  /** For `firstIndex - 1 <= index <= lastIndex`. */
+  /** Returns the term of an entry. Requires `firstIndex - 1 <= index <= lastIndex`. */
   term(index: Index): Term {
     assert(index >= this.#compactedIndex && index <= this.#lastIndex, 'the log contains the index')
     return (this.#terms[this.#runAt(index)] as TermRun).term
   }
 
-  /** Adds a record at the end. The first one may begin before `firstIndex` if the log was compacted in its middle. */
+  /**
+   * Adds a record at the end. The first record may begin before `firstIndex`, if the log was
+   * compacted up to the middle of that record.
+   */
   push(record: LogRecord): void {
     const { firstIndex, lastIndex, terms, segment, offset, byteLength, bytes } = record
     assert(
@@ -114,10 +124,14 @@ export class LogIndex {
     return this.#compactedIndex
   }
 
-  /** The bytes of the record that contains `firstIndex`, if they are in memory. They stay valid. */
+  /**
+   * Returns the bytes of the record that contains `firstIndex`, if they are in memory. The returned
+   * bytes stay valid after the record is evicted.
+   */
   cached(firstIndex: Index): Uint8Array | undefined {
     const { bytes } = this.#records[this.#positionOf(firstIndex)] as IndexedRecord
-    // A large record is freed at its eviction. Its copy is short-lived, and so cheap to collect.
+    // A large record is copied, because its buffer is freed at its eviction. The copy is
+    // short-lived, and so cheap to collect.
     return bytes && bytes.length >= FREED_BYTES_MIN ? new Uint8Array(bytes) : bytes
   }
 
@@ -190,7 +204,10 @@ export class LogIndex {
   }
 }
 
-/** Position of the last item whose number is at most `limit`. The items are sorted, and the first one qualifies. */
+/**
+ * Position of the last item whose number is at most `limit`. The items are sorted, and the first
+ * one qualifies.
+ */
 function lastAtOrBefore<T>(
   items: readonly T[],
   numberOf: (item: T) => number,

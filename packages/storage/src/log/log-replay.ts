@@ -11,7 +11,10 @@ import { type LogRecord, LogIndex } from './log-index.ts'
 export class LogReplay {
   readonly #group: number
   readonly #superblock: Superblock
-  /** Records with valid entries. Each is valid up to the beginning of the next one. */
+  /**
+   * The records that have valid entries. The entries of a record are valid up to the first index of
+   * the next record.
+   */
   readonly #records: LogRecord[] = []
   #hardState: HardState
   #lastIndex: Index
@@ -26,7 +29,7 @@ export class LogReplay {
     this.#journalRecord = superblock.journalRecord
   }
 
-  /** Called in the order of the journal. */
+  /** Adds a record of this group. Records have to be added in the order of the journal. */
   add(record: FoundRecord, location: RecordLocation): void {
     // A snapshot replaced the log that the record belongs to.
     if (record.generation !== this.#superblock.logGeneration) return
@@ -42,7 +45,10 @@ export class LogReplay {
     this.#hardStateSegment = location.segment
   }
 
-  /** Throws STORAGE_DAMAGED if entries are missing between the compacted index and the last one. */
+  /**
+   * Returns the recovered log and superblock. Throws STORAGE_DAMAGED if entries are missing between
+   * the compacted index and the last index.
+   */
   finish(cacheBytesMax: number): {
     readonly superblock: Superblock
     readonly log: LogIndex

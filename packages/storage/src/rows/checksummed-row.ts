@@ -1,7 +1,7 @@
 // Every value begins with a checksum over its key and its other bytes, because LevelDB does not
-// verify the values that it reads. It detects a flipped bit in a value, and a value under a wrong
-// key. Layout: u32 checksum (CRC-32), u8 format, three zero bytes, u64 write number, then the row's
-// own fields.
+// verify the values that it reads. The checksum detects a flipped bit in a value, and a value under
+// a wrong key. Layout: u32 checksum (CRC-32), u8 format, three zero bytes, u64 write number, then
+// the row's own fields.
 
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
@@ -12,10 +12,11 @@ import { corrupted } from '../errors.ts'
 import { describeKey, directoryKey } from './keys.ts'
 
 const FORMAT = 3
-// The same layout, for the directory row. Each keeps out the releases that do not know it.
+// The directory row has the same layout, but may have one of the following format numbers. A
+// release refuses to open a directory whose format it does not know.
 /** From cluster version 2 on. */
 export const UPGRADED_FORMAT = 4
-/** Pages are in blocks. */
+/** The format of a directory whose pages are stored in blocks. */
 export const BLOCKS_FORMAT = 5
 const FORMAT_OFFSET = 4
 const WRITE_NUMBER_OFFSET = 8
@@ -23,7 +24,10 @@ const WRITE_NUMBER_OFFSET = 8
 /** Offset of a row's own fields. */
 export const ROW_HEADER_BYTES = 16
 
-/** The caller fills in the fields, then calls `addChecksum`. */
+/**
+ * Allocates a row with room for the header and `fieldBytes`. The caller fills in the fields, then
+ * calls `addChecksum`.
+ */
 export function allocateRow(fieldBytes: number): { bytes: Uint8Array; view: DataView } {
   const bytes = new Uint8Array(ROW_HEADER_BYTES + fieldBytes)
   return { bytes, view: viewOf(bytes) }
@@ -42,7 +46,10 @@ export function addChecksum(
   view.setUint32(0, crc32(row.subarray(FORMAT_OFFSET), crc32(key)), true)
 }
 
-/** Throws STORAGE_DAMAGED if the value does not match its checksum, FORMAT_VERSION if another version wrote it. */
+/**
+ * Verifies a row, and returns its write number. Throws STORAGE_DAMAGED if the value does not match
+ * its checksum, and FORMAT_VERSION if it has an unknown format.
+ */
 export function verifyRow(
   key: Uint8Array,
   bytes: Uint8Array,
@@ -62,7 +69,7 @@ export function verifyRow(
     ((format === UPGRADED_FORMAT || format === BLOCKS_FORMAT) &&
       Buffer.compare(key, directoryKey()) === 0)
   if (!isKnown) throw unknownFormat(describeKey(key), format ?? 0, FORMAT)
-  // Checked after the format, because rows of another format may be shorter.
+  // The length is checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)
   return { writeNumber: readU64(view, WRITE_NUMBER_OFFSET), view }
 }

@@ -18,7 +18,7 @@ const KIND = {
 
 export const GROUP_ID_MAX = 0xffff_fffe
 
-/** At or above `gte` and below `lt`. */
+/** The keys that are at or above `gte` and below `lt`. */
 export interface KeyRange {
   readonly gte: Uint8Array
   readonly lt: Uint8Array
@@ -64,7 +64,7 @@ export function superblockKey(group: number): Uint8Array {
   return groupKey(group, KIND.superblock)
 }
 
-/** Describes a snapshot that is being received. */
+/** The key of the row that describes a snapshot that is being received. */
 export function stagingKey(group: number): Uint8Array {
   return groupKey(group, KIND.staging)
 }
@@ -92,7 +92,7 @@ export function oldRowRange(group: number): KeyRange {
   return { gte: groupKey(group, KIND.oldCheckpoint), lt: groupKey(group, KIND.checkpoint) }
 }
 
-/** Undefined if no row has such a key. */
+/** Returns which row a key names, or undefined if no kind of row has such a key. */
 export function parseKey(bytes: Uint8Array): RowName | undefined {
   if (bytes.length === 1 && bytes[0] === PREFIX.directory) return { kind: 'directory' }
   if (bytes.length === 5 && bytes[0] === PREFIX.write) {
@@ -155,7 +155,10 @@ function groupKey(group: number, kind: number, ...rest: number[]): Uint8Array {
   return key([PREFIX.group], [group], [kind], rest)
 }
 
-/** Concatenates runs of single bytes (odd arguments) and 32-bit numbers (even arguments). */
+/**
+ * Builds a key from runs of numbers. The first, third and further odd arguments are written as
+ * single bytes, and the even arguments as 32-bit numbers.
+ */
 function key(...runs: readonly (readonly number[])[]): Uint8Array {
   let length = 0
   for (let i = 0; i < runs.length; i++)

@@ -5,8 +5,8 @@ import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
 const READ_ROWS = 256
-// An option of classic-level that abstract-level's types do not have. By default, four pages would
-// be read at a time.
+// `highWaterMarkBytes` is an option of classic-level that the types of abstract-level lack. With
+// its default, an iterator would read only 16 KiB at a time.
 const READ_AHEAD = { highWaterMarkBytes: 1024 * 1024 }
 
 export async function getRow(level: RowStore, key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -36,7 +36,10 @@ export async function* readRange(
   for await (const rows of readBatches(level, range)) yield* rows
 }
 
-/** Reads the next batch while the caller processes the current one. */
+/**
+ * Yields the rows of a range in batches. It reads the next batch while the caller processes the
+ * current one.
+ */
 export async function* readBatches(
   level: RowStore,
   range: KeyRange,
@@ -46,7 +49,8 @@ export async function* readBatches(
     const rows = iterator.nextv(READ_ROWS).catch((error: unknown) => {
       throw readFailed(`a row after ${describeKey(range.gte)}`, error)
     })
-    // The caller may stop before it awaits this batch. Otherwise the error is thrown below.
+    // This prevents an unhandled rejection if the caller stops before it awaits this batch. If the
+    // caller continues, the error is thrown below.
     rows.catch(() => undefined)
     return rows
   }

@@ -26,7 +26,7 @@ interface RowBatch {
 }
 
 export interface RowStore {
-  /** Uses no other thread, so it is not queued. */
+  /** Reads a row in the calling thread. It uses no thread of the pool, so it is not queued. */
   getSync(key: Uint8Array, options: object): Uint8Array | undefined
   get(key: Uint8Array): Promise<Uint8Array | undefined>
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
@@ -35,12 +35,15 @@ export interface RowStore {
   batch(): RowBatch
   /** A method of classic-level. Databases in memory have nothing to compact. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>
-  /** Also of classic-level. It reads no file. */
+  /** A method of classic-level. It reads no file, so it is not queued. */
   getProperty?(name: string): string | undefined
   close(): Promise<void>
 }
 
-/** Iterators are created at once: they read the database as of the call. */
+/**
+ * Wraps a database so that its disk operations go through `disk`. Iterators are still created at
+ * once, so that they read the database as it is at the time of the call.
+ */
 export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStore {
   const level: RowStore = database
   return {

@@ -24,13 +24,20 @@ import { checkpointKey, describeKey, directoryKey, stagingKey, writeKey } from '
 export interface DirectoryRow {
   readonly storageId: string
   readonly identity: NodeIdentity | undefined
-  /** Of the page maps. Undefined in a directory of release 0.2, whose pages are rows. */
+  /**
+   * The number of entries in a block of a page map. Undefined in a directory of release 0.2, whose
+   * pages are rows.
+   */
   readonly fanOut: number | undefined
   /** The journal's segments, and its last record when this row was written. */
   readonly journal: JournalRange & { readonly lastRecord: number }
 }
 
-/** Its format keeps an older release out also if the node has no state of the new version: a spare, or a founder that crashed. */
+/**
+ * Encodes the directory row. The row's format number keeps older releases from opening the
+ * directory, even if the node has no state of the new version, such as a spare or a founder that
+ * crashed.
+ */
 export function encodeDirectory(row: DirectoryRow, writeNumber: number): Uint8Array {
   if (row.fanOut) return encodeJson(directoryKey(), row, writeNumber, BLOCKS_FORMAT)
   const version = row.identity?.clusterVersion ?? row.identity?.foundingVersion
@@ -77,7 +84,7 @@ export function decodeWriteRow(key: Uint8Array, bytes: Uint8Array): WriteRow {
 export interface CheckpointRow {
   readonly checkpoint: Checkpoint
   readonly roots: Roots
-  /** Above all blocks that the roots reach. */
+  /** A block number above those of all blocks that the roots reach. */
   readonly nextBlock: number
   /** See `GroupStorage.interruptedCheckpoint`; 0 if there is none. */
   readonly interruptedIndex: Index
@@ -130,7 +137,7 @@ export function decodeCheckpoint(
 /** A snapshot that is being received. */
 export interface StagingRow {
   readonly roots: Roots
-  /** Above all blocks that the roots reach. */
+  /** A block number above those of all blocks that the roots reach. */
   readonly nextBlock: number
   readonly coverage: Coverage
 }

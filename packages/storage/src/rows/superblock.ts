@@ -15,23 +15,30 @@ import {
 import { superblockKey } from './keys.ts'
 
 export interface Superblock {
-  /** The LevelDB write that contains it; 0 if the group was never written. */
+  /**
+   * The number of the LevelDB write that stored this superblock; 0 if the group was never written.
+   */
   readonly writeNumber: number
-  /** Generation of the log. It stays the same if the log continues after an installed snapshot. */
+  /**
+   * The generation of the log. It rises when a snapshot replaces the log, which makes earlier
+   * journal records invalid. It stays the same if the log continues after an installed snapshot.
+   */
   readonly logGeneration: number
   readonly hardState: HardState
   /** The log begins after this index. */
   readonly compactedIndex: Index
   readonly compactedTerm: Term
-  /** Equal to compactedIndex if the log is empty. */
+  /** The index of the last log entry. Equal to `compactedIndex` if the log is empty. */
   readonly lastIndex: Index
   /** The journal record that hard state and last index are from; 0 if there is none. */
   readonly journalRecord: number
-  /** The LevelDB write that contains the checkpoint row; 0 if there is none. */
+  /**
+   * The number of the LevelDB write that stored the checkpoint row; 0 if there is no checkpoint.
+   */
   readonly checkpointWrite: number
 }
 
-/** What a write to LevelDB may change. */
+/** The fields of the superblock that a write to LevelDB may change. */
 export type SuperblockChange = Partial<Omit<Superblock, 'writeNumber' | 'journalRecord'>>
 
 export const EMPTY_SUPERBLOCK: Superblock = {

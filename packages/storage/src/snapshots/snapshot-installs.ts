@@ -21,9 +21,16 @@ import { type Coverage, type PagePosition, extendCoverage } from './staged-range
 /** Makes these roots the current ones, and deletes the staging row. */
 type SwitchToStaged = (roots: Roots, checkpoint: Checkpoint, hardState?: HardState) => Promise<void>
 
-/** In multiples of the fan-out: a crash loses 1 MiB of a transfer. */
+/**
+ * The staging row is saved after this many times the fan-out of the page maps in new pages. With
+ * the default fan-out, a crash loses 1 MiB of a transfer.
+ */
 const UNSAVED_PAGES_MAX = 2
-/** The staging row has all roots. With many databases, it is written once in 75 times its size. */
+/**
+ * The staging row contains the roots of all databases, so a save also waits for this many new pages
+ * for each root. With many databases, the row is then written once for every 75 times its own size
+ * in pages.
+ */
 const UNSAVED_PAGES_PER_ROOT = 1
 
 export class SnapshotInstalls {
@@ -31,7 +38,7 @@ export class SnapshotInstalls {
   readonly switchTo: SwitchToStaged
   readonly #writer: GroupWriter
   #staging: Staging | undefined
-  /** As on disk. */
+  /** The staging row as it is on disk. Undefined if there is none. */
   #row: StagingRow | undefined
   #retained: Disposable | undefined
   writtenPages = 0
@@ -64,14 +71,20 @@ export class SnapshotInstalls {
     return row && (this.#staging = new Staging(this, row.roots, row.coverage))
   }
 
-  /** A suspended snapshot keeps old blocks, and is of no use once the node has a newer checkpoint. */
+  /**
+   * Discards a suspended snapshot if the node has a newer checkpoint. Such a snapshot is of no use
+   * any more, and keeps old blocks on disk.
+   */
   async discardIfOutdated(): Promise<void> {
     if (!this.#row || this.#staging?.active) return
     const oldest = Math.min(...this.#row.coverage.ranges.map(({ index }) => index))
     if (oldest < (this.#writer.checkpoint?.checkpoint.index ?? 0)) await this.save(undefined)
   }
 
-  /** Returns false while a snapshot is being received. */
+  /**
+   * Discards a suspended snapshot. Returns true if no snapshot is left, and false while one is
+   * being received.
+   */
   async discardIfSuspended(): Promise<boolean> {
     if (!this.#staging?.active) await this.save(undefined)
     return !this.#staging?.active && !this.#row
@@ -109,7 +122,10 @@ class Staging implements SnapshotStaging {
   readonly #writer: RootWriter
   #coverage: Coverage
   #saved: { readonly coverage: Coverage; readonly pages: number; readonly roots: number }
-  /** Stays set if it fails: the roots are then in an unknown state. */
+  /**
+   * The running `putPages`. It stays set if that fails, which forbids further writes, because the
+   * roots are then in an unknown state.
+   */
   #put: Promise<void> | undefined
   #state: 'open' | 'ending' | 'ended' = 'open'
 
@@ -169,7 +185,7 @@ class Staging implements SnapshotStaging {
   }
 
   async suspend(): Promise<void> {
-    // The storage reports a failed write itself.
+    // An error is ignored here, because the storage reports a failed write itself.
     await this.#end(async () => {
       await this.#put
       if (this.#coverage !== this.#saved.coverage) await this.#save()
@@ -178,7 +194,8 @@ class Staging implements SnapshotStaging {
 
   async abort(): Promise<void> {
     await this.#end(async () => {
-      // The writer keeps its blocks until a staging row that is being written is deleted again.
+      // A running `putPages` may be saving the staging row. So this waits for it and then deletes
+      // the row, and the writer keeps its blocks until then.
       await this.#put?.catch(() => undefined)
       await this.#installs.save(undefined)
     })
@@ -197,7 +214,7 @@ class Staging implements SnapshotStaging {
     this.#saved = { coverage, pages: this.#writer.pages, roots: roots.size }
   }
 
-  /** Only the first call does anything. */
+  /** Ends the staging: runs `work`, then releases the writer. Only the first call does anything. */
   async #end(work: () => Promise<void>): Promise<void> {
     if (this.#state !== 'open') return
     this.#state = 'ending'

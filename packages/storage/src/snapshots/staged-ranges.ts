@@ -1,7 +1,7 @@
 // Records how current the pages of a staged snapshot are. Pages arrive in the order of database and
 // page number. An interrupted transfer continues with another snapshot, perhaps from another node,
-// so earlier pages may be newer than later ones. Each page is current to the index of its range or
-// later: a snapshot with all changes since completes them.
+// so earlier pages may be newer than later ones. Each page has at least all changes up to the log
+// index of its range, so a snapshot with the changes since that index brings it up to date.
 
 import assert from 'node:assert/strict'
 
@@ -18,15 +18,24 @@ export interface CoveredRange {
   readonly index: Index
 }
 
-/** The field names are part of the format on disk. */
+/**
+ * The log index up to which each page of a staged snapshot is current. The field names are part of
+ * the format on disk.
+ */
 export interface Coverage {
-  /** In ascending order. */
+  /** The ranges of pages that were received, in ascending order. */
   readonly ranges: readonly CoveredRange[]
-  /** Index of all pages after the last range; 0 if they were not received. */
+  /**
+   * The log index up to which all pages after the last range are current; 0 if those pages were not
+   * received.
+   */
   readonly rest: Index
 }
 
-/** Beyond this number, the last ranges are merged and get the lower of their indices. */
+/**
+ * The maximum number of ranges. Beyond it, the last two ranges are merged, and get the lower of
+ * their log indexes.
+ */
 const COVERED_RANGES_MAX = 64
 
 function comparePositions(a: PagePosition, b: PagePosition): number {
@@ -45,7 +54,10 @@ export function extendCoverage(coverage: Coverage, through: PagePosition, index:
   return { ranges, rest: coverage.rest }
 }
 
-/** The index to which all of these pages are current. */
+/**
+ * Returns the log index up to which all pages of `database` from `pgno` through `throughPgno` are
+ * current.
+ */
 export function coveredIndex(
   { ranges, rest }: Coverage,
   database: number,
