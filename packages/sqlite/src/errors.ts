@@ -15,9 +15,12 @@ export interface SqliteErrorDetails {
   readonly deniedReason?: string | undefined
   /** Set with SQLITE_INTERRUPT. */
   readonly interruptedBy?: InterruptReason | undefined
-  /** With SQLITE_FULL: what has exceeded its size. */
+  /** Set with SQLITE_FULL: what has exceeded its size limit. */
   readonly sizeLimit?: SizeLimit | undefined
-  /** With SQLITE_FULL: the limit of temporary objects, if there are any. Without either, SQLite has run out of rowids. */
+  /**
+   * Set with SQLITE_FULL if the connection has temporary objects: their size limit in pages.
+   * SQLITE_FULL without this field and without `sizeLimit` means that SQLite has run out of rowids.
+   */
   readonly temporaryPagesMax?: number | undefined
 }
 
@@ -100,7 +103,10 @@ export type PageStoreErrorCode =
   | 'UNREADABLE'
   /** A store with this name exists. */
   | 'EXISTS'
-  /** Not possible now: speculative versions exist, a write transaction or an import is open, or the store has pages. */
+  /**
+   * The operation is not possible in the store's present state: speculative versions exist, a write
+   * transaction or an import is open, or the store has pages.
+   */
   | 'STATE'
   /** The page number is out of range. */
   | 'OUT_OF_RANGE'

@@ -1,6 +1,9 @@
 // SQLite's result codes by number: https://sqlite.org/rescode.html
 
-/** The symbol of a result code, for example `SQLITE_BUSY_SNAPSHOT`. For unknown extended codes, that of the primary code. */
+/**
+ * The symbol of a result code, for example `SQLITE_BUSY_SNAPSHOT`. For unknown extended codes, that
+ * of the primary code.
+ */
 export function resultCodeName(code: number): string {
   return NAMES[code] ?? NAMES[code & 0xff] ?? 'SQLITE_UNKNOWN'
 }

@@ -3,7 +3,10 @@ import { type Pointer, FUNCTION_SCALAR, SQLITE_OK } from './module/abi.ts'
 import type { WasmConnection } from './connection/connection.ts'
 import type { Runtime } from './module/runtime.ts'
 
-/** Reads its arguments with `value()` of wa-sqlite, and sets its result on the context with `result()`. */
+/**
+ * A function in the style of wa-sqlite. It reads its arguments with wa-sqlite's `value()`, and sets
+ * its result on the context with `result()`.
+ */
 export type SqlFunction = (context: Pointer, values: Uint32Array) => void
 
 interface Definition {
@@ -19,17 +22,20 @@ const RETURNED =
 export class SqlFunctions implements Disposable {
   /** What a function threw last, for the `cause` of the error that SQLite makes of it. */
   thrown: unknown
-  /** Of the function that runs. */
+  /** The user data that the running function was registered with. */
   userData: unknown
   readonly #runtime: Runtime
-  /** By name and number of arguments. */
+  /** The registered functions, by name and number of arguments. */
   readonly #definitions = new Map<string, Definition>()
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
   }
 
-  /** Returns SQLite's code. */
+  /**
+   * Registers a function on the connection, and remembers it for `copyTo`. Returns SQLite's result
+   * code.
+   */
   add(
     connection: WasmConnection,
     description: Omit<Definition, 'id'>,

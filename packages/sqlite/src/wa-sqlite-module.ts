@@ -15,21 +15,24 @@ type Callable = (a?: Argument, b?: Argument, c?: Argument, d?: Argument, e?: Arg
 type RawExports = Readonly<Record<string, (...values: unknown[]) => number | bigint>>
 
 export interface WaSqliteModuleOptions {
-  /** Converts what SQLite and closed connections throw. Default: SqliteError and ClosedError of this package. */
+  /**
+   * Converts what SQLite and closed connections throw. Default: SqliteError and ClosedError of this
+   * package.
+   */
   readonly toError?: (error: unknown) => unknown
 }
 
-/** Disposing it closes its connection and all statements. */
+/** The module for wa-sqlite's `Factory`. Disposing it closes its connection and all statements. */
 export interface WaSqliteModule extends Disposable {
   readonly closed: boolean
 }
 
 /**
- * What `Factory` of npm wa-sqlite takes, to drive a connection with its API. `open_v2` gives a
- * handle of that connection, whatever name it is called with.
+ * Creates the module that `Factory` of npm wa-sqlite takes, so that its API can drive a connection.
+ * `open_v2` returns a handle of that connection, whatever name it is called with.
  *
  * `connect` is called before a statement is compiled outside a transaction. It may return another
- * connection of the same engine, if the database of the last one is gone: functions are then
+ * connection of the same engine, if the database of the last one is gone. Functions are then
  * registered there, too.
  *
  * @example
@@ -45,10 +48,16 @@ export function createWaSqliteModule(
   return new EmscriptenModule(connect, toError)
 }
 
-/** The handle of the database. Statements have handles of their own, so that a closed one cannot be taken for a newer one. */
+/**
+ * The handle of the database. Statements get increasing numbers as handles, instead of their
+ * addresses, so that a closed one cannot be taken for a newer one.
+ */
 const DATABASE = 1
 const STATEMENT_CALL = /^sqlite3_(bind_|column_|data_count$|sql$)/
-/** wa-sqlite uses the results as an index into memory: they must not be negative above 2 GiB. */
+/**
+ * The functions that return an address which wa-sqlite uses as an index into memory. Their results
+ * are made unsigned, because addresses above 2 GiB would be negative.
+ */
 const RETURNS_ADDRESS: ReadonlySet<string> = new Set(['sqlite3_column_blob', 'sqlite3_value_blob'])
 
 class EmscriptenModule implements WaSqliteModule {
@@ -93,7 +102,10 @@ class EmscriptenModule implements WaSqliteModule {
     return address
   }
 
-  /** Never 0 for 0 bytes: sqlite3_bind_blob would take that for NULL. */
+  /**
+   * Allocates at least one byte. A request for 0 bytes would return the address 0, which
+   * sqlite3_bind_blob takes for NULL.
+   */
   _sqlite3_malloc(bytes: number): Pointer {
     return this.#runtime.exports.sqlite3_malloc(Math.max(bytes, 1)) >>> 0
   }
@@ -217,7 +229,10 @@ class EmscriptenModule implements WaSqliteModule {
     return RETURNS_ADDRESS.has(name) ? (a, b) => Number(plain(a, b)) >>> 0 : plain
   }
 
-  /** Puts texts into memory for the time of a call. */
+  /**
+   * Calls `call` with the arguments at the indexes `texts` copied into WebAssembly memory, and
+   * frees them afterwards.
+   */
   #withTexts(values: Argument[], texts: readonly number[], call: Callable): unknown {
     const { heap } = this.#runtime
     const addresses = texts.map((index) => {
@@ -239,7 +254,7 @@ class EmscriptenModule implements WaSqliteModule {
     return this.#runtime.heap.readText((result as number) >>> 0) ?? null
   }
 
-  /** A text of exactly so many bytes: it may hold NULs. */
+  /** Reads a text by its length in bytes, so that it may contain NULs. */
   #sizedText(address: unknown, bytes: unknown): string {
     const { heap } = this.#runtime
     heap.refresh()
@@ -247,13 +262,19 @@ class EmscriptenModule implements WaSqliteModule {
     return heap.text.toString('utf8', start, start + Number(bytes))
   }
 
-  /** Halves a 64-bit result: the lower half is returned, the upper one waits for getTempRet0. */
+  /**
+   * Splits a 64-bit result as Emscripten does: the lower half is returned, and the upper half is
+   * kept for `getTempRet0`.
+   */
   #halve(value: unknown): number {
     this.#high = Number(BigInt.asIntN(32, (value as bigint) >> 32n))
     return Number(BigInt.asIntN(32, value as bigint))
   }
 
-  /** wa-sqlite passes texts without their length. */
+  /**
+   * Returns the length of a text argument. wa-sqlite passes texts without their length, so it is
+   * taken from the last `stringToUTF8`.
+   */
   #bytesOf(address: Argument, bytes: Argument): number {
     return this.#lastText.address === address ? this.#lastText.bytes : Number(bytes)
   }
@@ -284,7 +305,8 @@ class EmscriptenModule implements WaSqliteModule {
       sqlite3_prepare_v2: (_db, sql, _bytes, out, tail) =>
         this.#prepare(Number(sql), Number(out), Number(tail)),
       sqlite3_step: (handle) => this.#step(this.#statement(handle)),
-      // The step has thrown the error that SQLite returns again here.
+      // After a failed step, sqlite3_reset returns the same error again. It is ignored, because the
+      // step has already thrown it.
       sqlite3_reset: (handle) => (this.#exports['sqlite3_reset']!(pointerOf(handle)), SQLITE_OK),
       sqlite3_finalize: (handle) => this.#finalize(Number(handle)),
       sqlite3_column_int64: (handle, column) =>
@@ -294,7 +316,7 @@ class EmscriptenModule implements WaSqliteModule {
         const address = sqlite3_column_text!(pointer, column)
         return this.#sizedText(address, sqlite3_column_bytes!(pointer, column))
       },
-      // An argument that the caller did not give.
+      // A missing pointer stands for an argument that the SQL did not pass, and is read as NULL.
       sqlite3_value_type: (value) => (value ? sqlite3_value_type!(value) : SQLITE_NULL),
       sqlite3_value_int64: (value) => this.#halve(sqlite3_value_int64!(value)),
       sqlite3_value_text: (value) => {
@@ -340,7 +362,8 @@ class EmscriptenModule implements WaSqliteModule {
     }
     const connection = toWasm(this.#connect())
     if (connection === this.#connection) return connection
-    // The handles of this module are addresses in the memory of one engine.
+    // The module cannot move to another engine, because wa-sqlite holds addresses in the memory of
+    // this one.
     if (connection.runtime !== this.#runtime) {
       connection[Symbol.dispose]()
       throw new ClosedError('engine', 'failed')
@@ -363,7 +386,7 @@ class EmscriptenModule implements WaSqliteModule {
     }
   }
 
-  /** Does not throw: wa-sqlite does not wait for the result. */
+  /** Closes a statement. It must not throw, because wa-sqlite does not await the result. */
   #finalize(handle: number): number {
     this.#statements.get(handle)?.[Symbol.dispose]()
     this.#statements.delete(handle)

@@ -1,4 +1,5 @@
-// The rows that the open transaction of a connection has changed: see "Capture" in
+// Gives access to the buffer in which the WebAssembly module records the rows that the open
+// transaction of a connection has changed, for the change feed. See "Capture" in
 // wasm/include/quorumlite.h.
 import assert from 'node:assert'
 import { SqliteError } from '../errors.ts'
@@ -7,7 +8,7 @@ import type { Runtime } from '../module/runtime.ts'
 import { type Connection, WasmConnection } from './connection.ts'
 
 export interface CapturedColumn {
-  /** It has the affinity REAL. */
+  /** True if the column has the affinity REAL. */
   readonly isReal: boolean
   readonly isVirtual: boolean
   readonly hasDefault: boolean
@@ -17,7 +18,10 @@ const TRUST = { none: 0, rows: 1, schema: 2 } as const
 const MARK_LOST = 4
 const MARK_SCHEMA = 5
 
-/** Methods throw ClosedError as those of the connection, and SqliteError without memory. */
+/**
+ * The capture buffer of one connection. Its methods throw ClosedError once the connection is
+ * closed, and SqliteError if memory runs out.
+ */
 export class CaptureBuffer {
   readonly #connection: WasmConnection
   readonly #runtime: Runtime
@@ -29,7 +33,9 @@ export class CaptureBuffer {
     this.#runtime = connection.runtime
   }
 
-  /** The size of all records. Throws if there was no memory for one of them. */
+  /**
+   * The total size of the records in the buffer. Throws if a record was lost for lack of memory.
+   */
   get bytes(): number {
     const { heap } = this.#runtime
     const info = this.#info()
@@ -37,12 +43,12 @@ export class CaptureBuffer {
     return heap.u32(info + 4)
   }
 
-  /** To which the database may grow. */
+  /** The number of pages to which the database may grow. */
   get pagesMax(): number {
     return this.#runtime.heap.u32(this.#info() + 24)
   }
 
-  /** Undefined unless the last record is a deletion. */
+  /** The row that the last record deletes. Undefined unless that record is a deletion. */
   get lastDeletion(): { readonly table: number; readonly rowid: bigint } | undefined {
     const info = this.#info()
     const { view } = this.#runtime.heap
@@ -50,7 +56,10 @@ export class CaptureBuffer {
     return table < 0 ? undefined : { table, rowid: view.getBigInt64(info + 16, true) }
   }
 
-  /** All records, in the memory of the engine. The view is valid until the next call of the engine. */
+  /**
+   * Returns all records, as a view of the engine's memory. The view is valid until the next call of
+   * the engine.
+   */
   view(): Uint8Array {
     const { heap } = this.#runtime
     const info = this.#info()
@@ -58,7 +67,7 @@ export class CaptureBuffer {
     return heap.u8.subarray(address, address + heap.u32(info + 4))
   }
 
-  /** Installs the hook, without any tables. */
+  /** Installs SQLite's preupdate hook. No table is captured until `addTable` is called. */
   start(): void {
     if (this.#runtime.exports.ql_capture_start(this.#pointer) !== SQLITE_OK) throw noMemory()
   }
@@ -71,7 +80,10 @@ export class CaptureBuffer {
     this.#runtime.exports.ql_capture_limit(this.#pointer, bytes)
   }
 
-  /** Tables are numbered from 0, in the order of these calls since `start`. */
+  /**
+   * Captures the changes of a table. Tables are numbered from 0, in the order of these calls since
+   * `start`.
+   */
   addTable(name: string, columns: readonly CapturedColumn[], storesRowid: boolean): void {
     const { exports, heap } = this.#runtime
     const flags = columns.map((it) => +it.isReal | (+it.isVirtual << 1) | (+it.hasDefault << 2))
@@ -102,8 +114,9 @@ export class CaptureBuffer {
   }
 
   /**
-   * Lifts the restrictions of the connection during `work`; with `schema`, also those of SQLite on
-   * its schema table and reserved names. `work` must not use `cached`, whose statements clients get.
+   * Lifts the restrictions of the connection's profile while `work` runs. With `schema`, it also
+   * lifts SQLite's own protection of the schema table and of reserved names. `work` must not use
+   * `Connection.cached`, because clients would later get the privileged statements from that cache.
    */
   trusting<T>(what: 'rows' | 'schema', work: () => T): T {
     const outer = this.#trust

@@ -2,7 +2,10 @@
 // engine. https://sqlite.org/limits.html
 import type { Exports, Pointer } from '../module/abi.ts'
 
-/** Steps of SQLite's virtual machine between polls: a few tens of microseconds. Polling takes about 2 % of the time. */
+/**
+ * The number of steps of SQLite's virtual machine between two polls for interrupts, which is a few
+ * tens of microseconds. Polling takes about 2 % of the time.
+ */
 export const POLL_EVERY_STEPS = 1000
 
 /**
@@ -12,13 +15,16 @@ export const POLL_EVERY_STEPS = 1000
  */
 const LIKE_PATTERN_BYTES_MAX = 4096
 
-/** Default of SQLITE_LIMIT_LENGTH. */
+/** The default size limit of a text, blob or row (SQLITE_LIMIT_LENGTH). */
 export const ROW_BYTES_MAX: number = 72 * 1024 * 1024
 
 const SQLITE_LIMIT_LENGTH = 0
 const SQLITE_LIMIT_LIKE_PATTERN_LENGTH = 8
 
-/** `valueBytesMax`: maximum size of a text, blob or row. Default: SQLite's limit of 1 GB. */
+/**
+ * Applies the polling interval and the limits to a new connection.
+ * @param valueBytesMax the maximum size of a text, blob or row. Default: SQLite's limit of 1 GB.
+ */
 export function limitConnection(
   exports: Exports,
   connection: Pointer,

@@ -26,11 +26,11 @@ import type { IntegerMode } from './values.ts'
 import { type TableList, WrittenTables } from './written-tables.ts'
 
 /**
- * Restricts SQL text.
+ * A profile determines which SQL a connection accepts.
  * - `writer`: for a connection that runs the writes of all clients. Refuses SQL that would affect
  *   later requests.
- * - `reader`: as `writer`, and refuses writes.
- * - `unrestricted`: for tests and tools.
+ * - `reader`: refuses the same as `writer`, and also all writes.
+ * - `unrestricted`: refuses nothing, and is meant for tests and tools.
  */
 export type ConnectionProfile = 'writer' | 'reader' | 'unrestricted'
 
@@ -39,14 +39,18 @@ export type ConnectionView = 'committed' | 'speculative'
 
 export interface ConnectOptions {
   readonly view: ConnectionView
-  /** Default: false. Requires the speculative view, because a write is based on the newest version. */
+  /**
+   * Whether the connection may write. That requires the speculative view, because a write is based
+   * on the newest version. Default: false.
+   */
   readonly writable?: boolean
   readonly profile: ConnectionProfile
   /** How integers are decoded by default. Default: `number`. */
   readonly integers?: IntegerMode
   /**
-   * Maximum size of a text, blob or row; larger ones fail with SQLITE_TOOBIG. WebAssembly memory
-   * never shrinks. Default: 72 MiB; `unrestricted`: SQLite's limit of 1 GB.
+   * Maximum size of a text, blob or row; larger ones fail with SQLITE_TOOBIG. The limit exists
+   * because WebAssembly memory never shrinks. Default: 72 MiB, or SQLite's limit of 1 GB for the
+   * profile `unrestricted`.
    */
   readonly valueBytesMax?: number
   /** Number of statements that `cached()` keeps. Default: 64. */
@@ -56,7 +60,10 @@ export interface ConnectOptions {
 export interface Prepared {
   /** Undefined if the text contains only blanks, comments and semicolons. */
   readonly statement: Statement | undefined
-  /** Offset of the next statement in UTF-16 code units: `sql.slice(tailOffset)` is the rest of the text. */
+  /**
+   * Offset of the next statement in UTF-16 code units: `sql.slice(tailOffset)` is the rest of the
+   * text.
+   */
   readonly tailOffset: number
 }
 
@@ -69,11 +76,17 @@ export interface Connection extends Disposable {
   readonly writable: boolean
   readonly profile: ConnectionProfile
   readonly closed: boolean
-  /** False inside a transaction. Check it after every statement: `INSERT OR ROLLBACK` and some errors end a transaction. */
+  /**
+   * False inside a transaction. Check it after every statement: `INSERT OR ROLLBACK` and some
+   * errors end a transaction.
+   */
   readonly autocommit: boolean
   /** Number of rows that the last completed INSERT, UPDATE or DELETE changed. */
   readonly changes: number
-  /** False once SQL has changed state that `resetRequestState` cannot restore: temporary objects, or the settings of an FTS5 table. */
+  /**
+   * False once SQL has changed state that `resetRequestState` cannot restore: temporary objects, or
+   * the settings of an FTS5 table.
+   */
   readonly isResettable: boolean
 
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
@@ -96,8 +109,9 @@ export interface Connection extends Disposable {
   /** Runs all statements of `sql`, and discards rows. */
   exec(sql: string): void
   /**
-   * Calls `step`, which runs one single statement of `texts`, until it returns false. Those that call
-   * functions in JavaScript then share a timer. If that stops one, no `finally` of `step` runs.
+   * Calls `step` until it returns false. Each call runs one of the statements in `texts`.
+   * Statements that call functions in JavaScript need a timer, and in this loop they share one. If
+   * the timer stops a statement, no `finally` block in `step` runs.
    */
   repeat(texts: readonly ({ readonly sql: string } | undefined)[], step: () => boolean): void
   lastInsertRowid(): number | bigint
@@ -107,13 +121,24 @@ export interface Connection extends Disposable {
   commit(): void
   /** Does nothing outside a transaction, or if the connection is closed. */
   rollback(): void
-  /** Runs one statement of transaction control, such as SAVEPOINT, also if the profile refuses it. */
+  /**
+   * Runs one statement of transaction control, such as SAVEPOINT, also if the profile refuses it.
+   */
   controlTransaction(sql: string): void
-  /** Applies until `resetRequestState`. Unlike in SQLite, `foreign_keys` can also be changed inside a transaction. */
+  /**
+   * Changes a setting until `resetRequestState`. Unlike in SQLite, `foreign_keys` can also be
+   * changed inside a transaction.
+   */
   set(setting: Setting, on: boolean): void
-  /** Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false; `unrestricted`: true. */
+  /**
+   * Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false;
+   * `unrestricted`: true.
+   */
   setAllowTransactions(allowed: boolean): void
-  /** Lets SQL create temporary objects of this total size, until `resetRequestState`. See `isResettable`. */
+  /**
+   * Lets SQL create temporary objects of this total size, until `resetRequestState`. See
+   * `isResettable`.
+   */
   allowTemporaryObjects(bytesMax: number): void
   /**
    * Restores the initial state for the next request: rolls back an open transaction, closes running
@@ -127,9 +152,15 @@ export interface Connection extends Disposable {
    * violates a deferred constraint.
    */
   nextRequest(): void
-  /** Separates the statements of a request: `lastInsertRowid()` is 0 until a row is inserted. The SQL function keeps its value. */
+  /**
+   * Separates the statements of a request: `lastInsertRowid()` is 0 until a row is inserted. The
+   * SQL function keeps its value.
+   */
   nextStatement(): void
-  /** The tables that a `writer` may have changed since the last call. Also after it was closed. */
+  /**
+   * Returns the tables that the connection may have changed since the last call. Only the profile
+   * `writer` tracks them. The method also works after the connection was closed.
+   */
   takeWrittenTables(): TableList
 }
 
@@ -152,14 +183,20 @@ export class WasmConnection implements Connection, StatementConnection {
   readonly #onClose: (connection: WasmConnection) => void
   readonly #statements = new Set<WasmStatement>()
   readonly #cache: StatementCache
-  /** Used while transaction control is allowed. A cached BEGIN must not be returned to a request that may not use it. */
+  /**
+   * Replaces `#cache` while transaction control is allowed. The caches are separate so that a
+   * request that may not use BEGIN never gets a cached one.
+   */
   readonly #transactionCache: StatementCache
   readonly #written: WrittenTables | undefined
   #pointer: Pointer
   #closed: ClosedReason | undefined
   #allowTransactions: boolean
   #hasTemporaryObjects = false
-  /** False after a run without output. The fields below are outdated then. */
+  /**
+   * Whether the four fields below match SQLite's state. False after a call of SQLite that does not
+   * report that state.
+   */
   #isStateCurrent = false
   #autocommit = true
   #changes = 0
@@ -403,7 +440,10 @@ export class WasmConnection implements Connection, StatementConnection {
     return this.#pointer
   }
 
-  /** The next statement; undefined if only blanks, comments and semicolons are left. */
+  /**
+   * Compiles the next statement. Returns undefined if only blanks, comments and semicolons are
+   * left.
+   */
   #prepareNext(text: SqlText, flags: number): WasmStatement | undefined {
     const connection = this.usePointer()
     const { exports, heap, interrupts } = this.runtime
@@ -436,7 +476,10 @@ export class WasmConnection implements Connection, StatementConnection {
     return undefined
   }
 
-  /** Throws the error of the statement that did not compile, unless it is a tuning pragma. */
+  /**
+   * Handles a statement that did not compile: compiles a replacement if it is a tuning pragma (see
+   * tuning-pragmas.ts), and otherwise throws `error`.
+   */
   #prepareReplacement(text: SqlText, flags: number, error: SqliteError): WasmStatement | undefined {
     const { heap } = this.runtime
     if (error.code !== SQLITE_AUTH || error.deniedReason === undefined) throw error
@@ -473,7 +516,8 @@ export class WasmConnection implements Connection, StatementConnection {
       using statement = this.#prepareNext(text, 0)
       return statement !== undefined
     } catch (error) {
-      // It may need a table that the statement before it creates.
+      // Text that does not compile counts as a statement: it may need a table that the statement
+      // before it creates.
       if (error instanceof SqliteError && !this.closed && !error.interruptedBy) return true
       throw error
     }

@@ -1,5 +1,5 @@
-// Decodes rows: cells, column after column, row after row. See "Statements" in
-// wasm/include/quorumlite.h.
+// Decodes the rows that the WebAssembly module returns. Each value is a cell (a tag and its data),
+// and the cells follow each other row by row. See "Statements" in wasm/include/quorumlite.h.
 import assert from 'node:assert'
 import {
   type Pointer,
@@ -20,11 +20,13 @@ export interface RowsToDecode {
   readonly rowCount: number
   readonly columnCount: number
   readonly integers: IntegerMode
-  /** Called only for error messages. */
+  /** Returns the name of a column. It is called only for error messages. */
   readonly columnName: (column: number) => string
 }
 
-/** Appends the decoded rows to `rows`. Throws ParameterError INTEGER_OUT_OF_RANGE (see IntegerMode). */
+/**
+ * Appends the decoded rows to `rows`. Throws ParameterError INTEGER_OUT_OF_RANGE (see IntegerMode).
+ */
 export function decodeRows(heap: Heap, from: RowsToDecode, rows: SqlValue[][]): void {
   const { i32, view } = heap
   const { rowCount, columnCount, integers } = from
@@ -69,7 +71,10 @@ export function decodeRows(heap: Heap, from: RowsToDecode, rows: SqlValue[][]): 
 
 const blankRows: (readonly SqlValue[])[] = []
 
-/** A template to copy: an array that grows value by value takes several times the memory. */
+/**
+ * Returns a row of nulls for the decoder to copy. An array that grows value by value would take
+ * several times the memory.
+ */
 function blankRow(columnCount: number): readonly SqlValue[] {
   return (blankRows[columnCount] ??= Array.from({ length: columnCount }, () => null))
 }

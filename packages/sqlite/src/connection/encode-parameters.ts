@@ -20,7 +20,10 @@ const CELL_BYTES_MAX = 2 ** 29 - 1
 const TWO_32 = 2 ** 32
 
 export interface EncodedParameters {
-  /** In the heap's scratch buffer: valid until its next use. */
+  /**
+   * The address of the cells in the heap's scratch buffer. They are valid until that buffer is used
+   * again.
+   */
   readonly address: Pointer
   readonly bytes: number
 }
@@ -95,7 +98,10 @@ export function splitCells(cells: Uint8Array): Uint8Array[] {
   return split
 }
 
-/** The end of the encoded parameters that begin at `offset`. Throws ParameterError MALFORMED. */
+/**
+ * Returns the offset at which the encoded parameters that begin at `offset` end. Throws
+ * ParameterError MALFORMED.
+ */
 export function endOfParameters(cells: DataView, offset: number): number {
   const { byteLength } = cells
   if (offset + 4 > byteLength) throw malformedCells()
@@ -220,7 +226,10 @@ function writeBlob(heap: Heap, word: number, value: Uint8Array, index: number): 
   return endCell(heap, word, CELL_BLOB, value.length, index)
 }
 
-/** An array whose buffer was transferred to another thread looks empty. */
+/**
+ * Detects an array whose buffer was transferred to another thread, which otherwise looks like an
+ * empty one.
+ */
 function isDetached({ buffer }: Uint8Array): boolean {
   try {
     // Node 20 has no `buffer.detached`.

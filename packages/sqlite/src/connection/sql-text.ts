@@ -13,7 +13,10 @@ export class SqlText {
   #byteOffset = 0
   #offset: number
 
-  /** Throws SqliteError for a NUL character: SQLite would ignore the rest of the text. The caller calls `free`. */
+  /**
+   * Copies the text into WebAssembly memory, which the caller releases with `free`. Throws
+   * SqliteError for a NUL character, because SQLite would ignore the rest of the text.
+   */
   constructor(heap: Heap, sql: string, fromOffset: number) {
     const nul = sql.indexOf('\0', fromOffset)
     if (nul >= 0) {

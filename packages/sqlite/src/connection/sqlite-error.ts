@@ -15,7 +15,11 @@ import { SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'
 import type { SqlText } from './sql-text.ts'
 
-/** Must be called immediately after the failure. `preparing`: the text that did not compile. */
+/**
+ * Builds the error for a result code. It must be called immediately after the failure, before
+ * SQLite overwrites its message.
+ * @param preparing the text that did not compile, if the failure was a compilation
+ */
 export function sqliteError(
   runtime: Runtime,
   connection: Pointer,
@@ -32,8 +36,9 @@ export function sqliteError(
       code: SQLITE_FULL,
       sizeLimit: 'scratch files',
     })
-  // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from
-  // an earlier refusal.
+  // While compiling, SQLite reports a refused function as SQLITE_ERROR, so any code may be a
+  // refusal. For a running statement only SQLITE_AUTH counts, because the stored reason may be left
+  // over from an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH
   const deniedReason = mayBeDenied
     ? heap.readText(exports.ql_denied_reason(connection) >>> 0)
@@ -53,7 +58,10 @@ export function sqliteError(
   })
 }
 
-/** `offset`: the end of the first statement. */
+/**
+ * Builds the error for a text that does not have exactly one statement. `offset` is the end of the
+ * first statement.
+ */
 export function notOneStatement(found: 'none' | 'several', offset: number): SqliteError {
   return new SqliteError(`the SQL text must contain one statement, but contains ${found}`, {
     code: SQLITE_MISUSE,

@@ -1,7 +1,10 @@
 // An LRU cache of prepared statements by SQL text, limited in number and total text length.
 import type { WasmStatement } from './statement.ts'
 
-/** Total text length. A compiled statement takes several times the memory of its text. */
+/**
+ * The limit on the total length of the cached SQL texts, in UTF-16 code units. A compiled statement
+ * takes several times the memory of its text.
+ */
 const SQL_UNITS_MAX = 1024 * 1024
 
 export class StatementCache {
@@ -9,7 +12,9 @@ export class StatementCache {
   readonly #sqlOf = new Map<WasmStatement, string>()
   readonly #statementsMax: number
   #sqlUnits = 0
-  /** The last entry of the map, which `take` does not have to move. */
+  /**
+   * The most recently used statement. It is already last in `#bySql`, so `take` need not move it.
+   */
   #newest: WasmStatement | undefined
 
   constructor(statementsMax: number) {
@@ -26,7 +31,10 @@ export class StatementCache {
     return statement
   }
 
-  /** Adds a statement, and closes the least recently used ones beyond the limits, except those that are running. */
+  /**
+   * Adds a statement, and closes the least recently used ones beyond the limits, except those that
+   * are running.
+   */
   put(sql: string, statement: WasmStatement): void {
     this.#bySql.set(sql, statement)
     this.#sqlOf.set(statement, sql)

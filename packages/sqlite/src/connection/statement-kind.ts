@@ -1,6 +1,9 @@
 // The kinds of statements that `ql_prepare` reports: QL_STATEMENT_* in wasm/include/quorumlite.h.
 
-/** In the order of `ql_conn_set`. All are off at first, except `foreign_keys`. */
+/**
+ * The pragmas that a request may switch, in the order in which `ql_conn_set` numbers them. All are
+ * off at first, except `foreign_keys`.
+ */
 export const SETTINGS = [
   'foreign_keys',
   'defer_foreign_keys',
@@ -17,11 +20,12 @@ export interface SettingChange {
 }
 
 /**
- * - `describes-schema`: EXPLAIN, `PRAGMA index_list` and others. Their rows are those of the schema
- *   at the time of compilation.
+ * What kind of statement SQLite has compiled. Two kinds need an explanation:
+ * - `describes-schema`: EXPLAIN, `PRAGMA index_list` and others. Their rows describe the schema as
+ *   it was at the time of compilation.
  * - `savepoint`: SAVEPOINT, RELEASE and ROLLBACK TO.
  *
- * Kinds from `begin` on occur only in `Connection.statements` with `hostControl`.
+ * The kinds from `begin` on occur only in `Connection.statements` with `hostControl`.
  */
 export type StatementKind =
   | 'ordinary'

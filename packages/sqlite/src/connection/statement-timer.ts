@@ -11,7 +11,10 @@ export class StatementTimer {
     this.#statement = statement
   }
 
-  /** A call of SQLite has returned or thrown. */
+  /**
+   * Adds the time of a call of SQLite that has just returned or thrown. Reports the total unless
+   * the statement is still running.
+   */
   afterCall(isRunning: boolean): void {
     if (!this.#interrupts.onTimed) return
     this.#durationMs += this.#interrupts.elapsedMs

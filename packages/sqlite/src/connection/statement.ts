@@ -32,7 +32,9 @@ import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './value
 
 export interface CellBatch {
   readonly rowCount: number
-  /** The cells of all rows, row after row; a copy. See "Statements" in wasm/include/quorumlite.h. */
+  /**
+   * The cells of all rows, row after row; a copy. See "Statements" in wasm/include/quorumlite.h.
+   */
   readonly cells: Uint8Array
   /** True if there are no more rows. The statement is reset then. */
   readonly done: boolean
@@ -49,27 +51,41 @@ export interface ColumnOrigin {
 }
 
 export interface StepOptions {
-  /** Default: the connection's `integers`. */
+  /** How integers are decoded. Default: the connection's `integers`. */
   readonly integers?: IntegerMode
 }
 
 /** Every method throws ClosedError once the statement, its connection or its store is closed. */
 export interface Statement extends Disposable {
-  /** The SQL text without other statements. */
+  /** The SQL text of this statement alone, without the rest of its script. */
   readonly sql: string
   readonly kind: StatementKind
-  /** Its text may call a function of `defineFunctions`. */
+  /** True if the text of the statement may call a function of `defineFunctions`. */
   readonly mayCallFunction: boolean
-  /** Column names; empty if the statement returns no rows. After a schema change, updated by the next step. */
+  /**
+   * Column names; empty if the statement returns no rows. After a schema change, updated by the
+   * next step.
+   */
   readonly columns: readonly string[]
-  /** The declared type of each column; empty if it has none, like an expression. As current as `columns`. */
+  /**
+   * The declared type of each column; empty if it has none, like an expression. It is updated
+   * together with `columns`.
+   */
   readonly columnTypes: readonly string[]
-  /** The table and its column that each column is taken from; both are empty for an expression. */
+  /**
+   * The table and the table column that each result column is taken from. Both are empty for an
+   * expression.
+   */
   readonly columnOrigins: readonly ColumnOrigin[]
   readonly parameterCount: number
-  /** By position, with their prefixes; undefined for a plain `?`. */
+  /**
+   * The name of each parameter by position, with its prefix (`:`, `@` or `$`). Undefined for a
+   * plain `?`.
+   */
   readonly parameterNames: readonly (string | undefined)[]
-  /** True if the statement does not change the database: https://sqlite.org/c3ref/stmt_readonly.html */
+  /**
+   * True if the statement does not change the database: https://sqlite.org/c3ref/stmt_readonly.html
+   */
   readonly readonly: boolean
   /** True for `EXPLAIN` and `EXPLAIN QUERY PLAN`, which never change the database. */
   readonly isExplain: boolean
@@ -80,7 +96,7 @@ export interface Statement extends Disposable {
    * names[i]. Throws ParameterError if the cells do not fit the statement's parameters.
    */
   bindCells(cells: Uint8Array, names?: readonly string[]): void
-  /** The same with JavaScript values. */
+  /** Like `bindCells`, but takes JavaScript values. */
   bind(parameters: SqlParameters): void
   /** Runs the statement to its end, discards rows, and resets it. */
   run(parameters?: SqlParameters): void
@@ -100,7 +116,7 @@ export interface Statement extends Disposable {
   all(parameters?: SqlParameters, options?: StepOptions): SqlValue[][]
   /** As `all`, but returns only the first row. */
   get(parameters?: SqlParameters, options?: StepOptions): SqlValue[] | undefined
-  /** Ends the run. Bindings stay. */
+  /** Ends the current run of the statement. The bound parameters are kept. */
   reset(): void
 }
 
@@ -109,18 +125,27 @@ export interface StatementConnection {
   readonly runtime: Runtime
   readonly storeName: string
   readonly integers: IntegerMode
-  /** Reads autocommit state, changes and rowid from the header of an output. */
+  /**
+   * Updates the connection's autocommit state, change count and last rowid from the header of the
+   * output of a run.
+   */
   readState(output: Pointer, statement: WasmStatement): void
-  /** Called after a run without output: the connection has to query its state again. */
+  /**
+   * Called after a call of SQLite that does not report the connection's state, so that the
+   * connection queries it again.
+   */
   invalidateState(): void
-  /** Converts a result code of SQLite. */
+  /** Converts a result code of SQLite to the error to throw. */
   error(code: number): Error
   forget(statement: WasmStatement): void
 }
 
-/** Size of the rows that one call returns to be decoded. */
+/** The approximate size of the rows that one call of the module returns for decoding. */
 const BATCH_BYTES = 256 * 1024
-/** Cells are copied out in slices, because the memory of WebAssembly is shared with the pages and never shrinks. */
+/**
+ * Cells are copied out in slices, because the memory of WebAssembly is shared with the pages and
+ * never shrinks.
+ */
 const CELL_SLICE_BYTES = 512 * 1024
 const ROWS_MAX = 0x7fff_ffff
 const NO_PARAMETERS: EncodedParameters = { address: 0, bytes: 0 }
@@ -140,9 +165,9 @@ export class WasmStatement implements Statement {
   #isExecuting = false
   #bound = false
   #columns: readonly string[] | undefined
-  /** Cleared whenever `#columns` is read again. */
+  /** The cached column types, which are cleared whenever `#columns` is read again. */
   #columnTypes: readonly string[] | undefined
-  /** How often SQLite had compiled the statement again when `#columns` was read. */
+  /** How often SQLite had recompiled the statement when `#columns` was read. */
   #columnsCompilation = 0
   #parameterNames: readonly (string | undefined)[] | undefined
   readonly #columnName = (column: number): string => this.columns[column] ?? String(column + 1)
@@ -164,7 +189,9 @@ export class WasmStatement implements Statement {
     return this.#closed !== undefined || this.#runtime.closedReason !== undefined
   }
 
-  /** True between the first row and the end. The connection's read transaction stays open meanwhile. */
+  /**
+   * True between the first row and the end. The connection's read transaction stays open meanwhile.
+   */
   get running(): boolean {
     return this.#running
   }
@@ -172,7 +199,7 @@ export class WasmStatement implements Statement {
   get columns(): readonly string[] {
     const pointer = this.usePointer()
     const runtime = this.#runtime
-    // A schema change does not make a statement return rows.
+    // A statement without columns never gets any from a schema change, so this cache stays valid.
     if (this.#columns?.length === 0) return this.#columns
     const compilation = runtime.exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
     if (this.#columns && this.#columnsCompilation === compilation) return this.#columns
@@ -278,7 +305,10 @@ export class WasmStatement implements Statement {
     })
   }
 
-  /** Returns SQLITE_ROW, whose columns are then read from SQLite, or SQLITE_DONE. */
+  /**
+   * Advances by one row. Returns SQLITE_DONE, or SQLITE_ROW, after which the caller reads the
+   * columns through SQLite's C API.
+   */
   stepOnce(): number {
     const pointer = this.usePointer()
     const { exports, interrupts } = this.#runtime

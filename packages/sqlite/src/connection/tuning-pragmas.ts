@@ -1,11 +1,14 @@
-// The pragmas that applications send at their start, to tune locks, syncs, caches and files. None
-// can change a result here. The authorizer refuses them, because they would change a shared
-// connection, so a statement without effect is compiled in their place.
+// Handles the pragmas that applications send at their start to tune locks, syncs, caches and files.
+// None of them can change a result here. The authorizer refuses them, because they would change a
+// shared connection, so a statement without effect is compiled in their place.
 
 interface TuningPragma {
-  /** The row that reading it returns: what is in force. Absent if it returns none. */
+  /**
+   * The row that the pragma returns when it is read, as the column list of a SELECT. It states the
+   * value in force. Absent if the pragma returns no row.
+   */
   readonly row?: string
-  /** As in SQLite, setting it returns that row, too. */
+  /** True if setting the pragma also returns `row`, as it does in SQLite. */
   readonly answersChange?: boolean
   /** The values that are accepted, because others would change results. Default: all. */
   readonly values?: RegExp
@@ -22,7 +25,8 @@ function fixedSwitch(name: string, on: boolean): TuningPragma {
 const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
   Object.entries<TuningPragma>({
     analysis_limit: { row: '0 AS analysis_limit', answersChange: true },
-    // The authorizer allows reading these three.
+    // The next three pragmas are only replaced when they are set: the authorizer allows reading
+    // them.
     auto_vacuum: {},
     page_size: {},
     journal_mode: { row: "'wal' AS journal_mode", answersChange: true },
@@ -39,7 +43,7 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
     read_uncommitted: { row: '0 AS read_uncommitted' },
     shrink_memory: {},
     soft_heap_limit: { row: '0 AS soft_heap_limit', answersChange: true },
-    // FULL: a majority of the nodes syncs every commit.
+    // 2 means FULL, since a majority of the nodes syncs every commit.
     synchronous: { row: '2 AS synchronous' },
     temp_store: { row: '2 AS temp_store' },
     temp_store_directory: {},
@@ -52,7 +56,7 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
     case_sensitive_like: { values: OFF },
     count_changes: fixedSwitch('count_changes', false),
     empty_result_callbacks: fixedSwitch('empty_result_callbacks', false),
-    // The authorizer allows reading it, and the spelling UTF-8.
+    // The authorizer itself allows reading the encoding, and setting it with the spelling UTF-8.
     encoding: { values: /^utf8$/i },
     full_column_names: fixedSwitch('full_column_names', false),
     ignore_check_constraints: fixedSwitch('ignore_check_constraints', false),
@@ -64,24 +68,29 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
   }),
 )
 
-/** Has no columns and changes nothing. */
+/** A statement that has no columns and changes nothing. */
 const NO_OPERATION = 'PRAGMA page_size = 4096'
 
 const QUOTED_OR_COMMENT = /'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\//g
-/** https://sqlite.org/syntax/pragma-stmt.html, without blanks and without quotes. */
+/**
+ * The syntax of a PRAGMA (https://sqlite.org/syntax/pragma-stmt.html) after blanks and quotes were
+ * removed.
+ */
 const SYNTAX = /^;*pragma[\w.[\]`]+(==?[+-]?[\w.]+|\([+-]?[\w.]+\))?;?$/i
 
 /**
- * The statement to run in place of a refused one; undefined unless that is a complete tuning pragma.
+ * Returns the SQL to run in place of a refused statement, or undefined unless that statement is a
+ * complete tuning pragma with an accepted value.
  *
- * @param sql the text that SQLite has read
- * @param deniedReason from the authorizer
+ * @param sql the text of the refused statement, as far as SQLite has read it
+ * @param deniedReason the reason that the authorizer gave for the refusal
  */
 export function replaceTuningPragma(sql: string, deniedReason: string): string | undefined {
   const [verb, name = ''] = deniedReason.toLowerCase().split(' ')
   const pragma = verb === 'pragma' && TUNING_PRAGMAS.get(name)
   if (!pragma) return undefined
-  // A quoted word stays readable, unless it has signs of the syntax.
+  // Removes comments and quotes. Quoted text other than a single word becomes `x`, so that its
+  // characters are not taken for syntax.
   const bare = sql.replace(QUOTED_OR_COMMENT, (match) =>
     /^['"]/.test(match) ? (/^.(\w+).$/.exec(match)?.[1] ?? 'x') : '',
   )

@@ -4,7 +4,7 @@
 /** One type for each storage class of SQLite. */
 export type SqlValue = null | number | bigint | string | Uint8Array
 
-/** A Number object, which is bound as REAL also if it is whole. */
+/** A Number object (`new Number(1)`), which is bound as REAL even if its value is an integer. */
 export interface Real {
   valueOf(): number
   toFixed(digits?: number): string

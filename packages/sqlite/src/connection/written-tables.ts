@@ -2,7 +2,10 @@
 import { type Pointer, SQLITE_STMTSTATUS_REPREPARE } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 
-/** A NUL follows each name. Undefined: anything, also the schema or the header of the file. */
+/**
+ * A list of table names, each followed by a NUL. Undefined means that anything may have been
+ * written, including the schema or the header of the file.
+ */
 export type TableList = string | undefined
 
 interface CompiledStatement {
@@ -12,23 +15,30 @@ interface CompiledStatement {
 
 interface Compilation {
   readonly tables: TableList
-  /** How often SQLite had compiled the statement again. */
+  /** How often SQLite had recompiled the statement when `tables` was recorded. */
   readonly number: number
 }
 
 /**
- * The authorizer names the tables while a statement is compiled (wasm/src/sql/written-tables.c).
- * They count when it runs, whether or not it changes a row.
+ * Tracks the tables that the statements of a connection write. The authorizer reports a statement's
+ * tables while it is compiled (wasm/src/sql/written-tables.c). They count as written when the
+ * statement runs, whether or not it changes a row.
  */
 export class WrittenTables {
   readonly #runtime: Runtime
   readonly #connection: Pointer
   readonly #compilations = new WeakMap<CompiledStatement, Compilation>()
-  /** Of the statements of the open transaction. */
+  /** The tables of the statements that have run in the open transaction. */
   readonly #open = new Set<TableList>()
-  /** Of the transactions that have ended since the last `take`, other than by `onRollback`. */
+  /**
+   * The tables of the transactions that have ended since the last `take`, except for those that
+   * ended with `onRollback`.
+   */
   readonly #ended = new Set<TableList>()
-  /** Its tables are in `#open`. */
+  /**
+   * The statement that ran last. Its tables are already in `#open`, so a repeated run skips the
+   * lookup.
+   */
   #last: CompiledStatement | undefined
 
   constructor(runtime: Runtime, connection: Pointer) {
@@ -40,7 +50,10 @@ export class WrittenTables {
     this.#remember(statement, this.#takeNoted(), 0)
   }
 
-  /** `hasCompiled`: SQLite has compiled something that writes during the run. */
+  /**
+   * Records a run of a statement. `hasCompiled` is true if SQLite compiled a writing statement
+   * during the run.
+   */
   onRun(statement: CompiledStatement, hasCompiled: boolean, autocommit: boolean): void {
     if (hasCompiled) this.#onCompiled(statement)
     if (statement !== this.#last) this.#open.add(this.#compilations.get(statement)?.tables)
@@ -55,7 +68,10 @@ export class WrittenTables {
     this.#last = undefined
   }
 
-  /** Undefined also if no statement has run: the commit is then not one of this connection. */
+  /**
+   * Returns the tables written since the last call. The result is undefined (any table) also if no
+   * statement has run, because the commit then came from somewhere else.
+   */
   take(): TableList {
     const lists = [...this.#ended, ...this.#open]
     this.#ended.clear()
@@ -63,7 +79,11 @@ export class WrittenTables {
     return unite(lists.filter((list): list is string => list !== ''))
   }
 
-  /** That is the statement itself, for a new schema or setting, or those of a virtual table or of VACUUM. */
+  /**
+   * Records the tables of SQL that was compiled while `statement` ran. That is either the statement
+   * itself, recompiled for a new schema or setting, or the internal statements of a virtual table
+   * or of VACUUM.
+   */
   #onCompiled(statement: CompiledStatement): void {
     const { exports } = this.#runtime
     const tables = this.#takeNoted()
@@ -74,7 +94,11 @@ export class WrittenTables {
     this.#open.add(tables)
   }
 
-  /** What a virtual table has compiled during a COMMIT or a SELECT says nothing about its later runs. */
+  /**
+   * Stores the tables of a compilation. Tables reported for a read-only statement are ignored: a
+   * virtual table has compiled those writes during a COMMIT or a SELECT, which says nothing about
+   * later runs of that statement.
+   */
   #remember(statement: CompiledStatement, tables: TableList, number: number): void {
     const isForeign = tables !== undefined && statement.readonly
     this.#compilations.set(statement, { tables: isForeign ? '' : tables, number })

@@ -16,17 +16,21 @@ interface SchemaEntry {
   readonly rowid: string
   readonly type: string
   readonly name: string
-  /** `none` for views, triggers and virtual tables. A table WITHOUT ROWID is stored like an index. */
+  /**
+   * The kind of b-tree that stores the object: `none` for views, triggers and virtual tables. A
+   * table WITHOUT ROWID is stored like an index.
+   */
   readonly tree: 'table' | 'index' | 'none'
 }
 
 /**
- * Writes a file with UTF-8 text and pages of 4096 bytes without reserved bytes, and returns its size.
- * It has the same schema text, rows, rowids, sequences, `user_version`, `application_id` and
- * `auto_vacuum`. The memory that it takes does not depend on the size.
+ * Writes a copy of a database with UTF-8 text and pages of 4096 bytes without reserved bytes, and
+ * returns its size. The copy has the same schema text, rows, rowids, sequences, `user_version`,
+ * `application_id` and `auto_vacuum`. Memory use does not depend on the size.
  *
- * @param from has `bytes`, of any page size and encoding; not in WAL mode
- * @param to is empty
+ * @param from the database, with any page size and encoding, but not in WAL mode
+ * @param bytes the size of `from`
+ * @param to an empty file
  * @throws what the files throw; SqliteError if `from` is damaged, or its tables need a collation or
  * function that is not built in
  */
@@ -44,13 +48,15 @@ export async function convertDatabaseFile(
 }
 
 function convert(source: FileDatabase, target: FileDatabase): number {
-  // The copy of a damaged file could be intact, and lack rows.
+  // The source is checked first, because the copy of a damaged file could look intact but lack
+  // rows.
   const finding = source.run('PRAGMA quick_check(1)')[0]![0]!
   if (finding !== 'ok') throw new SqliteError(finding, { code: SQLITE_CORRUPT })
 
   target.run(`PRAGMA page_size = ${PAGE_BYTES}`)
   target.run('PRAGMA journal_mode = OFF')
-  // Indexes are filled in the order of their tables.
+  // A large cache helps because indexes are filled in the order of their tables' rows, not of their
+  // keys.
   target.run(`PRAGMA cache_size = ${CACHE_PAGES}`)
   for (const name of ['auto_vacuum', 'user_version', 'application_id']) {
     target.run(`PRAGMA ${name} = ${source.run(`PRAGMA ${name}`)[0]![0]}`)
@@ -64,7 +70,8 @@ function convert(source: FileDatabase, target: FileDatabase): number {
   for (const [i, entry] of stored.entries()) copyEntry(source, target, entry, roots[i]!)
   target.run('PRAGMA writable_schema = RESET')
   copyTables(source, target, stored)
-  // After the rows, so that no trigger runs, and the tables behind virtual tables are ordinary ones.
+  // Views, triggers and virtual tables are added after the rows, so that no trigger runs during the
+  // copy, and the shadow tables of virtual tables can be filled like ordinary ones.
   target.run('PRAGMA writable_schema = ON')
   for (const entry of entries) if (entry.tree === 'none') copyEntry(source, target, entry, '0')
   return Number(target.run('PRAGMA page_count')[0]![0]) * PAGE_BYTES
@@ -83,8 +90,9 @@ function readSchema(source: FileDatabase): SchemaEntry[] {
 }
 
 /**
- * Returns the root pages of empty b-trees, and leaves sqlite_schema empty and writable. The original
- * CREATE statements are not run: SQLite reads some that it would refuse, such as those of its own tables.
+ * Creates an empty b-tree for each entry and returns their root pages. Leaves sqlite_schema empty
+ * and writable. The original CREATE statements are not run, because SQLite accepts some in a stored
+ * schema that it would refuse to run, such as those of its own tables.
  */
 function createTrees(target: FileDatabase, entries: readonly SchemaEntry[]): string[] {
   for (const [i, { tree }] of entries.entries()) {
@@ -124,7 +132,7 @@ function copyTables(
     if (table !== sequences) copyRows(source, target, table)
   }
   if (sequences) {
-    // The inserts have filled it.
+    // The inserts above have filled sqlite_sequence, but it must get the values of the source.
     target.run('DELETE FROM sqlite_sequence')
     copyRows(source, target, sequences)
   }

@@ -47,13 +47,19 @@ const SQLITE_OPEN_READONLY = 1
 const SQLITE_OPEN_READWRITE = 2
 const SQLITE_STATIC = 0
 
-/** Its memory is freed with its runtime. All methods throw SqliteError. */
+/**
+ * A connection to a database in a scratch file. It is never closed: its memory is freed with its
+ * runtime. All methods throw SqliteError.
+ */
 export class FileDatabase {
   readonly #api: Api
   readonly #heap: Heap
   readonly #db: Pointer
 
-  /** `file` has `bytes`, and must not be in WAL mode. Unless it is empty, it is only read. */
+  /**
+   * Opens `file`, whose size is `bytes` and which must not be in WAL mode. An empty file is opened
+   * for writing, any other only for reading.
+   */
   constructor({ exports, heap, scratch }: Runtime, file: ScratchFile, bytes: number) {
     const api = exports as Api
     this.#api = api
@@ -82,7 +88,9 @@ export class FileDatabase {
     })
   }
 
-  /** Runs `insert` for each row of `select` on `source`. No value is decoded, so none can change. */
+  /**
+   * Runs `insert` for each row of `select` on `source`. No value is decoded, so none can change.
+   */
   copyFrom(source: FileDatabase, select: string, insert: string): void {
     source.#withStatement(select, (from) =>
       this.#withStatement(insert, (to) => {
@@ -111,7 +119,8 @@ export class FileDatabase {
         return api.sqlite3_bind_text(to, position, text, bytes, SQLITE_STATIC)
       }
       case SQLITE_BLOB: {
-        // An empty blob has the address 0, which would bind NULL.
+        // SQLite returns the address 0 for an empty blob. Binding that would give NULL, so any
+        // valid address is used instead.
         const blob = api.sqlite3_column_blob(from, column) || this.#heap.out
         const bytes = api.sqlite3_column_bytes(from, column)
         return api.sqlite3_bind_blob(to, position, blob, bytes, SQLITE_STATIC)
@@ -134,7 +143,7 @@ export class FileDatabase {
     }
   }
 
-  /** Returns whether there is a row. */
+  /** Advances a statement, and returns whether it has produced a row. */
   #step(statement: Pointer): boolean {
     const code = this.#api.sqlite3_step(statement)
     if (code !== SQLITE_ROW && code !== SQLITE_DONE) this.#check(code)

@@ -1,3 +1,4 @@
+// Reads and changes the header of a SQLite database file:
 // https://sqlite.org/fileformat2.html#the_database_header
 
 const MAGIC = 'SQLite format 3\0'
@@ -15,24 +16,36 @@ const UTF_8 = 1
 /** The values of `writeVersion` and `readVersion`. */
 export const FILE_VERSION = { rollback: 1, wal: 2 } as const
 
-/** The fields as they are stored: a damaged file may have any values. */
+/**
+ * The fields of the header as they are stored. They are not validated, so a damaged file may have
+ * any values.
+ */
 export interface FileHeader {
   readonly pageBytes: number
   readonly writeVersion: number
   readonly readVersion: number
-  /** At the end of each page. */
+  /** The number of bytes that are reserved at the end of each page. */
   readonly reservedBytes: number
   readonly isUtf8: boolean
-  /** Undefined if only the size of the file tells it. */
+  /**
+   * The number of pages. Undefined if the header has no valid count, so that it follows from the
+   * size of the file.
+   */
   readonly pageCount: number | undefined
 }
 
-/** Whether the bytes begin like a database file. It may end within its header. */
+/**
+ * Whether the bytes begin like a database file. This is also true if they end before the header
+ * does.
+ */
 export function isDatabaseFile(bytes: Uint8Array): boolean {
   return String.fromCharCode(...bytes.subarray(0, MAGIC.length)) === MAGIC
 }
 
-/** Undefined unless the bytes begin with the whole header of a database file. */
+/**
+ * Parses the header. Returns undefined unless the bytes begin with the whole header of a database
+ * file.
+ */
 export function readFileHeader(bytes: Uint8Array): FileHeader | undefined {
   if (bytes.length < HEADER_BYTES || !isDatabaseFile(bytes)) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES)
@@ -45,7 +58,7 @@ export function readFileHeader(bytes: Uint8Array): FileHeader | undefined {
     writeVersion: view.getUint8(AT_WRITE_VERSION),
     readVersion: view.getUint8(AT_READ_VERSION),
     reservedBytes: view.getUint8(AT_RESERVED_BYTES),
-    // 0: a database without a schema has no encoding yet.
+    // The encoding is 0 in a database that has no schema yet, which counts as UTF-8.
     isUtf8: view.getUint32(AT_TEXT_ENCODING) <= UTF_8,
     pageCount: (isCurrent && view.getUint32(AT_PAGE_COUNT)) || undefined,
   }

@@ -25,9 +25,15 @@ export interface EngineOptions {
   readonly now?: () => number
   /** Fills an array with random bytes for `random()` and rowids. Default: node:crypto. */
   readonly random?: (into: Uint8Array) => void
-  /** While its first element is nonzero, running statements fail with SQLITE_INTERRUPT. Use a SharedArrayBuffer. */
+  /**
+   * While its first element is nonzero, running statements fail with SQLITE_INTERRUPT. Use a
+   * SharedArrayBuffer.
+   */
   readonly interrupt?: Int32Array
-  /** Called every thousand steps of SQLite's virtual machine. Returns true to interrupt. Must not call the engine or throw. */
+  /**
+   * Called every thousand steps of SQLite's virtual machine. Returns true to interrupt. Must not
+   * call the engine or throw.
+   */
   readonly onPoll?: () => boolean
   /** The clock of the time limit, in milliseconds. Default: performance.now. */
   readonly monotonicMs?: () => number
@@ -36,20 +42,26 @@ export interface EngineOptions {
 export interface MemoryUsage {
   /** Size of the WebAssembly memory, which never shrinks. */
   readonly memoryBytes: number
-  /** Maximum of `memoryBytes`. */
+  /** The size to which the WebAssembly memory may grow. */
   readonly limitBytes: number
-  /** Allocated with malloc, without pages. */
+  /** Memory allocated with malloc, not counting database pages. */
   readonly allocatedBytes: number
   /** Free memory in blocks of at least 1 MiB. Smaller blocks may be useless for pages. */
   readonly freeInLargeBlocksBytes: number
-  /** Page versions that are in use. */
+  /** Memory of the page versions that are in use. */
   readonly pageBytes: number
-  /** Reserved for future page versions. */
+  /** Memory that is reserved for future page versions. */
   readonly freePageBytes: number
   readonly connections: number
-  /** Committed pages that the newest root of their store lacks. */
+  /**
+   * The number of committed pages that are not yet in the newest root (version on disk) of their
+   * store.
+   */
   readonly dirtyPages: number
-  /** Pages that this engine has read from disk for its own stores, and pages that it has evicted. */
+  /**
+   * How many pages this engine has read from disk for its own stores (`misses`), and how many it
+   * has evicted (`evictions`).
+   */
   readonly misses: number
   readonly evictions: number
 }
@@ -64,22 +76,32 @@ export interface EngineBase extends Disposable {
    * closes the engine.
    */
   readonly traps: number
-  /** Steps of SQLite's virtual machine so far, in whole thousands. Unlike time, they do not depend on the load of the machine. */
+  /**
+   * Steps of SQLite's virtual machine so far, in whole thousands. Unlike time, they do not depend
+   * on the load of the machine.
+   */
   readonly steps: number
-  /** True within a function of `defineFunctions`, which cannot use the engine. */
+  /** True while a function of `defineFunctions` runs. Such a function must not use the engine. */
   readonly isInFunction: boolean
   /**
-   * Gives all later connections these functions, which a schema cannot use. An exception fails the
-   * statement. In `run`, `runMany` and `stepCells`, a function that is still running a second
-   * after the time limit is stopped, which closes the connection.
+   * Registers these SQL functions on all connections that are opened later. They cannot be used in
+   * a schema. If a function throws, its statement fails. In `run`, `runMany` and `stepCells`, a
+   * function that is still running a second after the time limit is stopped, which closes the
+   * connection.
    */
   defineFunctions(definitions: readonly FunctionDefinition[]): void
-  /** Without one, a statement that needs a page which is not in memory fails with SQLITE_IOERR_DATA. */
+  /**
+   * Sets where pages that are not in memory are read from. Without a source, a statement that needs
+   * such a page fails with SQLITE_IOERR_DATA.
+   */
   setPageSource(source: PageSource | undefined): void
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
-  /** Maximum duration of one call of SQLite, also of a compilation, in milliseconds. Undefined: no limit. Errors state `name`. */
+  /**
+   * Sets the maximum duration of one call of SQLite, also of a compilation, in milliseconds.
+   * Undefined means no limit. The error message mentions `name` as the name of the limit.
+   */
   setTimeLimit(timeLimitMs: number | undefined, name?: string): void
   /**
    * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands.
@@ -87,14 +109,18 @@ export interface EngineBase extends Disposable {
    * compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
-  /** Statements of `run` get the same time and random values in each call with this object. Begin with `{}`. */
+  /**
+   * Makes `run` repeatable: its statements get the same current time and random values in each call
+   * with the same `inputs`. Pass `{}` the first time; the engine fills it in.
+   */
   withInputs<T>(inputs: StatementInputs, run: () => T): T
   /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
   setOnPoll(onPoll: () => boolean): void
   /**
-   * Calls `listener` after `run`, `runMany` or the last step of a statement, also after an error.
-   * It uses the clock of the time limit, so it needs one, and most statements of less than a
-   * thousand steps are not reported. It must not use the engine.
+   * Reports the duration of statements: calls `listener` after `run`, `runMany` or the last step of
+   * a statement, also after an error. Durations come from the clock of the time limit, so a time
+   * limit must be set, and most statements of less than a thousand steps are not reported. The
+   * listener must not use the engine.
    */
   timeStatements(listener: (statement: TimedStatement) => void): void
 }
@@ -178,14 +204,16 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
   withInputs<T>(inputs: StatementInputs, run: () => T): T {
     const runtime = this.#runtime
     runtime.assertOpen()
-    // SQLite asks for a seed again when it next needs one: https://sqlite.org/c3ref/randomness.html
+    // This call resets SQLite's random generator, which then asks for a seed when it next needs
+    // one: https://sqlite.org/c3ref/randomness.html
     runtime.exports.sqlite3_randomness(0, 0)
     runtime.keptInputs = inputs
     try {
       return run()
     } finally {
       runtime.keptInputs = undefined
-      // Otherwise the statements after each of these calls would get the same values.
+      // The generator is reset again. Otherwise the statements that follow each call with these
+      // inputs would get the same random values.
       if (inputs.seed && !this.closed) runtime.exports.sqlite3_randomness(0, 0)
     }
   }

@@ -23,16 +23,24 @@ export interface Engine extends EngineBase {
   blankPage1(): Uint8Array
   /** The hash of a page of 4096 bytes: 8 bytes, which depend on the page number. */
   hashPage(pgno: number, page: Uint8Array): Uint8Array
-  /** Whether the page matches this hash (8 bytes, from a pin). The hash depends on the page number. */
+  /**
+   * Whether the page matches this hash (8 bytes, from a pin). The hash depends on the page number.
+   */
   matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean
-  /** An argument of `createReaderEngine`, to be posted to other threads. Undefined if the memory is not shared. */
+  /**
+   * An argument of `createReaderEngine`, to be posted to other threads. Undefined if the memory is
+   * not shared.
+   */
   readonly sharing: EngineSharing | undefined
   /**
    * Registers a reader engine, and returns its number for `createReaderEngine`. Throws
    * PageStoreError STATE if there are 32 already, or if the engine cannot have readers.
    */
   attachReader(): number
-  /** Creates a reader engine in this thread, with the clocks, the randomness and the page source of this one. Needs the option `localReaders`. */
+  /**
+   * Creates a reader engine in this thread, with the clocks, the randomness and the page source of
+   * this one. Needs the option `localReaders`.
+   */
   createLocalReader(reader: number, createScratchFile: () => ScratchFile): ReaderEngine
   /**
    * Releases everything that a reader engine has pinned. Call it only after the reader engine was
@@ -41,15 +49,21 @@ export interface Engine extends EngineBase {
   detachReader(reader: number): void
   /** Frees page versions that readers in other threads have released. `publish` does the same. */
   collectReaders(): void
-  /** Memory for the pages of all stores. Pages that no root contains may exceed it. Default: no limit. */
+  /**
+   * Limits the memory for the pages of all stores. Pages that are not on disk yet cannot be
+   * evicted, and may exceed the limit. Default: no limit.
+   */
   setPageMemory(bytes: number): void
   /**
-   * Call it after each piece of work. Evicts pages above the limit, and loads those that reader
-   * engines have missed. Returns the number of dirty pages. `onDamaged` gets the last page that
-   * could not be read, in any thread.
+   * Evicts pages above the memory limit, and loads the pages that reader engines did not find in
+   * memory. Call it after each piece of work. Returns the number of dirty pages. `onDamaged` gets
+   * the last page that could not be read, in any thread.
    */
   maintainPages(onDamaged: (store: PageStore, pgno: number) => void): number
-  /** Evicts so many bytes, whatever the limit is. Returns false if no page could be evicted. */
+  /**
+   * Evicts this many bytes of pages, whatever the memory limit is. Returns false if no page could
+   * be evicted.
+   */
   evictPages(bytes: number): boolean
   /** The roots that stores and their pins read from. Their pages have to stay on disk. */
   rootsInUse(): Uint8Array[]
@@ -88,9 +102,9 @@ class WasmEngine extends WasmEngineBase implements Engine {
   readonly #runtime: Runtime
   readonly #readers = new Set<number>()
   readonly #options: EngineOptions
-  /** The modules of a local reader. */
+  /** The compiled SQLite module and page reader module, which `createLocalReader` needs. */
   readonly #modules: readonly [WebAssemblyModule, WebAssemblyModule] | undefined
-  /** Also set for unshared memory, if there may be local readers. */
+  /** Like `sharing`, but also set for unshared memory if the engine may have local readers. */
   readonly #sharing: EngineSharing | undefined
 
   constructor(

@@ -22,7 +22,7 @@ import {
 /** Gives other threads access to the committed pages of an engine. It can be posted. */
 export interface EngineSharing {
   readonly memory: WebAssemblyMemory
-  /** Address of the reader records. */
+  /** The address in `memory` of the records in which reader engines note what they have pinned. */
   readonly address: number
 }
 
@@ -33,7 +33,9 @@ export interface StoreAddress {
   readonly id: number
 }
 
-/** For unshared and for shared memory. */
+/**
+ * The compiled page reader modules: at index 0 for unshared memory, at index 1 for shared memory.
+ */
 const compiled: Promise<WebAssemblyModule>[] = []
 
 export function loadPageReader(shared: boolean): Promise<WebAssemblyModule> {
@@ -48,7 +50,7 @@ export class RemotePages {
   readonly #sharing: EngineSharing
   readonly #reader: number
 
-  /** `module`: from `loadPageReader`. */
+  /** `module` is the result of `loadPageReader`. */
   constructor(sharing: EngineSharing, reader: number, module: WebAssemblyModule) {
     assert(reader >= 0 && reader < READERS_MAX, 'the number is from attachReader')
     const { exports } = new webAssembly.Instance(module, { env: { memory: sharing.memory } })
@@ -57,7 +59,9 @@ export class RemotePages {
     this.#reader = reader
   }
 
-  /** Imports of the reader's module: see "Readers in other threads" in wasm/include/quorumlite.h. */
+  /**
+   * Imports of the reader's module: see "Readers in other threads" in wasm/include/quorumlite.h.
+   */
   importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown> {
     const { address: sharing } = this.#sharing
     const reader = this.#reader
@@ -82,7 +86,8 @@ export class RemotePages {
         root: Pointer,
       ): number => {
         const page = exports.ql_reader_find(sharing, reader, store, id, pin, pgno)
-        // The highest addresses are error codes, as nothing is allocated there.
+        // The result is an address, 0 for a hole, or an error code. Error codes are small negative
+        // numbers: they look like the highest addresses, where nothing is allocated.
         const isAddress = page > 0 || page < -ROOT_BYTES
         const isMiss = isAddress && (page & 1) === 1
         if (isMiss) views.copy((page >>> 0) - 1, root >>> 0, ROOT_BYTES)

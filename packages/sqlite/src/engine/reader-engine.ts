@@ -27,26 +27,35 @@ import { Runtime } from '../module/runtime.ts'
 export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'localReaders'> {
   /** `Engine.sharing` of the engine that has the stores. */
   readonly sharing: EngineSharing
-  /** The result of its `attachReader`. Only one reader engine may use it. */
+  /** The reader number from `attachReader` of that engine. Only one reader engine may use it. */
   readonly reader: number
-  /** Called before the memory grows by `bytes`. If it returns false, the allocation fails. It must not throw or use the engine. */
+  /**
+   * Called before the memory grows by `bytes`. If it returns false, the allocation fails. It must
+   * not throw or use the engine.
+   */
   readonly mayGrow?: (bytes: number) => boolean
-  /** For `ReaderStore.beginOverlay`. */
+  /** Creates the scratch files that `ReaderStore.beginOverlay` needs. */
   readonly createScratchFile?: () => ScratchFile
 }
 
-/** A store of another engine. Each read transaction sees the version that is committed when it begins. */
+/**
+ * A store of another engine. Each read transaction sees the version that is committed when it
+ * begins.
+ */
 export interface ReaderStore extends AttachableStore, Disposable {
   readonly name: string
   readonly closed: boolean
-  /** The version of the last read. */
+  /** The version of the store that the last read saw. */
   readonly committedVersion: number
   /**
    * Reads fail with SQLITE_ERROR_SNAPSHOT if the store's engine has evicted the snapshot, and with
    * SQLITE_ABORT_ROLLBACK if the store was disposed.
    */
   connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection
-  /** Begins to write on top of the committed version. An engine has one overlay at a time, whose end closes all its connections. */
+  /**
+   * Begins to write on top of the committed version. An engine has one overlay at a time, and
+   * disposing the overlay closes all connections of the engine.
+   */
   beginOverlay(options: OverlayOptions): Overlay
 }
 
@@ -63,10 +72,11 @@ export interface ReaderEngine extends EngineBase {
  * @example
  * // Where the stores are:
  * const engine = await createEngine({ memory: createMemory({ shared: true }) })
- * worker.postMessage({ sharing: engine.sharing, reader: engine.attachReader(), store: store.address })
+ * const reader = engine.attachReader()
+ * worker.postMessage({ sharing: engine.sharing, reader, store: store.address })
  * // In the worker:
- * using reader = await createReaderEngine({ sharing, reader })
- * const connection = reader.open(store).connect({ profile: 'reader' })
+ * using readerEngine = await createReaderEngine({ sharing, reader })
+ * const connection = readerEngine.open(store).connect({ profile: 'reader' })
  * connection.cached('SELECT count(*) FROM t').get()
  */
 export async function createReaderEngine(options: ReaderEngineOptions): Promise<ReaderEngine> {

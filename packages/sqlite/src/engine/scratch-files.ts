@@ -2,7 +2,10 @@
 import type { Pointer } from '../module/abi.ts'
 import type { WebAssemblyMemory } from '../module/web-assembly.ts'
 
-/** A file without a name, which ends with `close` or with its thread. Offsets may exceed 2^32, and leave gaps. */
+/**
+ * A temporary file without a name, which is deleted by `close` or when its thread ends. Offsets may
+ * exceed 2^32, and writes may leave gaps.
+ */
 export interface ScratchFile {
   /** Fills `into` from a range below the end of the file. */
   read(into: Uint8Array, offset: number): void
@@ -10,11 +13,14 @@ export interface ScratchFile {
   close(): void
 }
 
-/** Answers the imports of the module for scratch files. */
+/** Implements the functions that the WebAssembly module imports to use scratch files. */
 export class ScratchHandles {
-  /** What a file has thrown. All later operations fail as well, so that nothing incomplete is committed. */
+  /**
+   * The first error that a file has thrown. All later operations fail as well, so that nothing
+   * incomplete is committed.
+   */
   failure: unknown = undefined
-  /** Is used instead of a new file, once. */
+  /** If set, the module gets this file instead of a new one the next time that it opens a file. */
   next: ScratchFile | undefined = undefined
   readonly #create: () => ScratchFile
   readonly #open = new Map<number, ScratchFile>()
@@ -24,14 +30,19 @@ export class ScratchHandles {
     this.#create = create
   }
 
-  /** Also closes the files of a connection that was abandoned. */
+  /**
+   * Closes all files, including those of a connection that was abandoned, and forgets any failure.
+   */
   reset(): void {
     for (const handle of this.#open.keys()) this.#close(handle)
     this.failure = this.next = undefined
     this.#lastHandle = 0
   }
 
-  /** See "Write threads" in wasm/include/quorumlite.h. */
+  /**
+   * Returns the module's imports for scratch files. See "Write threads" in
+   * wasm/include/quorumlite.h.
+   */
   importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown> {
     const transfer =
       (operation: 'read' | 'write') =>
@@ -61,7 +72,10 @@ export class ScratchHandles {
     this.#open.delete(handle)
   }
 
-  /** An exception must not pass through SQLite. */
+  /**
+   * Returns 1 if the operation succeeds, and otherwise 0. An error is stored in `failure`, because
+   * an exception must not pass through SQLite.
+   */
   #attempt(operation: () => unknown): number {
     if (this.failure !== undefined) return 0
     try {

@@ -23,16 +23,22 @@ import {
 const SQLITE_UTF8 = 1
 const SQLITE_DETERMINISTIC = 0x800
 const SQLITE_DIRECTONLY = 0x80000
-/** By this time after its limit, SQLite has ended a statement itself, unless a function does not return. */
+/**
+ * How long after its time limit a statement is stopped by force. By then SQLite has ended the
+ * statement itself, unless a function does not return.
+ */
 const GRACE_MS = 1_000
-/** Statements that begin within this time share a timer, for which Node starts a thread. */
+/**
+ * Statements that begin within this time share one timer, because Node starts a thread for each
+ * timer.
+ */
 const SHARED_TIMER_MS = 50
 const THROWN_LENGTH_MAX = 1_000
 const RUN = new Script('run()')
 
 interface Registration {
   readonly id: number
-  /** Of its name. */
+  /** The address of the function's name in WebAssembly memory. */
   readonly address: Pointer
 }
 
@@ -41,7 +47,10 @@ export class DefinedFunctions implements EngineFunctions {
   readonly #runtime: Runtime
   readonly #registered: readonly (FunctionDefinition & Registration)[]
   readonly #call: RegExp
-  /** By connection and aggregate context. An abandoned connection does not finalize its groups. */
+  /**
+   * The state of each group of an aggregate function, by connection and by SQLite's aggregate
+   * context. The outer map is weak because an abandoned connection never finalizes its groups.
+   */
   readonly #groups = new WeakMap<object, Map<Pointer, unknown>>()
   readonly #withStoredCalls = new WeakSet<object>()
   readonly #sandbox = createContext({ run: undefined })
@@ -88,7 +97,8 @@ export class DefinedFunctions implements EngineFunctions {
 
   repeatWithTimeLimit(step: () => boolean): void {
     for (let hasMore = true; hasMore;) {
-      // The compilation and the run of the last statement each have the time limit.
+      // The timeout is two time limits, because the last statement may use one for its compilation
+      // and one for its run.
       this.#stoppable(2, () => {
         const endMs = performance.now() + SHARED_TIMER_MS
         do hasMore = step()
@@ -97,7 +107,11 @@ export class DefinedFunctions implements EngineFunctions {
     }
   }
 
-  /** Only V8 can stop JavaScript. It also unwinds SQLite, as the watchdog does, and runs no `finally`. */
+  /**
+   * Calls `run` under a timeout of V8, which is the only way to stop JavaScript. The timeout is
+   * `limits` times the time limit, plus `GRACE_MS`. It unwinds SQLite, as the watchdog does, and
+   * runs no `finally` blocks.
+   */
   #stoppable<T>(limits: number, run: () => T): T {
     const { exports, interrupts } = this.#runtime
     if (interrupts.timeLimitMs === undefined || this.#sandbox['run']) return run()
@@ -113,7 +127,8 @@ export class DefinedFunctions implements EngineFunctions {
     try {
       RUN.runInContext(this.#sandbox, { timeout })
     } catch (cause) {
-      // Outside a function, as after a pause of the whole process, the stop is treated as a trap.
+      // If the timeout struck outside a function, for example after a pause of the whole process,
+      // it is treated as a trap.
       if (!outcome && !this.isCalling) throw this.#runtime.unwind(cause)
     } finally {
       this.#sandbox['run'] = undefined
@@ -125,7 +140,10 @@ export class DefinedFunctions implements EngineFunctions {
     throw this.#runtime.unwind(interrupts.stoppedFunction(this.#lastCalled))
   }
 
-  /** In the order of their ids: see `ql_create_function`. */
+  /**
+   * Returns the callbacks that implement a function, in the order of their ids: see
+   * `ql_create_function`.
+   */
   #partsOf(definition: FunctionDefinition): HostFunction[] {
     if ('call' in definition) {
       return [
@@ -154,7 +172,10 @@ export class DefinedFunctions implements EngineFunctions {
     return [advance(step), finish(true), ...(inverse ? [advance(inverse), finish(false)] : [])]
   }
 
-  /** SQLite polls after a number of instructions, which says nothing about the time of functions. */
+  /**
+   * Wraps a callback so that it first polls for interrupts. SQLite itself polls only after a number
+   * of instructions, however long the functions among them take.
+   */
   #polling(part: HostFunction): HostFunction {
     const { exports, interrupts } = this.#runtime
     return (context, count, values) => {
@@ -204,7 +225,10 @@ export class DefinedFunctions implements EngineFunctions {
   }
 }
 
-/** An exception that reaches SQLite would end the engine. */
+/**
+ * Wraps a callback so that its exceptions become SQL errors. An exception that reached SQLite would
+ * end the engine.
+ */
 function reportingErrors(
   runtime: Runtime,
   { name }: FunctionDefinition,
@@ -234,7 +258,10 @@ function kindOf(definition: FunctionDefinition): number {
   return definition.inverse ? FUNCTION_WINDOW : FUNCTION_AGGREGATE
 }
 
-/** A name, perhaps quoted, before a parenthesis or a comment; or an operator that calls a function. */
+/**
+ * Builds a pattern for SQL that may call one of the functions: its name, perhaps quoted, before a
+ * parenthesis or a comment; or an operator such as REGEXP that calls it.
+ */
 function callPattern(names: readonly string[]): RegExp {
   const escaped = names.map((name) => name.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
   const call = `(?<!\\w)(${escaped.join('|')})["'\`\\]]?\\s*(\\(|/\\*|--)`

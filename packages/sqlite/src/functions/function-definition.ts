@@ -1,14 +1,20 @@
 // SQL functions in JavaScript that all connections of an engine have.
 
-/** Gets the SQL arguments as null, number, bigint, string or Buffer. */
+/**
+ * The implementation of a function. It gets the SQL arguments as null, number, bigint, string or
+ * Buffer.
+ */
 export type Callback = (...values: unknown[]) => unknown
 
 interface Common {
   readonly name: string
-  /** -1: any number. */
+  /** The number of arguments, or -1 for any number. */
   readonly argumentCount: number
   readonly deterministic?: boolean | undefined
-  /** Integers arrive as bigint. Otherwise one beyond 2^53-1 fails the statement. */
+  /**
+   * If true, integer arguments arrive as bigint. Otherwise an integer beyond 2^53-1 fails the
+   * statement.
+   */
   readonly safeIntegers?: boolean | undefined
 }
 
@@ -21,7 +27,9 @@ export interface AggregateDefinition extends Common {
   readonly start: () => unknown
   /** Gets the state and the arguments. Returns the next state, or undefined to keep it. */
   readonly step: Callback
-  /** As `step`, for a row that leaves the window. Without it, the function cannot be used with OVER. */
+  /**
+   * As `step`, for a row that leaves the window. Without it, the function cannot be used with OVER.
+   */
   readonly inverse?: Callback | undefined
   readonly result: (state: unknown) => unknown
 }

@@ -7,13 +7,22 @@ const SQLITE_INTEGER = 1
 const SQLITE_FLOAT = 2
 const SQLITE_TEXT = 3
 const SQLITE_BLOB = 4
-/** SQLite checks its own limit, but takes lengths of 31 bits. */
+/**
+ * The largest result that is passed to SQLite. SQLite checks its own limit, but its API takes
+ * lengths of only 31 bits.
+ */
 const RESULT_BYTES_MAX = 2 ** 30
 
-/** Fails the statement that has called a function. The message follows the name of the function. */
+/**
+ * Fails the statement that has called a function. In the SQL error, the message follows the name of
+ * the function, so it reads like "returned a promise".
+ */
 export class CallFailure extends Error {}
 
-/** @throws CallFailure */
+/**
+ * Converts an argument from a `sqlite3_value` to JavaScript.
+ * @throws CallFailure if an integer does not fit a number, or memory runs out
+ */
 export function readArgument(
   { exports, heap }: Runtime,
   value: Pointer,
@@ -36,7 +45,11 @@ export function readArgument(
   return Buffer.from(heap.u8.subarray(start, end))
 }
 
-/** Converts as for parameters. Undefined is NULL. @throws CallFailure */
+/**
+ * Sets the result of a function call. Values are converted like parameters, and undefined becomes
+ * NULL.
+ * @throws CallFailure if SQLite cannot store the value
+ */
 export function writeResult(runtime: Runtime, context: Pointer, value: unknown): void {
   const { exports } = runtime
   if (value === null || value === undefined) return exports.sqlite3_result_null(context)
@@ -72,7 +85,7 @@ export function writeError(runtime: Runtime, context: Pointer, message: string):
   runtime.exports.sqlite3_free(address)
 }
 
-/** @throws CallFailure */
+/** @throws CallFailure if a function has returned a promise */
 export function refusePromise(value: unknown): void {
   if (!isPromise(value)) return
   // An unhandled rejection would end the thread.
@@ -81,8 +94,9 @@ export function refusePromise(value: unknown): void {
 }
 
 /**
- * Does not use the scratch buffer, which holds the parameters of the running statement. The address
- * is 0 if there is no memory; the context has that error then.
+ * Copies a text or blob into newly allocated memory. The scratch buffer cannot be used, because it
+ * holds the parameters of the running statement. If there is no memory, the address is 0 and the
+ * error is already set on the context.
  */
 function copyIn(
   { exports, heap }: Runtime,

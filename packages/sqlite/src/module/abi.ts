@@ -26,7 +26,7 @@ export const SQLITE_PREPARE_PERSISTENT = 1
 export const SQLITE_STMTSTATUS_REPREPARE = 5
 export const QL_PREPARE_HOST_CONTROL = 0x10000
 export const SQLITE_FULL = 13
-/** The type of a value. */
+/** The type code of a NULL value. Unlike the constants above, it is not a result code. */
 export const SQLITE_NULL = 5
 
 export const QL_MALFORMED = 100_001
@@ -44,14 +44,20 @@ export const QL_PARAM_COUNT = 100_012
 export const QL_PARAM_MALFORMED = 100_013
 export const QL_ROW_TOO_BIG = 100_014
 export const QL_NOT_A_DATABASE = 100_015
-/** SQLITE_IOERR_DATA */
+/** The same code as SQLITE_IOERR_DATA: a page could not be read from disk. */
 export const QL_UNREADABLE = 8202
 
-/** Results of reading a page that does not exist, or a remote one that is not in memory. */
+/**
+ * Results of reading a page: READER_HOLE if it does not exist, READER_MISS if it is not in the
+ * memory of the engine that has the store.
+ */
 export const READER_HOLE = 1
 export const READER_MISS = 2
 
-/** Each reader engine has a record in the writer's memory. Its second half is the mark of the pinned version. */
+/**
+ * Each of at most READERS_MAX reader engines has a record in the writer's memory. The second half
+ * of a record is the mark, which describes the version that the reader has pinned.
+ */
 export const READERS_MAX = 32
 export const READER_RECORD_BYTES = 64
 export const READER_MARK_BYTES = 32
@@ -60,7 +66,7 @@ export const ENTRY_HEADER_BYTES = 32
 export const RECORD_HEADER_BYTES = 8
 export const ENTRY_FLAG_IMPORT = 1
 export const ENTRY_FLAG_FRAGMENTED = 2
-/** By the values of QL_LIMIT_*. */
+/** The names of the size limits, indexed by the values of QL_LIMIT_* in quorumlite.h. */
 export const SIZE_LIMITS = [undefined, 'database', 'transaction'] as const
 
 export const APPLY_UNVERIFIED = 1
@@ -256,7 +262,9 @@ export interface Exports {
   sqlite3_free(address: Pointer): void
 }
 
-/** Functions of page-reader.wasm, which reads the memory of the writer (wasm/src/sharing/sharing.h). */
+/**
+ * Functions of page-reader.wasm, which reads the memory of the writer (wasm/src/sharing/sharing.h).
+ */
 export interface PageReaderExports {
   ql_reader_pin(sharing: Pointer, reader: number, store: Pointer, id: number): number
   ql_reader_unpin(store: Pointer, pin: number): void

@@ -6,7 +6,7 @@ import type { WebAssemblyMemory } from './web-assembly.ts'
 
 /** Initial size of the scratch buffer. Usual parameters and SQL texts fit into it. */
 const SCRATCH_BYTES_MIN = 64 * 1024
-/** A larger scratch buffer is freed after use. */
+/** A scratch buffer that has grown beyond this size is freed after use. */
 const SCRATCH_BYTES_KEPT = 1024 * 1024
 /** Enough for the largest result of fixed size: the 96 bytes of ql_store_info. */
 const OUT_BYTES = 128
@@ -47,7 +47,10 @@ export class Heap {
     this.view = new DataView(buffer)
   }
 
-  /** A cheaper `refresh` for reading up to `end`. After growth, old views are detached, or too short if the memory is shared. */
+  /**
+   * A cheaper `refresh` for reading up to `end`. After growth, old views are detached, or too short
+   * if the memory is shared.
+   */
   refreshUpTo(end: Pointer): void {
     if (end > this.u8.length) this.refresh()
   }
@@ -62,7 +65,10 @@ export class Heap {
     return this.#out
   }
 
-  /** A buffer of at least `bytes` for arguments of the next call. Refreshes the views. Throws SqliteError SQLITE_NOMEM. */
+  /**
+   * A buffer of at least `bytes` for arguments of the next call. Refreshes the views. Throws
+   * SqliteError SQLITE_NOMEM.
+   */
   scratch(bytes: number): Pointer {
     if (bytes > this.#scratchBytes) {
       const size = Math.max(bytes, SCRATCH_BYTES_MIN)
@@ -99,7 +105,10 @@ export class Heap {
     this.#exports.free(address)
   }
 
-  /** Writes the text and a NUL to the scratch buffer. `bytes` excludes the NUL. Lone surrogates become U+FFFD. */
+  /**
+   * Writes the text and a NUL to the scratch buffer. `bytes` excludes the NUL. Lone surrogates
+   * become U+FFFD.
+   */
   writeText(text: string): { address: Pointer; bytes: number } {
     const bytesMax = text.length < 4096 ? text.length * 3 : Buffer.byteLength(text)
     const address = this.scratch(bytesMax + 1)
@@ -122,7 +131,7 @@ export class Heap {
     return this.text.toString('utf8', address, this.u8.indexOf(0, address))
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of a range of the memory. */
   readBytes(address: Pointer, bytes: number): Uint8Array {
     this.refresh()
     return this.u8.slice(address, address + bytes)
@@ -142,7 +151,10 @@ export class Heap {
   }
 }
 
-/** Shorter copies share an ArrayBuffer: creating and collecting one costs more than copying this many bytes. */
+/**
+ * Copies below this size share an ArrayBuffer, because creating and collecting one costs more than
+ * copying this many bytes.
+ */
 const SHARED_COPY_BYTES_MAX = 1024
 const SHARED_BYTES = 16 * 1024
 /** Up to this size, a loop over words is faster than a call of TypedArray.set. */
@@ -152,7 +164,10 @@ let shared = new ArrayBuffer(SHARED_BYTES)
 let sharedWords = new Int32Array(shared)
 let sharedUsed = 0
 
-/** Copies bytes that the next call of the module may overwrite. A copy below 1 KiB shares its ArrayBuffer with others. */
+/**
+ * Copies bytes that the next call of the module may overwrite. A copy below 1 KiB shares its
+ * ArrayBuffer with others.
+ */
 export function copyOut(heap: Heap, from: Pointer, to: Pointer): Uint8Array {
   const bytes = to - from
   if (bytes >= SHARED_COPY_BYTES_MAX) return heap.u8.slice(from, to)

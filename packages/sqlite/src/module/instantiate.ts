@@ -6,37 +6,43 @@ import { readFile } from 'node:fs/promises'
 import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
 import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
 
-/** Implements some imports of the module. */
+/** An object that implements some of the functions that the module imports. */
 interface Imports {
   importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown>
 }
 
-/** What SQL has asked its host for. Each is set when it is first used. */
+/**
+ * The current time and the random seed that statements have asked the host for. Each is set when it
+ * is first used. See `EngineBase.withInputs`.
+ */
 export interface StatementInputs {
   nowMs?: number
   seed?: Uint8Array
 }
 
 export interface InstantiateOptions {
-  /** If there are any, they replace `now` and `random`. */
+  /**
+   * Returns the inputs of a running `withInputs` call. If there are any, they replace `now` and
+   * `random`.
+   */
   readonly keptInputs: () => StatementInputs | undefined
   readonly module: WebAssemblyModule
   readonly memory?: WebAssemblyMemory | undefined
   readonly now?: (() => number) | undefined
   readonly random?: ((into: Uint8Array) => void) | undefined
   readonly poll: () => number
-  /** May throw, which ends the run: see wasm/src/sql/watchdog.h. */
+  /** Called from SQLite's loops. It may throw, which ends the run: see wasm/src/sql/watchdog.h. */
   readonly watchdog: () => void
   readonly mayGrow?: ((bytes: number) => boolean) | undefined
   readonly callFunction: HostFunctionCall
-  /** See wasm/src/base/wasm-imports.h. It must not throw. */
+  /** Reads a page that is not in memory: see wasm/src/base/wasm-imports.h. It must not throw. */
   readonly readPage: (root: Pointer, pgno: number, hash: Pointer, page: Pointer) => number
   /** Set in a reader engine, which reads the pages of another instance. */
   readonly remote?: Imports | undefined
   readonly scratch: Imports
   /**
-   * Called for every exception that leaves the module. Returns the error to throw. `connection` is
-   * in an undefined state; if it is 0, the whole instance is.
+   * Called for every exception that leaves the module. Returns the error to throw. The exception
+   * has left `connection` in an undefined state, or the whole instance if `connection` is 0.
    */
   readonly onUnwound: (cause: unknown, connection: Pointer) => Error
 }
@@ -52,12 +58,18 @@ export type HostFunctionCall = (
 export interface Instance {
   readonly exports: Exports
   readonly memory: WebAssemblyMemory
-  /** For an end of a call that cannot be caught at its export: see `onUnwound`. */
+  /**
+   * Cleans up after a call of the module that was ended in a way that the wrapper of its export
+   * cannot catch, such as a timeout of V8. Returns the result of `onUnwound`.
+   */
   readonly unwind: (cause: unknown) => Error
 }
 
 export interface ModuleOptions {
-  /** Whether the module will use shared memory. One compiled module cannot use both kinds. Default: false. */
+  /**
+   * Whether the module will use shared memory. One compiled module cannot use both kinds. Default:
+   * false.
+   */
   readonly shared?: boolean
 }
 
@@ -78,12 +90,18 @@ function compile(bytes: Uint8Array): Promise<WebAssemblyModule> {
   return webAssembly.compile(bytes)
 }
 
-/** The bytes that import `env.memory` (kind 2), up to the flags of its limits. */
+/**
+ * The bytes in a module that declare the import of `env.memory` (kind 2). The flags of the memory's
+ * limits follow them.
+ */
 const MEMORY_IMPORT = Buffer.from('\x03env\x06memory\x02', 'latin1')
 const LIMITS_WITH_MAXIMUM = 1
 const LIMITS_SHARED_WITH_MAXIMUM = 3
 
-/** The modules for shared and unshared memory differ only in this byte. */
+/**
+ * Patches a module in place so that it imports shared or unshared memory. The two variants differ
+ * only in one byte.
+ */
 export function setSharing(bytes: Uint8Array, shared: boolean): Uint8Array {
   const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(MEMORY_IMPORT)
   const flags = at + MEMORY_IMPORT.length
@@ -111,7 +129,8 @@ export function instantiate(options: InstantiateOptions): Instance {
       read_page: options.readPage,
       random: (address: number, bytes: number): void => {
         const kept = options.keptInputs()
-        // Copied, because some sources of randomness reject views of shared memory.
+        // The seed is generated in a separate array, because some sources of randomness reject
+        // views of shared memory.
         const seed = kept?.seed ?? new Uint8Array(bytes)
         if (!kept?.seed) random(seed)
         if (kept) kept.seed = seed
@@ -156,7 +175,10 @@ export interface MemoryOptions {
   readonly shared?: boolean
 }
 
-/** Creates a memory with the limits that the module requires. Throws RangeError if the system has no address space. */
+/**
+ * Creates a memory with the limits that the module requires. Throws RangeError if the system has no
+ * address space.
+ */
 export function createMemory(options: MemoryOptions = {}): WebAssemblyMemory {
   const { initialBytes = INITIAL_BYTES, shared = false } = options
   const initial = Math.max(MEMORY_PAGES_MIN, Math.ceil(initialBytes / WASM_PAGE_BYTES))
@@ -169,7 +191,10 @@ export function isShared(memory: WebAssemblyMemory): boolean {
 
 const WASM_PAGE_BYTES = 64 * 1024
 const INITIAL_BYTES = 16 << 20
-/** Static data and stack of the module, as linked by wasm/build.sh. */
+/**
+ * The WebAssembly pages that the module needs for its static data and stack, as linked by
+ * wasm/build.sh.
+ */
 const MEMORY_PAGES_MIN = 18
 const MEMORY_PAGES_MAX = 65_536
 
@@ -192,7 +217,10 @@ function guardExports(
   return guarded as unknown as Exports
 }
 
-/** Fixed parameters are several times faster than a rest parameter. */
+/**
+ * Wrappers of exports with up to this many parameters list them one by one, which is several times
+ * faster than a rest parameter.
+ */
 const FIXED_PARAMETERS = 6
 
 function guard(call: AnyFunction, onTrap: (cause: unknown) => Error): AnyFunction {

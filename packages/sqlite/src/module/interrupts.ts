@@ -5,8 +5,8 @@ import { type InterruptReason, SqliteError } from '../errors.ts'
 import { SQLITE_INTERRUPT } from './abi.ts'
 
 /**
- * Calls of `watchdog` for which an overdue run may continue, about a millisecond in all. Most runs
- * reach a poll by then, where SQLite ends them without losing the connection.
+ * An overdue run may continue for this many calls of `watchdog`, about a millisecond in all. Most
+ * runs reach a poll by then, where SQLite ends them without losing the connection.
  */
 const GRACE_CALLS = 8
 
@@ -18,7 +18,7 @@ export interface InterruptSources {
 
 /** A run of a statement that has ended. */
 export interface TimedStatement {
-  /** The name of its page store. */
+  /** The name of the page store that the statement ran on. */
   readonly store: string
   readonly sql: string
   readonly parameterCount: number
@@ -33,7 +33,7 @@ export class Interrupts {
   timeLimitName: string | undefined = undefined
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
   pollLimit: number = Infinity
-  /** Of all runs. */
+  /** The number of polls in all runs so far. */
   totalPolls = 0
 
   readonly #sources: InterruptSources
@@ -48,7 +48,10 @@ export class Interrupts {
     this.onPoll = sources.onPoll
   }
 
-  /** Called when a run of SQLite begins. The clock is read at the first poll, so that short statements do not pay for it. */
+  /**
+   * Called when a run of SQLite begins. The clock is read at the first poll, so that short
+   * statements do not pay for it.
+   */
   begin(): void {
     this.#startedMs = undefined
     this.#polls = 0
@@ -57,7 +60,10 @@ export class Interrupts {
     this.#reason = undefined
   }
 
-  /** Since the first poll of this run; 0 without one, or without a time limit. */
+  /**
+   * The time since the first poll of this run. It is 0 before that poll, or if there is no time
+   * limit.
+   */
   get elapsedMs(): number {
     return this.#startedMs === undefined ? 0 : this.#sources.monotonicMs() - this.#startedMs
   }
@@ -83,19 +89,25 @@ export class Interrupts {
     return error
   }
 
-  /** True if the last run had to be interrupted. Virtual tables report that with codes of their own. */
+  /**
+   * True if the last run had to be interrupted. SQLite's result code does not always tell, because
+   * virtual tables report an interrupt with codes of their own.
+   */
   get wasInterrupted(): boolean {
     return this.#reason !== undefined
   }
 
-  /** Returns nonzero to interrupt the run. */
+  /** Checks whether the run is cancelled or overdue. Returns nonzero to interrupt it. */
   poll(): number {
     this.totalPolls++
     this.#reason = this.#whyOverdue(++this.#polls)
     return this.#reason === undefined ? 0 : 1
   }
 
-  /** Ends a run that is overdue and does not poll. @throws SqliteError SQLITE_INTERRUPT, through the frames of SQLite */
+  /**
+   * Ends a run that is overdue and does not poll.
+   * @throws SqliteError SQLITE_INTERRUPT, which unwinds the stack frames of SQLite
+   */
   watchdog(): void {
     const reason = this.#whyOverdue(++this.#watchdogCalls)
     if (reason === undefined || ++this.#overdueCalls <= GRACE_CALLS) return

@@ -25,31 +25,41 @@ export type RuntimeOptions = Omit<
     readonly createScratchFile?: (() => ScratchFile) | undefined
   }
 
-/** `values` is the address of `count` pointers to SQLite's values. It must not throw. */
+/**
+ * A function in JavaScript that SQLite calls. `values` is the address of `count` pointers to
+ * SQLite's values. The function must not throw.
+ */
 export type HostFunction = (context: Pointer, count: number, values: Pointer) => void
 
 /** Reads pages that are not in memory. */
 export interface PageSource {
   /**
-   * Copies the hash of a page of this root, and its content if `page` is given. The engine compares
-   * them. Returns false for a hole, and throws if it cannot read. It must not keep the arrays.
+   * Copies the hash of a page of this root into `hash`, and its content into `page` if that is
+   * given. The engine checks the content against the hash. Returns false if the page does not
+   * exist, and throws if it cannot be read. The method must not keep the arrays.
    */
   read(root: Uint8Array, pgno: number, hash: Uint8Array, page: Uint8Array | undefined): boolean
 }
 
 /** The functions that all connections of an engine have. */
 export interface EngineFunctions {
-  /** True while one of them runs. */
+  /** True while one of the functions runs. */
   readonly isCalling: boolean
-  /** Returns SQLite's code. */
+  /** Registers the functions on a connection. Returns SQLite's result code. */
   register(connection: Pointer): number
-  /** Judges by the text, so it may also be true for a statement that calls none. */
+  /**
+   * Whether the SQL may call one of the functions. Only the text is examined, so the answer may be
+   * true for a statement that calls none.
+   */
   mayBeCalledBy(sql: string): boolean
-  /** Temporary objects of this connection may call one: SQLITE_DIRECTONLY does not apply to them. */
+  /**
+   * Notes that temporary views or triggers of this connection may call a function.
+   * SQLITE_DIRECTONLY does not prevent that for temporary objects.
+   */
   noteStoredCall(connection: object): void
   /** Runs a statement, and abandons its connection if a function does not return in time. */
   run<T>(connection: object, mayCall: boolean, statement: () => T): T
-  /** The same for a series of statements: see `Connection.repeat`. */
+  /** Like `run`, but for a series of statements: see `Connection.repeat`. */
   repeatWithTimeLimit(step: () => boolean): void
 }
 
@@ -98,12 +108,16 @@ export class Runtime {
     return this.#closed
   }
 
-  /** Throws ClosedError if the engine was disposed or has failed, and SqliteError within a function of the engine. */
+  /**
+   * Throws ClosedError if the engine was disposed or has failed, and SqliteError if it is called
+   * from within a function of `defineFunctions`.
+   */
   assertOpen(): void {
     if (this.#closed !== undefined) {
       throw new ClosedError('engine', this.#closed, { cause: this.#cause })
     }
-    // The calling statement uses the buffers for parameters and rows.
+    // A function cannot run SQL, because the statement that called it still uses the buffers for
+    // parameters and rows.
     if (this.engineFunctions?.isCalling)
       throw new SqliteError('an SQL function cannot use the database', { code: SQLITE_MISUSE })
   }
@@ -131,7 +145,9 @@ export class Runtime {
     }
   }
 
-  /** Discards what an exception has left in an undefined state. Returns the error for the caller. */
+  /**
+   * Discards what an exception has left in an undefined state. Returns the error for the caller.
+   */
   #recover(cause: unknown, connection: Pointer): Error {
     const running = this.connections.get(connection)
     if (running && cause instanceof SqliteError) {

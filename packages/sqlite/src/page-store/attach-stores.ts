@@ -5,10 +5,10 @@ import { SQLITE_OK } from '../module/abi.ts'
 import type { AttachableStore } from './page-store.ts'
 
 /**
- * Makes other stores of its engine readable under their aliases, and pins the committed versions that
- * all stores of the connection have at one moment, also if another thread publishes meanwhile. The
- * connection must be new and not writable. It reads these versions until it is closed, which it has
- * to be after an error. Throws SqliteError, ClosedError.
+ * Makes other stores of the connection's engine readable under their aliases. It pins the committed
+ * versions that all stores of the connection have at one moment, even if another thread publishes
+ * meanwhile. The connection must be new and not writable, and reads these versions until it is
+ * closed. After an error, the caller must close it. Throws SqliteError, ClosedError.
  */
 export function attachStores(
   connection: Connection,

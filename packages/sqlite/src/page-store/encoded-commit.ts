@@ -13,7 +13,7 @@ const LENGTH_AT = 12
 const CHECKSUM_BEFORE_AT = 16
 const CHECKSUM_AFTER_AT = 24
 
-/** Implements PageStore.takeCommit. `bytesMax` 0: no limit. */
+/** Implements `PageStore.takeCommit`. A `bytesMax` of 0 means no limit. */
 export function encodeNextCommit(store: StoreHandle, bytesMax: number): EncodedCommit | undefined {
   const { exports, heap } = store.runtime
   const { out } = heap
@@ -48,7 +48,7 @@ class WasmEncodedCommit implements EncodedCommit {
   readonly fragments: CommitFragments | undefined
   readonly #header: Uint8Array
 
-  /** `entry`: the encoded commit, or only its header if there are fragments. */
+  /** `entry` is the encoded commit, or only its header if there are fragments. */
   constructor(version: number, pageCount: number, entry: Uint8Array, fragments?: CommitFragments) {
     this.version = version
     this.pageCount = pageCount
@@ -57,7 +57,8 @@ class WasmEncodedCommit implements EncodedCommit {
     this.#header = entry
   }
 
-  // Converted to text on demand: it would take a few percent of a small write.
+  // The checksums are converted to text on demand. Doing so for every commit would take a few
+  // percent of the time of a small write.
   get checksumBefore(): string {
     return this.#checksumAt(CHECKSUM_BEFORE_AT)
   }
@@ -82,7 +83,10 @@ class WasmCommitFragments implements CommitFragments {
   #first: Uint8Array | undefined
   #nextPage: number
 
-  /** `start.header` counts only the first fragment, until the others are encoded. */
+  /**
+   * The record count and the length in `start.header` cover only the first fragment. They are
+   * increased as the other fragments are encoded.
+   */
   constructor(
     store: StoreHandle,
     start: {

@@ -1,15 +1,18 @@
-// Exports a database as a file for any SQLite.
+// Exports a database as a file that any SQLite can open.
 import { PAGE_BYTES } from '../module/abi.ts'
 import type { PinnedVersion } from './pinned-version.ts'
 
 const CHUNK_PAGES = 64
-/** The file format write and read versions of the header: https://sqlite.org/fileformat2.html#file_format_version_numbers */
+/**
+ * The file format write and read versions of the header:
+ * https://sqlite.org/fileformat2.html#file_format_version_numbers
+ */
 const FORMAT_VERSION_OFFSETS = [18, 19] as const
 const ROLLBACK_JOURNAL_MODE = 1
 
 /**
- * Yields the file in chunks of up to 256 KiB; copies. Do not release the pin before the last chunk.
- * The file is in rollback-journal mode, so that it can be opened on a read-only medium.
+ * Yields the file in chunks of up to 256 KiB, which are copies. Do not release the pin before the
+ * last chunk. The file is in rollback-journal mode, so that it can be opened on a read-only medium.
  *
  * @example
  * using pin = store.pin()

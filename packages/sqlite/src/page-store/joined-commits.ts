@@ -7,11 +7,14 @@ const LENGTH_AT = 12
 const CHECKSUM_AFTER_AT = 24
 const RECORD_LENGTH_AT = 6
 
-/** Turns consecutive commits with ascending pages into the arguments of `stageFragment` and `applyStaged`. */
+/**
+ * Joins consecutive encoded commits, whose page numbers ascend, into one fragmented commit: the
+ * arguments of `stageFragment` and `applyStaged`.
+ */
 export class JoinedCommits {
   readonly header: Uint8Array = new Uint8Array(ENTRY_HEADER_BYTES)
 
-  /** Returns the fragment for the next commit. */
+  /** Adds the next commit to `header`, and returns its page records as a fragment. */
   add(commit: Uint8Array): Uint8Array {
     const fragment = commit.subarray(ENTRY_HEADER_BYTES)
     const header = viewOf(this.header)

@@ -1,5 +1,5 @@
-// Writes on top of a store of another engine, without changing it: see "Write threads" in
-// wasm/include/quorumlite.h.
+// An overlay lets a write thread write on top of a store of another engine without changing that
+// store: the written pages go to a scratch file. See "Write threads" in wasm/include/quorumlite.h.
 import type { Connection, ConnectionProfile } from '../connection/connection.ts'
 import type { ScratchFile } from '../engine/scratch-files.ts'
 import { ScratchError, type SizeLimit, SqliteError } from '../errors.ts'
@@ -15,40 +15,57 @@ import type { Runtime } from '../module/runtime.ts'
 import type { WasmPageStore } from './wasm-page-store.ts'
 
 export interface OverlayOptions {
-  /** The size to which the database may grow. */
+  /** The number of pages to which the database may grow. */
   readonly pagesMax: number
-  /** Pages that may be written. */
+  /** The number of pages that the transaction may write. */
   readonly writtenMax: number
-  /** Without a journal, nothing can be rolled back, and the overlay has to be discarded after any error. */
+  /**
+   * Whether SQLite keeps a rollback journal. Without one, nothing can be rolled back, and the
+   * overlay has to be discarded after any error.
+   */
   readonly hasJournal: boolean
-  /** Default: `writer`, or `reader` on a file. */
+  /** The profile of the connection. Default: `writer`, or `reader` if `file` is set. */
   readonly profile?: ConnectionProfile
-  /** A database file that replaces the content, instead of a transaction. */
+  /**
+   * If set, the overlay's content is this database file, instead of the result of a transaction.
+   */
   readonly file?: OverlayFile | undefined
 }
 
 export interface OverlayFile {
-  /** In rollback mode, with the page size of a store. */
+  /** The database file. It must be in rollback-journal mode, and have the page size of a store. */
   readonly content: ScratchFile
   readonly pageCount: number
-  /** `query`: the connection reads the file, and the store may change meanwhile. `encode`: its pages count as written. */
+  /**
+   * What the file is used for.
+   * - `query`: the connection reads the file, and the store may change meanwhile.
+   * - `encode`: all pages of the file count as written, so `encodeNext` returns them.
+   */
   readonly use: 'query' | 'encode'
 }
 
 export interface OverlayChanges {
-  /** Pages that were written. */
+  /** The number of pages that were written. */
   readonly pages: number
-  /** The size of the database with them. */
+  /** The size of the database in pages, including the changes. */
   readonly pageCount: number
-  /** All pages were written, so they can also be encoded as changes of an empty database. */
+  /**
+   * True if all pages were written, so that they can also be encoded as changes of an empty
+   * database.
+   */
   readonly replaces: boolean
 }
 
 const U32_MAX = 2 ** 32 - 1
 
-/** One transaction on the version that was committed when it began. Its pages are in a scratch file. */
+/**
+ * One transaction on the version that was committed when it began. Its pages are in a scratch file.
+ */
 export class Overlay implements Disposable {
-  /** Running out of any space is a SqliteError with `sizeLimit`. */
+  /**
+   * The connection that writes to the overlay. When it exceeds any size limit, it throws a
+   * SqliteError with `sizeLimit`.
+   */
   readonly connection: Connection
   readonly #runtime: Runtime
 
@@ -81,7 +98,10 @@ export class Overlay implements Disposable {
     return { pages: this.#info(0), pageCount: this.#info(1), replaces: this.#info(2) !== 0 }
   }
 
-  /** The limit that has ended the transaction: `pagesMax` is that of the database. */
+  /**
+   * The size limit that has ended the transaction, if any: `database` stands for `pagesMax`, and
+   * `transaction` for `writtenMax`.
+   */
   get exceeded(): SizeLimit | undefined {
     return SIZE_LIMITS[this.#info(3)]
   }
@@ -92,10 +112,12 @@ export class Overlay implements Disposable {
   }
 
   /**
-   * After the commit: the next pages as an encoded commit, which follows the previous one. Each has
-   * the final page count. Undefined after the last one. Throws as the constructor.
+   * Returns the next written pages as an encoded commit, or undefined after the last ones. Call it
+   * after the transaction has committed. Each encoded commit is based on the previous one, and has
+   * the final page count. Throws the same errors as the constructor.
    *
-   * @param onBlank the first one is based on an empty database: see `OverlayChanges.replaces`
+   * @param onBlank whether the first commit is based on an empty database: see
+   * `OverlayChanges.replaces`
    */
   encodeNext(bytesMax: number, onBlank: boolean): Uint8Array | undefined {
     const { exports, heap } = this.#runtime
@@ -110,7 +132,10 @@ export class Overlay implements Disposable {
     return heap.readBytes(entry, heap.u32(entry + 12))
   }
 
-  /** Does not roll back, which would read the whole journal. */
+  /**
+   * Discards the overlay. An open transaction is abandoned and not rolled back, because a rollback
+   * would read the whole journal.
+   */
   [Symbol.dispose](): void {
     const runtime = this.#runtime
     if (!this.connection.closed && this.connection.autocommit) this.connection[Symbol.dispose]()

@@ -20,7 +20,7 @@ import {
 import { type PageStoreErrorCode, PageStoreError, SqliteError } from '../errors.ts'
 import type { Heap } from '../module/heap.ts'
 
-/** `operation` completes the sentence "cannot ...". */
+/** Builds the error for a result code. `operation` completes the message "cannot ...". */
 export function pageStoreError(code: number, operation: string): Error {
   const known = CODES[code]
   if (known === undefined)

@@ -1,5 +1,6 @@
 // The interfaces of a page store: one database, with every version of a page that a reader can
-// still see. Pages that are not in memory are read from a *root*: a version on disk, named by 32 bytes.
+// still see. Pages that are not in memory are read from a *root*: a version on disk, named by 32
+// bytes.
 import type { Connection, ConnectOptions } from '../connection/connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import type { Pointer } from '../module/abi.ts'
@@ -7,7 +8,10 @@ import type { Runtime } from '../module/runtime.ts'
 import type { PinnedVersion } from './pinned-version.ts'
 
 export interface ApplyOptions {
-  /** Whether to verify the checksums before and after the commit. Only the replay of a checkpoint that release 0.2 has left unfinished cannot. Default: true. */
+  /**
+   * Whether to verify the checksums before and after the commit. Only the replay of a checkpoint
+   * that release 0.2 has left unfinished cannot. Default: true.
+   */
   readonly verify?: boolean
   /** The commit becomes a speculative version, as if a connection of this store had made it. */
   readonly speculative?: boolean
@@ -24,20 +28,26 @@ export interface PageStore extends AttachableStore, Disposable {
   readonly closed: boolean
   /** The version that readers see. 0 in an empty store. */
   readonly committedVersion: number
-  /** The version that the next write is based on. Equal to committedVersion if there are no speculative versions. */
+  /**
+   * The version that the next write is based on. Equal to committedVersion if there are no
+   * speculative versions.
+   */
   readonly speculativeVersion: number
   /** Number of versions that are neither published nor aborted. */
   readonly speculativeCount: number
-  /** Of the committed version. */
+  /** The number of pages of the committed version. */
   readonly pageCount: number
-  /** Of the committed version, 16 hexadecimal digits. */
+  /** The checksum of the committed version, as 16 hexadecimal digits. */
   readonly checksum: string
 
   /** Identifies the open store to reader engines in other threads. It can be posted to them. */
   readonly address: StoreAddress
   /** Limits the size of the database. Writes beyond it fail with SQLITE_FULL. */
   setMaxPages(pages: number): void
-  /** Limits the pages that one transaction writes. Larger ones fail with SQLITE_FULL. Default: 256 MiB. */
+  /**
+   * Limits the pages that one transaction writes. Larger ones fail with SQLITE_FULL. Default: 256
+   * MiB.
+   */
   setMaxTransactionBytes(bytes: number): void
   /** The state of the store in one call. */
   info(): StoreInfo
@@ -73,13 +83,13 @@ export interface PageStore extends AttachableStore, Disposable {
   /** Makes a root the first version of an empty store. Reads no page. Throws PageStoreError. */
   openRoot(root: Uint8Array, pageCount: number, checksum: string): void
   /**
-   * The root contains this version, whose pages may be evicted from now on. No effect if the store
-   * has a newer root. Throws PageStoreError NO_MEMORY.
+   * Tells the store that `root` has this version on disk, so that its pages may be evicted from now
+   * on. No effect if the store has a newer root. Throws PageStoreError NO_MEMORY.
    */
   addRoot(version: number, root: Uint8Array): void
   /**
-   * Loads at most `pagesMax` pages from `fromPgno` on, while that evicts nothing. Returns the page to
-   * continue from; undefined at the end.
+   * Loads at most `pagesMax` pages from disk, from `fromPgno` on, as long as they fit without
+   * evicting others. Returns the page to continue from; undefined at the end.
    */
   loadPages(fromPgno: number, pagesMax: number): number | undefined
   /**
@@ -88,7 +98,10 @@ export interface PageStore extends AttachableStore, Disposable {
    * does not depend on the size. Throws PageStoreError STATE, NO_MEMORY.
    */
   adopt(source: PageStore): void
-  /** Creates a store that adopts this one. Throws PageStoreError EXISTS, STATE (this store is empty), NO_MEMORY. */
+  /**
+   * Creates a new store with the committed content of this one: see `adopt`. Throws PageStoreError
+   * EXISTS, STATE (this store is empty), NO_MEMORY.
+   */
   fork(name: string): PageStore
 
   /** Pins the committed version. */
@@ -111,7 +124,10 @@ export interface StoreInfo {
   readonly speculativeCount: number
   /** Speculative versions that `takeCommit` has not returned yet. */
   readonly untakenCount: number
-  /** `pageCount` and `checksum` are of the committed version, `speculative...` of the speculative one. */
+  /**
+   * `pageCount` and `checksum` describe the committed version; the two fields after them describe
+   * the newest speculative version.
+   */
   readonly pageCount: number
   readonly checksum: string
   readonly speculativePageCount: number
@@ -122,11 +138,11 @@ export interface StoreInfo {
   readonly pinnedVersions: number
   /** The oldest version that readers in other threads use. */
   readonly oldestRemoteVersion: number | undefined
-  /** Snapshots of readers in other threads. */
+  /** The number of snapshots that readers in other threads hold. */
   readonly remotePins: number
-  /** Committed pages that the newest root lacks; 0 without a root. */
+  /** The number of committed pages that are not yet in the newest root; 0 without a root. */
   readonly dirtyPages: number
-  /** Pages that exist only for pinned versions. */
+  /** The number of old page versions that are kept only because a pin or a snapshot needs them. */
   readonly heldPages: number
   /** Whether a write transaction is open. */
   readonly writing: boolean
@@ -150,7 +166,7 @@ export interface EncodedCommit {
 
 /** The arguments of `stageFragment` and `applyStaged`, in this order. */
 export interface CommitFragments {
-  /** Pages that the commit wrote. Each takes at most 8 + 4096 bytes of a fragment. */
+  /** The number of pages that the commit wrote. Each takes at most 8 + 4096 bytes of a fragment. */
   readonly pagesWritten: number
   /**
    * The next fragment, a copy; undefined after the last one. Throws PageStoreError STATE if the
@@ -158,13 +174,19 @@ export interface CommitFragments {
    * corrupt.
    */
   next(): Uint8Array | undefined
-  /** Available after the last fragment. */
+  /** The argument of `applyStaged`. It is available after the last fragment. */
   readonly header: Uint8Array
 }
 
-/** Fills an empty store with pages, which stay in memory until it gets a root. To cancel, dispose the store. */
+/**
+ * Fills an empty store with pages, which stay in memory until it gets a root. To cancel, dispose
+ * the store.
+ */
 export interface RestoreWriter {
-  /** Verifies the page if its `hash` (8 bytes, from `changedPages`) is given. Throws PageStoreError PAGE_DAMAGED. */
+  /**
+   * Verifies the page if its `hash` (8 bytes, from `changedPages`) is given. Throws PageStoreError
+   * PAGE_DAMAGED.
+   */
   put(pgno: number, page: Uint8Array, hash?: Uint8Array): void
   /**
    * Makes the pages the committed version. If the checksum is not the expected one, disposes the
@@ -176,6 +198,8 @@ export interface RestoreWriter {
 /** The store as seen by the classes that implement parts of it. */
 export interface StoreHandle extends PageStore {
   readonly runtime: Runtime
-  /** Throws ClosedError. */
+  /**
+   * Returns the address of the store in the module's memory. Throws ClosedError if it is closed.
+   */
   usePointer(): Pointer
 }

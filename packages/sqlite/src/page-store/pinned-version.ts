@@ -14,23 +14,32 @@ import type { Runtime } from '../module/runtime.ts'
 
 export interface ChangedPage {
   readonly pgno: number
-  /** 8 bytes; undefined if the page was deleted. */
+  /** The hash of the page, 8 bytes; undefined if the page was deleted. */
   readonly hash: Uint8Array | undefined
-  /** A view of the module's memory, valid until the next call of the engine. Undefined if the page was deleted. */
+  /**
+   * The content of the page as a view of the module's memory, valid until the next call of the
+   * engine. Undefined if the page was deleted.
+   */
   readonly data: Uint8Array | undefined
 }
 
 export interface ChangedPages {
-  /** In ascending order. */
+  /** The pages, in ascending order of their numbers. */
   readonly pages: readonly ChangedPage[]
-  /** Pass it as `fromPgno` to continue, even if `pages` is empty. Undefined at the end. */
+  /**
+   * The `fromPgno` of the next call, which is needed even if `pages` is empty. Undefined at the
+   * end.
+   */
   readonly next: number | undefined
 }
 
 export interface VerifiedPages {
   /** Pages that do not match their stored hashes. */
   readonly corrupt: readonly number[]
-  /** The XOR of the computed hashes. Without a root, the XOR over all pages is the database's checksum. */
+  /**
+   * The XOR of the computed hashes. Without a root, the XOR over all pages is the database's
+   * checksum.
+   */
   readonly hash: bigint
   readonly next: number | undefined
 }
@@ -39,24 +48,34 @@ export interface VerifiedPages {
 export interface PinnedVersion extends Disposable {
   readonly version: number
   readonly pageCount: number
-  /** 16 hexadecimal digits. */
+  /** The checksum of the database, as 16 hexadecimal digits. */
   readonly checksum: string
-  /** The newest root that is not newer than the pin, and its version. Without one: zeros and 0. */
+  /**
+   * The newest root that is not newer than the pin; `rootVersion` is its version. If there is no
+   * such root, these are zero bytes and 0.
+   */
   readonly root: Uint8Array
   readonly rootVersion: number
   /**
-   * Pages that changed after `sinceVersion`, which is `rootVersion` or later, from `fromPgno` on, at
-   * most `maxPages`. 0 lists all pages in memory. A call takes limited time, even in a large database.
+   * Lists at most `maxPages` pages that changed after `sinceVersion`, from `fromPgno` on.
+   * `sinceVersion` must be `rootVersion` or later, or 0 to list all pages in memory. A call takes
+   * limited time, even in a large database.
    */
   changedPages(sinceVersion: number, fromPgno: number, maxPages: number): ChangedPages
-  /** A view of the page, valid until the next call of the engine. Undefined if the page does not exist. Throws PageStoreError UNREADABLE. */
+  /**
+   * A view of the page, valid until the next call of the engine. Undefined if the page does not
+   * exist. Throws PageStoreError UNREADABLE.
+   */
   page(pgno: number): Uint8Array | undefined
   /** Verifies the hashes of those of the next `maxPages` pages that are in memory. */
   verify(fromPgno: number, maxPages: number): VerifiedPages
   release(): void
 }
 
-/** Page numbers that one call examines, which takes a few hundred microseconds. */
+/**
+ * One call of `changedPages` examines at most this many page numbers, which takes a few hundred
+ * microseconds.
+ */
 const SCAN_PAGES_MAX = 65_536
 const CHANGE_RECORD_BYTES = 16
 const KIND_PAGE = 1

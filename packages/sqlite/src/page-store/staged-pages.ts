@@ -2,7 +2,7 @@
 import { ENTRY_HEADER_BYTES, PAGE_BYTES } from '../module/abi.ts'
 import type { PageStore } from './page-store.ts'
 
-/** A page as it is to become. Without `data`, a hole. */
+/** The new content of a page. Without `data`, the page is removed and leaves a hole. */
 export interface StagedPage {
   readonly pgno: number
   readonly data?: Uint8Array
@@ -27,7 +27,7 @@ export class StagedPages implements Disposable {
     this.#store = store
   }
 
-  /** Page numbers ascend, also from one call to the next. */
+  /** Stages more pages. Their numbers must ascend, also from one call to the next. */
   add(pages: readonly StagedPage[]): void {
     if (pages.length === 0) return
     const records = pages.flatMap(({ pgno, data }) => {

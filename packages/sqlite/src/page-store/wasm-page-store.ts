@@ -138,7 +138,8 @@ export class WasmPageStore implements StoreHandle {
     if (code === QL_NOT_A_DATABASE) {
       throw new PageStoreError('STATE', `cannot connect to ${this.name}: it has no page 1 yet`)
     }
-    // SQLite reads page 1 here, and has no extended codes yet.
+    // SQLite reads page 1 while it opens a connection, before extended result codes are enabled. So
+    // a page that cannot be read shows as a plain SQLITE_IOERR.
     if (code === SQLITE_IOERR) throw pageStoreError(QL_UNREADABLE, `connect to ${this.name}`)
     if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
     heap.refresh()
@@ -243,7 +244,8 @@ export class WasmPageStore implements StoreHandle {
     )
     const code = this.runtime.exports.ql_store_adopt(this.usePointer(), source.usePointer())
     if (code !== SQLITE_OK) throw pageStoreError(code, `adopt ${source.name} in ${this.name}`)
-    // The text encoding may differ. Readers keep their snapshots, and find the new schema by its cookie.
+    // Writers are closed because the adopted database may have another text encoding. Readers keep
+    // their snapshots, and later detect the new schema by its schema cookie.
     this.#closeConnections('speculative')
   }
 
