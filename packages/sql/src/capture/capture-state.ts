@@ -1,4 +1,5 @@
-// What creates and removes the tables of the change feed: requests of clients, and loads.
+// Creates, changes and removes the tables of the change feed. That happens for the requests of
+// clients (configure the feed, trim it, store a cursor), and when a file is loaded into a database.
 import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import {
   CAPTURE_SETTINGS_NAME,
@@ -33,7 +34,10 @@ const STORED_CURSORS_MAX = 256
 const IDENTITY_PREFIX = 'identity:'
 const SQLITE_CORRUPT = 11
 
-/** Of the names with this prefix, SQLite drops only those that begin like its statistics. */
+/**
+ * A name prefix that makes a reserved table droppable. Among the names that begin with `sqlite_`,
+ * SQLite drops only those that begin like its statistics tables.
+ */
 const DROPPABLE = 'sqlite_stat_dropped_'
 const IS_RESERVED = ['name', 'tbl_name']
   .flatMap((column) =>
@@ -43,7 +47,10 @@ const IS_RESERVED = ['name', 'tbl_name']
   )
   .join(' OR ')
 
-/** Runs the request as one transaction. Returns whether it has changed something. Throws as a statement. */
+/**
+ * Runs the request as one transaction. Returns whether it has changed something. Throws the same
+ * errors as a statement.
+ */
 export function runCaptureRequest(writer: Connection, request: CaptureRequest): boolean {
   const capture = ChangeCapture.of(writer)
   writer.begin()
@@ -53,7 +60,11 @@ export function runCaptureRequest(writer: Connection, request: CaptureRequest): 
   return hasChanged
 }
 
-/** What a load keeps of the database that it replaces. It must be able to replace a damaged one, whose feed then ends. */
+/**
+ * Reads the settings and stored cursors that a load carries over from the database that it
+ * replaces. A load must be able to replace a damaged database, so that gives an empty state, which
+ * ends the feed.
+ */
 export function readCaptureState(connection: Connection): CaptureState {
   const own = new OwnStatements(connection)
   try {
@@ -68,8 +79,9 @@ export function readCaptureState(connection: Connection): CaptureState {
 }
 
 /**
- * Gives a file that is loaded the state of the database that it replaces, and a new history. The feed
- * that it brings along is removed: other programs may have changed the file. Throws as a statement.
+ * Writes the state of the replaced database into a file that is being loaded, and begins a new
+ * history of the feed. A feed that the file already contains is removed, because other programs may
+ * have changed the file. Throws the same errors as a statement.
  */
 export function adoptCaptureState(file: Connection, state: CaptureState): void {
   const own = new OwnStatements(file)
@@ -81,12 +93,15 @@ export function adoptCaptureState(file: Connection, state: CaptureState): void {
   file.commit()
 }
 
-/** Before VACUUM: the captured tables whose rowids it may change. Throws as a statement. */
+/**
+ * Returns the captured tables whose rowids VACUUM may change, by their names in lower case. It is
+ * called before VACUUM, and throws the same errors as a statement.
+ */
 export function findLooseRowids(writer: Connection): string[] {
   const capture = ChangeCapture.of(writer)
   writer.begin()
   capture.begin()
-  // It numbers rows from 1.
+  // VACUUM renumbers rows from 1, so it does not change a table whose rowids are already 1 to n.
   const tables = capture.tablesWithLooseRowids().filter(({ stored, rowidName: rowid }) => {
     if (!rowid) return true
     const hasGaps = `min(${rowid}) <> 1 OR max(${rowid}) <> count(*)`
@@ -120,7 +135,8 @@ function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSetti
   if (text === JSON.stringify(old)) return false
   const schema = new CapturedSchema(own, settings)
   schema.refuseReferences()
-  // A table that was listed before may have been dropped for a while.
+  // Only newly listed tables must exist: a table that was listed before may have been dropped for a
+  // while.
   const listed = old?.tables.map(foldName) ?? []
   const unknown = tables.find(
     (it) => !schema.tables.has(foldName(it)) && !listed.includes(foldName(it)),
@@ -141,7 +157,10 @@ function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSetti
   return true
 }
 
-/** Stored cursors stay, so that their consumers fail in a later history, and do not skip to it. */
+/**
+ * Turns the feed off. Stored cursors are kept, so that their consumers get an error if the feed is
+ * enabled again, instead of silently skipping to its new history.
+ */
 function disable(writer: Connection, capture: ChangeCapture): boolean {
   if (!capture.isEnabled()) return false
   const { own } = capture
@@ -151,8 +170,11 @@ function disable(writer: Connection, capture: ChangeCapture): boolean {
 }
 
 /**
- * A stored cursor goes back in time with its database, so it stays valid while its consumer may have
- * changes that are lost. In a database with another identity it can only be removed.
+ * Writes a stored cursor by compare-and-set, and returns whether it had the expected value.
+ *
+ * When a database is restored, recovered or copied, its stored cursors go back in time with it.
+ * They still look valid, although their consumers may have received changes that are now lost. So a
+ * cursor that was stored under another identity of the database can only be removed.
  */
 function storeCursor(
   own: OwnStatements,
@@ -181,7 +203,10 @@ function hasReservedObjects(own: OwnStatements): boolean {
   return own.once(`SELECT 1 FROM main.sqlite_schema WHERE ${IS_RESERVED} LIMIT 1`).length > 0
 }
 
-/** Replaces all that has a reserved name by this state, and by a new history if it has settings. */
+/**
+ * Drops all objects with a reserved name, and writes `state` into a new state table. If the state
+ * has settings, this also begins a new history of the feed.
+ */
 function recreate(connection: Connection, own: OwnStatements, state: CaptureState): void {
   if (hasReservedObjects(own)) drop(connection, own, IS_RESERVED)
   if (state.size > 0) createStateTable(own)
@@ -189,7 +214,11 @@ function recreate(connection: Connection, own: OwnStatements, state: CaptureStat
   if (state.has(CAPTURE_SETTINGS_NAME)) createChangesTable(own)
 }
 
-/** Removes the rows of sqlite_schema that match, and frees their pages, whatever they are. */
+/**
+ * Removes the objects whose rows in sqlite_schema match `condition`, and frees their pages. SQLite
+ * refuses to drop reserved names, so each object is first rewritten as a droppable table, whatever
+ * its type.
+ */
 function drop(connection: Connection, own: OwnStatements, condition: string): void {
   const matching = `main.sqlite_schema WHERE (${condition})`
   const name = `'${DROPPABLE}' || abs(rootpage)`
@@ -201,7 +230,7 @@ function drop(connection: Connection, own: OwnStatements, condition: string): vo
     own.changeSchema('PRAGMA writable_schema = RESET')
     for (const [table] of names) own.changeSchema(`DROP TABLE main.${quote(String(table))}`)
   } catch (error) {
-    // SQLite would keep the edited schema after the rollback.
+    // The connection is closed, because SQLite would keep the edited schema after the rollback.
     connection[Symbol.dispose]()
     throw error
   }

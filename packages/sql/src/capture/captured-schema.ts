@@ -1,3 +1,6 @@
+// Describes the tables of a database for the change feed. SQLite has no hook for changes of the
+// schema, so the feed finds them by comparing the descriptions before and after a statement.
+
 import type { CapturedColumn } from '@quorumlite/sqlite'
 import {
   capturedBy,
@@ -13,40 +16,53 @@ import {
 import { type OwnStatements, quote } from './own-statements.ts'
 
 export interface CapturedTable {
-  /** In lower case. */
+  /** The name of the table in lower case. */
   readonly id: string
   readonly stored: StoredTable
   /** `stored` as JSON. */
   readonly json: Uint8Array
   readonly columns: readonly CapturedColumn[]
   readonly hasIndex: boolean
-  /** By which SQL reads its rowid. Columns may have taken all such names. */
+  /**
+   * The name by which SQL can read the table's rowid. Undefined if columns have taken all of
+   * `rowid`, `_rowid_` and `oid`.
+   */
   readonly rowidName: string | undefined
 }
 
 interface OrdinaryTable {
   readonly name: string
   readonly rootPage: unknown
-  /** The stored texts that create it, and then its indexes and triggers. */
+  /**
+   * The CREATE statements from sqlite_schema: first that of the table, then those of its indexes
+   * and triggers.
+   */
   readonly texts: readonly string[]
   /** `texts` as one string, for comparisons. */
   readonly sql: string
   readonly captured: CapturedTable | undefined
 }
 
-/** The main schema at one moment: its ordinary tables, and the descriptions of those that are captured. */
+/**
+ * The main schema at one moment: its ordinary tables, and the descriptions of those that are
+ * captured.
+ */
 export class CapturedSchema {
-  /** By their names in lower case. */
+  /** All ordinary tables, by their names in lower case. */
   readonly tables: ReadonlyMap<string, OrdinaryTable>
   readonly captured: readonly CapturedTable[]
   readonly #own: OwnStatements
   readonly #isFiltered: boolean
-  /** The texts of all objects, also of views and virtual tables, but not of shadow tables. */
+  /**
+   * The CREATE statements of all objects, including views and virtual tables, but not shadow
+   * tables.
+   */
   readonly #sql: string
 
   /**
-   * Uses PRAGMA statements, because a table could take the name of one of their functions.
-   * Descriptions are taken from `earlier` where the table has not changed.
+   * Reads the schema. It uses PRAGMA statements and not their table-valued functions, because a
+   * user's table could have the name of such a function. The descriptions of unchanged tables are
+   * reused from `earlier`.
    */
   constructor(own: OwnStatements, settings: CaptureSettings, earlier?: CapturedSchema) {
     const objects = new Map<string, { rootPage: unknown; texts: string[] }>()
@@ -62,7 +78,8 @@ export class CapturedSchema {
       const name = String(listed)
       const id = foldName(name)
       const object = objects.get(id)
-      // FTS3 creates one of them during an INSERT, which is no change of the schema for a consumer.
+      // Shadow tables are ignored. FTS3 creates one during an INSERT, which is not a change of the
+      // schema for a consumer.
       if (type === 'shadow') objects.delete(id)
       if (type !== 'table' || !object) continue
       const sql = object.texts.join(';')
@@ -79,9 +96,9 @@ export class CapturedSchema {
   }
 
   /**
-   * What consumers are told of the step from `before` to this schema, which is the present one.
-   * Undefined if it does not concern them.
-   * @param statement undefined if the settings have changed
+   * Describes for consumers how the schema has changed from `before` to this one, which must be the
+   * current schema. Returns undefined if the change does not concern them.
+   * @param statement the SQL that changed the schema; undefined if the feed's settings have changed
    */
   changeSince(
     before: CapturedSchema,
@@ -93,12 +110,16 @@ export class CapturedSchema {
     )
     const tables = pairs.flatMap(([old, now]) => this.#changeOf(old?.captured, now?.captured))
     const isCaptured = ([old, now]: Pair): boolean => Boolean(old?.captured ?? now?.captured)
-    // Renaming a table that is not captured also changes the foreign keys of those that are.
+    // If only listed tables are captured, a statement concerns consumers only if all tables that it
+    // changes are captured. One is not enough: renaming a table that is not captured also changes
+    // the foreign keys of those that are.
     const concerns = this.#isFiltered
       ? pairs.length > 0 && pairs.every(isCaptured)
       : this.#sql !== before.#sql
     if (tables.length === 0 && !concerns) return undefined
-    // A consumer cannot run CREATE TABLE AS, nor a statement on a table that it does not have.
+    // A consumer cannot run CREATE TABLE AS, nor a statement on a table that it does not have. So a
+    // table that enters or leaves the feed is reported by its stored definition or by DROP TABLE,
+    // instead of by the original statement.
     const derived = pairs.flatMap(([old, now]) => {
       if (now?.captured && !old?.captured && (old || verb === 'create'))
         return now.texts.map(storedDefinition)
@@ -108,7 +129,11 @@ export class CapturedSchema {
     return { sql: derived.includes(undefined) ? '' : derived.join(';\n'), tables }
   }
 
-  /** Trimming the feed would run the actions of such a key, or fail. @throws QuorumliteError STATEMENT_REFUSED */
+  /**
+   * Refuses foreign keys that refer to a table of the change feed. Trimming the feed would run the
+   * actions of such a key, or fail.
+   * @throws QuorumliteError STATEMENT_REFUSED
+   */
   refuseReferences(): void {
     for (const { name, sql } of this.tables.values()) {
       if (!/sqlite_quorumlite_/i.test(sql)) continue
@@ -124,7 +149,8 @@ export class CapturedSchema {
     const change = { before: old?.stored ?? null, after: now?.stored ?? null }
     const added = old && now?.stored.columns[old.columns.length]
     if (!added || added[2] === 'virtual') return [change]
-    // All rows have the same value, for which no hook is called.
+    // After ADD COLUMN, all rows have the same value in the new column. SQLite calls no hook for
+    // that, so the value is read from one row and reported with the change.
     const value = `t.${quote(added[0])}`
     const [row] = this.#own.once(
       `SELECT typeof(${value}), iif(typeof(${value}) IN ('integer', 'real'), ${value}, hex(${value}))
@@ -140,7 +166,10 @@ const OBJECTS = `SELECT CAST(tbl_name AS TEXT), rootpage, CAST(sql AS TEXT) FROM
 
 type Pair = readonly [old: OrdinaryTable | undefined, now: OrdinaryTable | undefined]
 
-/** A table that is renamed keeps its root page. */
+/**
+ * Pairs each table before a change with the same table after it. A renamed table is recognized by
+ * its root page, which stays the same.
+ */
 function pairTables(before: CapturedSchema['tables'], after: CapturedSchema['tables']): Pair[] {
   const gone = new Map<unknown, OrdinaryTable>()
   for (const [id, table] of before) if (!after.has(id)) gone.set(table.rootPage, table)

@@ -14,20 +14,25 @@ import { OwnStatements, quote } from './own-statements.ts'
 import { readSettings, readState } from './state-table.ts'
 
 const SCHEMA_VERSION = 'PRAGMA main.schema_version'
-/** Tells the buffer of savepoints and rollbacks until the transaction ends. */
+/**
+ * An insert of no rows, which makes a virtual table join the transaction. Through that table,
+ * SQLite tells the capture buffer of savepoints and rollbacks until the transaction ends.
+ */
 const JOIN_TRANSACTION = 'INSERT INTO main.sqlite_quorumlite_capture SELECT 0 WHERE 0'
-/** Of the schema changes of one transaction, which are in memory until it ends. */
+/**
+ * The size limit for the schema changes of one transaction, which are kept in memory until it ends.
+ */
 const SCHEMA_CHANGE_BYTES_MAX = 64 * 1024 * 1024
 
 const captures = new WeakMap<Connection, ChangeCapture>()
 
 /**
- * Writes the changes of each transaction of a connection into the feed of its database, if that has
- * one. Nothing is written before the commit, so statements see no effect of it.
+ * Writes the changes of each transaction of a connection into the change feed of its database, if
+ * that has one. Nothing is written before the commit, so statements see no effect of it.
  *
- * Settings and tags are read in each transaction. Only what follows from the schema is kept, under
- * the version that the schema had before the transaction. As in SQLite, that identifies it for as
- * long as the connection is open.
+ * The settings and the newest tag of the feed are read again in each transaction. Only what follows
+ * from the schema is cached, under the schema version at the start of the transaction. As in
+ * SQLite, that version identifies the schema for as long as the connection is open.
  *
  * Methods throw errors that `toStatementFailure` converts. The caller then rolls back.
  */
@@ -44,7 +49,9 @@ export class ChangeCapture implements StatementObserver {
   #atBegin!: CapturedSchema
   #schema!: CapturedSchema
   #version = 0
-  /** By their numbers in the buffer, including retired ones. */
+  /**
+   * The captured tables, indexed by their numbers in the buffer. Retired tables stay in the list.
+   */
   #tables: CapturedTable[] = []
   readonly #numbers = new Map<CapturedTable, number>()
   #schemaChanges: StoredSchemaChange[] = []
@@ -61,7 +68,10 @@ export class ChangeCapture implements StatementObserver {
     this.#connection = connection
   }
 
-  /** Whether the database has a feed. Not for use after a statement of the open transaction. */
+  /**
+   * Whether the database has a change feed. Do not call it once a statement has run in the open
+   * transaction.
+   */
   isEnabled(): boolean {
     const version = this.own.number(SCHEMA_VERSION)
     if (version === this.#beginVersion) return this.#isOn
@@ -130,19 +140,28 @@ export class ChangeCapture implements StatementObserver {
     this.#connection.commit()
   }
 
-  /** After `begin`: tables that enter or leave the feed become a change of the schema. */
+  /**
+   * Switches to new settings, and records the tables that enter or leave the feed as a change of
+   * the schema. Call it after `begin`.
+   */
   changeSettings(settings: CaptureSettings): void {
     this.#settings = settings
     this.#recordSchemaChange(this.#version, undefined)
   }
 
-  /** After `begin`: consumers have to read these tables again. They are given by their names in lower case. */
+  /**
+   * Tells consumers to read these tables again. `ids` are table names in lower case. Call it after
+   * `begin`.
+   */
   reload(ids: readonly string[]): void {
     for (const id of ids)
       this.own.buffer.markLost(this.#numbers.get(this.#schema.tables.get(id)!.captured!)!)
   }
 
-  /** After `begin`: the tables whose rows VACUUM would give other rowids. It keeps those of a table with an index. */
+  /**
+   * Returns the captured tables whose rowids VACUUM may renumber. VACUUM keeps the rowids of a
+   * table that has an index. Call it after `begin`.
+   */
   tablesWithLooseRowids(): readonly CapturedTable[] {
     return this.#schema.captured.filter((it) => it.stored.rowid === 'own' && !it.hasIndex)
   }
@@ -151,7 +170,10 @@ export class ChangeCapture implements StatementObserver {
     return !this.#connection.closed && !this.#connection.autocommit
   }
 
-  /** An interactive transaction goes on after a failed statement, which it must not without its changes. */
+  /**
+   * Rolls the transaction back if `work` throws. An interactive transaction normally continues
+   * after a failed statement, but it must not if its changes could not be captured.
+   */
   #orRollBack(work: () => void): void {
     try {
       work()
@@ -161,7 +183,10 @@ export class ChangeCapture implements StatementObserver {
     }
   }
 
-  /** ROLLBACK TO may have undone changes of the schema, whose records are gone as well. */
+  /**
+   * Reads the schema again if ROLLBACK TO has undone changes of it. The buffer has already dropped
+   * the records of those changes.
+   */
   #followRollback(): void {
     const version = this.own.number(SCHEMA_VERSION)
     if (version !== this.#version) this.#readSchema(version)
@@ -212,8 +237,10 @@ export class ChangeCapture implements StatementObserver {
   }
 
   /**
-   * REPLACE reports the deletion of a row that only its insert overwrites. If the statement fails in
-   * between, as at the type check of a STRICT table, SQLite has nothing to roll back.
+   * After a failed statement, retracts the last recorded deletion if its row still exists. REPLACE
+   * reports the deletion of a row that only its insert then overwrites. If the statement fails in
+   * between, as at the type check of a STRICT table, SQLite has nothing to roll back, so the record
+   * would stay in the buffer.
    */
   #verifyLastDeletion(): void {
     const { own } = this

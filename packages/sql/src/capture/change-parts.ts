@@ -17,10 +17,13 @@ export interface CapturedTransaction {
   readonly atCommit: readonly CapturedTable[]
 }
 
-/** A part ends before a record that would make it larger. */
+/** A part is closed before a record that would make it larger than this. */
 const PART_BYTES = 1024 * 1024
 
-/** Records with the descriptions of their tables. Those of rows stay in the buffer until `encode`. */
+/**
+ * One row of the feed: a sequence of records, with the descriptions of their tables. The records of
+ * changed rows are not copied out of the buffer until `encode`.
+ */
 export class ChangePart {
   bytes = 0
   readonly #buffer: CaptureBuffer
@@ -61,8 +64,9 @@ export class ChangePart {
 }
 
 /**
- * At least one part. A table of which rows are lost has no rows in it, but a reload at the end.
- * @param withoutRows treats all tables that have rows as lost
+ * Splits the records of a transaction into one or more parts. If the buffer has dropped rows of a
+ * table, the parts have none of its rows, but a `reload` record at the end.
+ * @param withoutRows replaces the rows of all tables by `reload` records
  */
 export function toParts(transaction: CapturedTransaction, withoutRows: boolean): ChangePart[] {
   const { buffer, tables, schemaChanges, atBegin, atCommit } = transaction
@@ -81,7 +85,8 @@ export function toParts(transaction: CapturedTransaction, withoutRows: boolean):
       partFor(table.json.length).describe(number, table).add(ChangeKind.reload, number)
     }
   }
-  // Outdated rows in a copy could make a change of the schema fail, such as a new unique index.
+  // Tables with dropped rows also get a `reload` at the start, because their outdated rows in a
+  // consumer's copy could make a change of the schema fail, such as a new unique index.
   if (changesSchema) reload(atBegin)
   forEachRecord(records, (kind, number, from, to) => {
     if (kind === ChangeKind.schema) {
@@ -99,7 +104,10 @@ export function toParts(transaction: CapturedTransaction, withoutRows: boolean):
 
 const NO_PAYLOAD = new Uint8Array(0)
 
-/** `lost` has all names that these tables had in the transaction. */
+/**
+ * Finds the tables whose rows are missing from the feed. `lost` has every name that these tables
+ * had during the transaction.
+ */
 function findLosses(
   { tables, schemaChanges }: CapturedTransaction,
   records: Uint8Array,

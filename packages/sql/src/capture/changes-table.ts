@@ -10,10 +10,12 @@ import { type CapturedTransaction, type ChangePart, toParts } from './change-par
 import type { OwnStatements } from './own-statements.ts'
 
 const TABLE = `main.${CHANGES_TABLE}`
-/** The blob is last, so that reading the others does not walk its pages. */
+/**
+ * The blob is the last column, so that reading the other columns does not walk its overflow pages.
+ */
 const DEFINITION = `${CHANGES_TABLE}(number INTEGER PRIMARY KEY, history INTEGER, tag INTEGER, previous_tag INTEGER, time INTEGER, last INTEGER, bytes_before INTEGER, rows BLOB)`
 const INSERT = `INSERT INTO ${TABLE} VALUES (?, ?, ?, ?, ?, ?, ?, ?)`
-/** What a row takes besides its blob. */
+/** The size that is counted for a row in addition to its blob. */
 const ROW_BYTES = 64
 const RANDOM = `(random() & ${2 ** 52 - 1}) + 1`
 const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)"
@@ -24,9 +26,11 @@ const TAG_OF = `SELECT tag FROM ${TABLE} WHERE number = ?`
 const CHANGES_BELOW = `SELECT 1 FROM ${TABLE} WHERE number < ? AND length(rows) > 0 LIMIT 1`
 const DELETE_BELOW = `DELETE FROM ${TABLE} WHERE number < ?`
 
-/** Of the size limit of the database: the feed keeps no more. */
+/** The feed keeps at most this share of the database's size limit. */
 const DATABASE_SHARE = 1 / 4
-/** One commit removes at most these rows and bytes, and twice as many as it adds. */
+/**
+ * One commit trims at most this many rows and bytes from the feed, plus twice as many as it adds.
+ */
 const TRIMMED_ROWS = 256
 const TRIMMED_BYTES = 1024 * 1024
 /** A row of this size fits into the root page of the empty table. */
@@ -46,21 +50,27 @@ export function hasChangesTable(own: OwnStatements): boolean {
   return own.hasTable(DEFINITION)
 }
 
-/** Begins a history with a row without changes, whose cursor stands for the present state. */
+/**
+ * Creates the table and begins a new history. The first row has no changes, and its cursor stands
+ * for the present state.
+ */
 export function createChangesTable(own: OwnStatements): void {
   own.changeSchema(`CREATE TABLE main.${DEFINITION}`)
   own.write(`INSERT INTO ${TABLE} VALUES (1, ${RANDOM}, ${RANDOM}, 0, ${NOW}, 1, 0, x'')`)
 }
 
-/** A larger commit would be trimmed before consumers could read it. */
+/**
+ * Returns how many bytes of changes one commit may add to the feed. A larger commit would be
+ * trimmed before consumers could read it.
+ */
 export function commitBytesMax(own: OwnStatements, settings: CaptureSettings): number {
   return Math.min(settings.bytesMax, Math.floor(keptBytesMax(own, settings) / 2))
 }
 
 /**
- * Stores the changes of the open transaction. At the size limit of the database, the feed gives way
- * instead of failing the commit: it removes old rows, then replaces changes by reloads, and at last
- * skips a number, so that all cursors are too old.
+ * Stores the changes of the open transaction. At the size limit of the database, the feed shrinks
+ * instead of failing the commit. It first removes old rows, then replaces the changes by `reload`
+ * records, and as a last resort skips a row number, which makes all cursors too old.
  */
 export function appendChanges(
   own: OwnStatements,
@@ -134,7 +144,9 @@ function keptBytesMax({ buffer }: OwnStatements, { keepBytes }: CaptureSettings)
   return Math.min(keepBytes, buffer.pagesMax * PAGE_BYTES * DATABASE_SHARE)
 }
 
-/** Removes rows that begin before `timeMs` or `bytesBefore`. Returns the oldest one that is left. */
+/**
+ * Removes rows that begin before `timeMs` or `bytesBefore`. Returns the oldest one that is left.
+ */
 function trim(
   own: OwnStatements,
   due: { timeMs: number; bytesBefore: number; rowsMax: number; bytesMax: number },
@@ -152,7 +164,10 @@ function trim(
   return row
 }
 
-/** Removes the oldest rows until the parts fit. Returns false if they do not fit into the empty table. */
+/**
+ * Removes the oldest rows until the parts fit. Returns false if they do not fit into the empty
+ * table.
+ */
 function makeRoom(own: OwnStatements, parts: readonly ChangePart[]): boolean {
   for (let end = 0; freePages(own) < pagesOf(parts);) {
     const oldest = firstFrom(own, end)
@@ -162,7 +177,10 @@ function makeRoom(own: OwnStatements, parts: readonly ChangePart[]): boolean {
   return true
 }
 
-/** Negative if the transaction has exceeded the limit, so that its commit fails in any case. */
+/**
+ * Returns the number of pages that can still be used. It is negative if the transaction has
+ * exceeded the size limit, so that its commit fails in any case.
+ */
 function freePages(own: OwnStatements): number {
   const growth = own.buffer.pagesMax - own.number('PRAGMA main.page_count')
   return growth < 0 ? growth : growth + own.number('PRAGMA main.freelist_count')
@@ -172,7 +190,10 @@ function bytesOf(parts: readonly ChangePart[]): number {
   return parts.reduce((sum, part) => sum + part.bytes + ROW_BYTES, 0)
 }
 
-/** At most: overflow pages, a leaf for each row, and the splits of interior pages. */
+/**
+ * An upper bound of the pages that storing the parts takes: overflow pages, a leaf for each row,
+ * and the splits of interior pages.
+ */
 function pagesOf(parts: readonly ChangePart[]): number {
   return Math.floor(bytesOf(parts) / ROOT_PAGE_BYTES) + parts.length + 3
 }

@@ -7,8 +7,9 @@ import {
 } from '@quorumlite/sqlite'
 
 /**
- * The statements of the change feed on one connection. They are kept apart from its cache: a client
- * that sends the same text must not get one that may write to the tables of the feed.
+ * Runs the change feed's own statements on one connection. They are kept apart from the
+ * connection's statement cache: a client that sends the same text must not get a statement that may
+ * write to the tables of the feed.
  */
 export class OwnStatements {
   readonly buffer: CaptureBuffer
@@ -46,7 +47,10 @@ export class OwnStatements {
     this.buffer.trusting('schema', () => this.once(sql))
   }
 
-  /** `definition`: the text of its CREATE TABLE, from the name on. */
+  /**
+   * Whether a table with exactly this definition exists. `definition` is the text of its CREATE
+   * TABLE, from the name on.
+   */
   hasTable(definition: string): boolean {
     const sql = 'SELECT 1 FROM main.sqlite_schema WHERE sql = ?'
     return this.get(sql, [`CREATE TABLE ${definition}`]) !== undefined

@@ -23,7 +23,7 @@ export function readState(own: OwnStatements, name: string): string | undefined 
   return own.get(READ, [name])?.[0] as string | undefined
 }
 
-/** Undefined removes the text. */
+/** Stores a text under a name, or removes it if `text` is undefined. */
 export function writeState(own: OwnStatements, name: string, text: string | undefined): void {
   if (text === undefined) own.write(`DELETE FROM ${TABLE} WHERE name = ?`, [name])
   else own.write(`REPLACE INTO ${TABLE} VALUES (?, ?)`, [name, text])

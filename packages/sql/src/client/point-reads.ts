@@ -13,25 +13,29 @@ export type OpenReader = (attached: ReaderAttached) => Promise<ReaderEngine>
 export interface PointReadsOptions {
   readonly sql: Pick<SqlClient, 'request' | 'send' | 'on'>
   readonly clock: Pick<Clock, 'nowMs'>
-  /** Undefined if the threads share no memory. */
+  /** Starts the reader engine of this thread. Undefined if the threads share no memory. */
   readonly openReader: OpenReader | undefined
   readonly onFailure: (cause: unknown) => void
 }
 
-/** The page caches of all databases, and the memory of SQLite itself. */
+/**
+ * The memory limit of the reader engine, for the page caches of all databases and for SQLite
+ * itself.
+ */
 const MEMORY_BYTES_MAX = 128 * 1024 * 1024
 const KNOWN_TEXTS_MAX = 1024
 
 /**
- * Runs reads that end within microseconds in this thread, which saves two messages to the SQL
- * worker. A read sees at least the published index, and at most the applied index.
+ * Runs point reads, which end within microseconds, in the replica's own thread. That saves two
+ * messages between it and the SQL worker. A read sees at least the published index, and at most the
+ * applied index.
  *
- * That holds because all reports are ordered: when an index is known to be published, so are all
- * changes of databases before it. A store whose closing was not reported yet cannot be read, or has
- * a later state than that index.
+ * That holds because the SQL worker's reports arrive in order: when an index is known to be
+ * published, all earlier changes of databases are known too. A store whose closing was not reported
+ * yet either cannot be read, or has a later state than that index.
  *
- * Only texts that the SQL worker has answered are compiled here, and the step limit bounds their
- * compilation as well.
+ * Only SQL texts that the SQL worker has already answered are compiled here, and the step limit
+ * bounds their compilation as well.
  */
 export class PointReads {
   readonly #env: PointReadsOptions
@@ -39,7 +43,7 @@ export class PointReads {
   readonly #knownTexts = new Set<string>()
   #engine: ReaderEngine | undefined
   #readers: PointReaderCache<number> | undefined
-  /** The number of the reader in the SQL worker. */
+  /** The reader number that the SQL worker has assigned to this thread's engine. */
   #number = 0
   #closed = false
   /** Counts the failures of the engine of the SQL worker. */
@@ -60,13 +64,19 @@ export class PointReads {
     })
   }
 
-  /** Called by the first read, so that a node without reads saves the memory. */
+  /**
+   * Starts the reader engine. The first read calls this, so that a node without reads saves the
+   * memory.
+   */
   attach(): Promise<void> {
     this.#attaching ??= this.#attach()
     return this.#attaching
   }
 
-  /** All rows of a query; undefined if the SQL worker has to run it. `statement` is encoded. */
+  /**
+   * Returns all rows of a query, or undefined if the SQL worker has to run it. `statement` is an
+   * encoded Statement.
+   */
   query(database: number, statement: Uint8Array): PointRows | undefined {
     if (!this.#engine || !this.#readers) {
       void this.attach()
@@ -81,7 +91,10 @@ export class PointReads {
     return rows
   }
 
-  /** The SQL worker has answered this query without an error. */
+  /**
+   * Notes that the SQL worker has answered this query without an error, so that its text may run
+   * here from now on.
+   */
   noteAnswered(statement: Uint8Array): void {
     if (!this.#env.openReader || statement.length > POINT_READ.valueBytesMax) return
     const { sql, describe } = decodeStatement(statement)
@@ -120,12 +133,16 @@ export class PointReads {
     } catch (cause) {
       if (attached && generation === this.#generation)
         sql.send({ kind: 'detachReader', reader: attached.reader })
-      // There is no memory for the reader, or it is not shared: the SQL worker runs all reads.
+      // A QuorumliteError means that there is no memory for the reader, or that memory is not
+      // shared. That is not a failure: the SQL worker then runs all reads.
       if (!(cause instanceof QuorumliteError)) this.#env.onFailure(cause)
     }
   }
 
-  /** SQLite failed in this thread. It cannot change pages. */
+  /**
+   * Gives up the reader after SQLite has failed in this thread. Nothing else is needed, because a
+   * reader cannot change pages.
+   */
   #detach(): void {
     this.#engine = undefined
     this.#readers = undefined

@@ -1,4 +1,4 @@
-/** `expire` is called instead of `run` after the deadline. */
+/** The deadline of a wait. If it passes, `expire` is called instead of the waiting callback. */
 export interface WaitTimeout {
   readonly deadlineMs: number
   readonly expire: () => void
@@ -10,7 +10,9 @@ interface Waiter {
   readonly timeout: WaitTimeout | undefined
 }
 
-/** The log index up to which the SQL worker has published commits. Reads wait for a minimum index. */
+/**
+ * The log index up to which the SQL worker has published commits. Reads wait for a minimum index.
+ */
 export class PublishedIndex {
   #index: number
   #waiters: Waiter[] = []
@@ -27,7 +29,10 @@ export class PublishedIndex {
     return this.#waiters.length
   }
 
-  /** Calls `run` at once if `index` is published, otherwise when it is. Keeps the order of the calls. */
+  /**
+   * Calls `run` at once if `index` is published, otherwise when it is. Keeps the order of the
+   * calls.
+   */
   whenPublished(index: number, run: () => void, timeout?: WaitTimeout): void {
     if (index <= this.#index) run()
     else this.#waiters.push({ index, run, timeout })
@@ -42,7 +47,10 @@ export class PublishedIndex {
     for (const waiter of ready) waiter.run()
   }
 
-  /** All databases were discarded, or the node is stalled: ends the waits that have a timeout. */
+  /**
+   * Expires all waits that have a timeout at once. Called when all databases were discarded, or the
+   * node is stalled.
+   */
   abandon(): void {
     const abandoned = this.#waiters
     this.#waiters = abandoned.filter(({ timeout }) => !timeout)

@@ -12,7 +12,10 @@ import type {
 } from '../protocol/request-messages.ts'
 
 type Answer = Extract<SqlReport, { requestId: number }>
-/** Commands about an earlier request have no answer of their own. */
+/**
+ * The commands that begin a request. `cancel` and `grantCredit` are excluded: they refer to an
+ * earlier request, and have no answer of their own.
+ */
 type RequestCommand = Exclude<
   Extract<SqlCommand, { requestId: number }>,
   { kind: 'cancel' | 'grantCredit' }
@@ -22,7 +25,10 @@ type WithoutRequestId<C> = C extends RequestCommand ? Omit<C, 'requestId'> : nev
 /** Reports that answer no command. */
 export type SqlEvent =
   | Exclude<SqlReport, Answer>
-  /** The reports of one message were delivered: the time to propose the entries that they led to. */
+  /**
+   * All reports of one message were delivered. This is the time to propose the log entries that
+   * they led to.
+   */
   | { readonly kind: 'batchEnd' }
   | { readonly kind: 'workerExited'; readonly cause: Error }
 
@@ -30,12 +36,15 @@ export type WriteCommand = WithoutRequestId<ExecuteCommand | ImportCommand | Com
 export type WriteReport = Executed | Refused | WritesSplit
 
 interface PendingRequest {
-  /** The caller's object for a write. */
+  /** For a write, the object that the caller passed to `execute`. */
   readonly write?: unknown
   respond(report: Answer, writes: readonly unknown[]): void
 }
 
-/** The replica's end of the port to the SQL worker. Sends commands, and brings each answer to the component that asked. */
+/**
+ * The replica's end of the port to the SQL worker. Sends commands, and brings each answer to the
+ * component that asked.
+ */
 export class SqlClient {
   readonly #port: Port<SqlCommand, SqlReport>
   readonly #listeners = new Map<SqlEvent['kind'], ((event: SqlEvent) => void)[]>()
@@ -48,7 +57,8 @@ export class SqlClient {
   constructor(port: Port<SqlCommand, SqlReport>) {
     this.#port = port
     port.onBatch((batch) => {
-      // A repair answers the request that has met the damage, so that its client tries another node.
+      // Reports of damaged blocks are delivered first. The repair that they start answers the
+      // request that has met the damage, so that its client tries another node.
       for (const report of batch) if (report.kind === 'damagedBlock') this.#deliver(report)
       for (const report of batch) if (report.kind !== 'damagedBlock') this.#deliver(report)
       this.#emit({ kind: 'batchEnd' })
@@ -58,7 +68,7 @@ export class SqlClient {
       for (const id of this.#moved) if (!this.isPending(id)) this.#moved.delete(id)
       this.#moved.add(request)
     })
-    // The service that had these requests has stopped.
+    // The SQL service that had the pending requests has stopped, so they would never be answered.
     this.on('engineFailed', () =>
       this.refuseAll(new QuorumliteError('DIVERGED', 'the engine of this node has crashed')),
     )
@@ -68,7 +78,10 @@ export class SqlClient {
     })
   }
 
-  /** Subscribes to events of this kind. Events come in the order of the port, listeners run in the order of subscription. */
+  /**
+   * Subscribes to events of this kind. Events come in the order of the port, listeners run in the
+   * order of subscription.
+   */
   on<K extends SqlEvent['kind']>(
     kind: K,
     listener: (event: Extract<SqlEvent, { kind: K }>) => void,
@@ -82,7 +95,10 @@ export class SqlClient {
     this.#port.post(command, transfer)
   }
 
-  /** Calls `answer` with each report to the command. Changes the object `command`. */
+  /**
+   * Sends a command, and calls `answer` with each report that answers it. Returns the request id,
+   * which is also added to the object `command`.
+   */
   ask(
     command: WithoutRequestId<RequestCommand>,
     answer: (report: Answer) => void,
@@ -92,9 +108,12 @@ export class SqlClient {
   }
 
   /**
-   * Runs a write. `respond` gets it back with the outcome, and all writes that ran in the same
-   * transaction with it: `writes` has one for the report and one for each of its `others`.
-   * Returns the request id. Those of further coalesced writes follow it.
+   * Runs a write. `write` is any object of the caller. `respond` gets the outcome, and the objects
+   * of all writes that ran in the same transaction: first the one for the report itself, then one
+   * for each of its `others`.
+   *
+   * Returns the request id. If the command has coalesced writes, they get consecutive ids from
+   * there.
    */
   execute<Write>(
     command: WriteCommand,
@@ -105,7 +124,10 @@ export class SqlClient {
     return this.#post(command, { write, respond }, transfer)
   }
 
-  /** After `writesSplit`: the coalesced writes have an outcome each. */
+  /**
+   * After a `writesSplit` report, registers `respond` for each of the coalesced writes, since each
+   * now gets its own answer.
+   */
   expectEach<Write>(
     { requestId }: WritesSplit,
     writes: readonly Write[],
@@ -116,7 +138,9 @@ export class SqlClient {
     }
   }
 
-  /** Resolves with the only answer to a command. For rare commands: a promise costs more than `ask`. */
+  /**
+   * Resolves with the only answer to a command. For rare commands: a promise costs more than `ask`.
+   */
   request<K extends Answer['kind']>(
     command: WithoutRequestId<RequestCommand>,
     kind: K,
@@ -134,7 +158,9 @@ export class SqlClient {
     })
   }
 
-  /** The SQL worker has stopped. */
+  /**
+   * Fails all pending requests, and accepts no new ones. Called when the SQL worker has stopped.
+   */
   close(cause: Error): void {
     if (this.#closed) return
     this.#closed = true
@@ -161,20 +187,27 @@ export class SqlClient {
   }
 
   /**
-   * As `cancel`, but also stops a running write or step, and works while the threads read no
-   * messages. A write is refused with CANCELLED and leaves nothing behind, unless it has run already.
+   * Like `cancel`, but also stops a running write or step. It uses shared memory, so it works while
+   * the threads read no messages. A write is refused with CANCELLED and leaves nothing behind,
+   * unless it has run already.
    */
   interrupt(requestId: number): void {
     this.#signals?.cancel(requestId)
     this.#port.post({ kind: 'cancel', requestId })
   }
 
-  /** Whether the request still lacks its last answer. Coalesced writes are known by their first id. */
+  /**
+   * Whether the request still lacks its last answer. Coalesced writes are known by their first id.
+   */
   isPending(requestId: number): boolean {
     return this.#requests.has(requestId)
   }
 
-  /** The ids of the requests that run at this moment: in any thread, and in the SQL worker (0: none). `moved`: see `WriteMoved`. */
+  /**
+   * Returns the ids of the requests that run at this moment: `all` for every thread, and
+   * `inSqlWorker` for the SQL worker (0 if it runs none). `moved` has the requests that were
+   * reported by `WriteMoved`.
+   */
   running(): { all: readonly number[]; inSqlWorker: number; moved: ReadonlySet<number> } {
     const signals = this.#signals
     return {

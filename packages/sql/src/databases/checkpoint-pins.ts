@@ -24,7 +24,10 @@ interface Pinned extends PinnableStore {
   readonly pinned: PinnedVersion
 }
 
-/** Versions that checkpoints read, also of databases that were dropped since. */
+/**
+ * Pins the versions of databases that checkpoints read. A pinned version stays readable even if its
+ * database is dropped.
+ */
 export class CheckpointPins {
   readonly #pins = new Map<number, Map<number, Pinned>>()
   /** Stores of dropped databases that are still pinned. */
@@ -45,12 +48,16 @@ export class CheckpointPins {
     return [...pinned].map(([database, each]) => describe(database, each))
   }
 
-  /** A checkpoint reads versions, which keeps their pages in memory. */
+  /** True while a checkpoint has pinned versions, which keeps their pages in memory. */
   get areHeld(): boolean {
     return this.#pins.size > 0
   }
 
-  /** @throws PageStoreError PAGE_DAMAGED. Corrupt pages must not reach the disk or a peer. */
+  /**
+   * Reports the next changed pages of a pinned version. They are verified first, because corrupt
+   * pages must not reach the disk or a peer.
+   * @throws PageStoreError PAGE_DAMAGED
+   */
   read(command: ReadPinnedPagesCommand, report: SendReport): void {
     const { requestId, pin, database, sinceVersion, fromPgno, pagesMax } = command
     const all = this.#pins.get(pin)
@@ -68,7 +75,10 @@ export class CheckpointPins {
     report({ kind: 'pinnedPages', requestId, pages, next: changed.next ?? 0 }, [buffer])
   }
 
-  /** The pinned version of the database is on disk. @throws PageStoreError NO_MEMORY */
+  /**
+   * Tells the store of a database that its pinned version is now on disk, under `root`.
+   * @throws PageStoreError NO_MEMORY
+   */
   addRoot(pin: number, database: number, root: Uint8Array): void {
     const found = this.#pins.get(pin)?.get(database)
     found?.store.addRoot(found.pinned.version, root)
@@ -84,13 +94,13 @@ export class CheckpointPins {
     }
   }
 
-  /** Frees the pages of a store when its last pin is released. */
+  /** Disposes the store of a dropped database: at once, or when its last pin is released. */
   retire(store: PageStore): void {
     this.#retired.add(store)
     if (!this.#isPinned(store)) this.#dispose(store)
   }
 
-  /** Returns whether there were any pins. */
+  /** Releases all pins, and returns whether there were any. */
   releaseAll(): boolean {
     const pins = [...this.#pins.keys()]
     for (const pin of pins) this.unpin(pin)
@@ -118,7 +128,10 @@ function describe(database: number, { pinned, origin }: Pinned): PinnedDatabase 
 
 const HASH_BYTES = 8
 
-/** Copies pages into one buffer, which can be transferred. The views of the engine are valid until its next call only. */
+/**
+ * Copies pages into one buffer, which can be transferred. The views of the engine are valid until
+ * its next call only.
+ */
 function copyPages(changed: readonly ChangedPage[]): { pages: PinnedPage[]; buffer: ArrayBuffer } {
   const buffer = new ArrayBuffer(changed.length * (PAGE_BYTES + HASH_BYTES))
   const pages = changed.map(({ pgno, data, hash }, index): PinnedPage => {

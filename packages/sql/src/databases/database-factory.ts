@@ -20,7 +20,10 @@ const EMPTY_ROOT = new Uint8Array(32)
 export class DatabaseFactory {
   readonly #databases: Databases
   readonly #services: WriterServices
-  /** Pinned stores outlive their databases, so the id of a database alone does not name its store. */
+  /**
+   * Makes store names unique. A pinned store can outlive its database, so the database id alone is
+   * not enough.
+   */
   #storeCount = 0
 
   constructor(databases: Databases, services: WriterServices) {
@@ -28,7 +31,7 @@ export class DatabaseFactory {
     this.#services = services
   }
 
-  /** What a new database has. */
+  /** Returns page 1 and the checksum of an empty database. */
   describeBlank(): Pick<Started, 'blankPage1' | 'blankChecksum'> {
     const { engine } = this.#services
     const blankPage1 = engine.blankPage1()
@@ -45,7 +48,7 @@ export class DatabaseFactory {
     const writer = store.restore()
     memory.retry(() => writer.put(1, page1))
     writer.finish(1)
-    // From now on its pages count as dirty.
+    // A store counts dirty pages only once it has a root, so a new one gets an empty root.
     memory.retry(() => store.addRoot(0, EMPTY_ROOT))
     this.#add(database, name, store)
   }
@@ -88,7 +91,9 @@ export class DatabaseFactory {
     return memory.retry(() => engine.createStore(this.#newStoreName(database)))
   }
 
-  /** Reports of slow statements take the database from this name. */
+  /**
+   * A store name begins with the database id, from which `reportSlowStatements` finds the database.
+   */
   #newStoreName(database: number): string {
     return `${database}.${++this.#storeCount}`
   }

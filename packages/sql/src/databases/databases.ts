@@ -12,13 +12,16 @@ export interface DatabasesOptions {
   readonly sizeLimits: SizeLimits
   readonly versions: VersionHistory
   readonly addresses: PageAddresses
-  /** Databases with open connections. */
+  /** The maximum number of databases with open connections. */
   readonly connectedMax: number
-  /** While it is, idle databases are disconnected: their caches compete with transactions. */
+  /**
+   * While this returns true, the connections of idle databases are closed, because their caches
+   * compete with transactions for memory.
+   */
   readonly isMemoryLow: () => boolean
   /** Called whenever a database is read or changed. */
   readonly onUse: (store: PageStore) => void
-  /** Called before a store is closed: reads of it have to end. */
+  /** Called before a store is closed, so that the reads of that store can be ended. */
   readonly onClosing: (store: PageStore, why: Failure) => void
 }
 
@@ -35,7 +38,10 @@ export class Databases {
     this.#connected = new ConnectionLru(options)
   }
 
-  /** For a read or a write, which may open a connection. */
+  /**
+   * Looks up a database for a read or a write, which may open a connection. The connections of the
+   * least recently used databases may be closed to make room.
+   */
   use(id: number): Database | undefined {
     const found = this.#byId.get(id)
     if (!found) return undefined
@@ -72,17 +78,20 @@ export class Databases {
     for (const { store } of this.#byId.values()) yield store
   }
 
-  /** The following changes and new databases are those of this log index. */
+  /** Notes that the following changes and new databases belong to the log entry with this index. */
   beginEntry(index: number): void {
     this.#entryIndex = index
   }
 
-  /** All changes up to this log index are made. */
+  /** Records that all changes up to this log index have been made. */
   markApplied(index: number): void {
     this.#options.versions.record(index)
   }
 
-  /** As `get`. Called before the committed version of the database is replaced. */
+  /**
+   * Like `get`, but also records in the version history that the committed version is about to be
+   * replaced.
+   */
   beginChange(id: number): Database {
     const database = this.get(id)
     this.#endVersion(database.store, this.#entryIndex)
@@ -100,7 +109,8 @@ export class Databases {
     const found = this.#byId.get(id)
     assert(found, `database ${id} exists`)
     const { name, store, writer, readers } = found
-    // A read in another thread may have its rows already, which later indexes do not describe.
+    // The version is recorded as ending at the current index. A read in another thread may already
+    // have its rows, and must not report a later index for them.
     this.#endVersion(store, this.#options.versions.index)
     this.#options.sizeLimits.forget(id)
     this.#options.addresses.onClosing(id, name)
@@ -120,7 +130,10 @@ export class Databases {
     this.#options.addresses.beginReplay()
   }
 
-  /** Compares the pages in memory with their hashes. @throws QuorumliteError DIVERGED */
+  /**
+   * Compares the pages in memory with their hashes.
+   * @throws QuorumliteError DIVERGED
+   */
   verify(): void {
     for (const [id, { store }] of this.#byId) {
       const corrupt = store.verify()
@@ -133,12 +146,16 @@ export class Databases {
   }
 }
 
-/** Limits the work of one call: busy databases that are skipped to find one to disconnect. */
+/**
+ * The search for a database to disconnect gives up after skipping this many busy ones, which bounds
+ * the work of one call.
+ */
 const BUSY_MAX = 16
 
 /**
- * The databases with open connections, in the order of their last use. The page cache and the
- * compiled statements of a connection take more memory than a small database.
+ * The databases with open connections, in the order of their last use. Their number is limited
+ * because the page cache and the compiled statements of a connection take more memory than a small
+ * database.
  */
 class ConnectionLru {
   readonly #options: DatabasesOptions
@@ -172,7 +189,10 @@ class ConnectionLru {
     return true
   }
 
-  /** Makes room for `next`, which keeps its connections unless memory is low. */
+  /**
+   * Disconnects idle databases until there is room for `next`. The connections of `next` itself are
+   * closed only if memory is low.
+   */
   trim(next?: Database): void {
     const { connectedMax, isMemoryLow } = this.#options
     const added = next && !this.#recent.has(next) ? 1 : 0

@@ -5,7 +5,7 @@ import type { VersionHistory } from '../execution/version-history.ts'
 import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
 
-/** Undefined: the database was dropped or replaced. */
+/** The store of a database, or undefined if the database was dropped or replaced. */
 export type StoreState = PageStore | undefined
 
 /** Receives the store of each named database, for reads in the host thread. */
@@ -13,7 +13,10 @@ export interface StoreListener {
   onStore(database: number, name: string, store: StoreState): void
 }
 
-/** The name of a draft, which nothing reads. */
+/**
+ * Drafts (the databases in which large commits are built) have an empty name. Nothing reads them,
+ * so their addresses are not reported.
+ */
 const DRAFT = ''
 
 /** Tells the replica and the host thread where the pages of databases are. */
@@ -22,10 +25,16 @@ export class PageAddresses {
   readonly #versions: VersionHistory
   readonly #report: SendReport
   readonly #hostThread: StoreListener | undefined
-  /** By name. A dropped database may exist for a while beside a newer one of the same name. */
+  /**
+   * The newest database of each name. A dropped database may exist for a while beside a newer one
+   * of the same name.
+   */
   readonly #newest = new Map<string, { readonly database: number; readonly store: StoreState }>()
   #isReplicaAttached = false
-  /** The log is replayed from the last checkpoint: the host thread must not read older data than before. */
+  /**
+   * True while the log is replayed from the last checkpoint. The host thread gets no addresses
+   * meanwhile, because it must not read older data than it has read before.
+   */
   #isReplaying = false
 
   constructor(
@@ -40,7 +49,7 @@ export class PageAddresses {
     this.#hostThread = hostThread
   }
 
-  /** The replica receives addresses from now on. */
+  /** Attaches the replica as a reader, and sends it the addresses of all databases from now on. */
   attachReplica(
     requestId: number,
     databases: Iterable<readonly [number, { readonly name: string; readonly store: PageStore }]>,
@@ -53,7 +62,7 @@ export class PageAddresses {
     this.#report(attachReader(this.#engine, this.#versions, requestId))
   }
 
-  /** The database has content. */
+  /** Announces the address of a database once its store has content. */
   onOpened(database: number, name: string, store: PageStore): void {
     if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, store))
@@ -62,7 +71,7 @@ export class PageAddresses {
     if (!this.#isReplaying) this.#hostThread?.onStore(database, name, store)
   }
 
-  /** Called before the pages are freed. */
+  /** Withdraws the address of a database. Called before its pages are freed. */
   onClosing(database: number, name: string): void {
     if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, undefined))
@@ -77,12 +86,18 @@ export class PageAddresses {
     this.#report({ kind: 'engineFailed' })
   }
 
-  /** All databases were dropped. The host thread gets no new ones until `endReplay`. */
+  /**
+   * Called after all databases were dropped. The host thread gets no new addresses until
+   * `endReplay`.
+   */
   beginReplay(): void {
     this.#isReplaying = true
   }
 
-  /** The databases are as the log says. */
+  /**
+   * Sends the withheld addresses to the host thread. Called when the databases have caught up with
+   * the log.
+   */
   endReplay(): void {
     if (!this.#isReplaying) return
     this.#isReplaying = false
@@ -112,7 +127,8 @@ export function connectHostThread(
   versions: VersionHistory,
   loadDatabase: (database: number) => void,
 ): StoreListener {
-  // The host thread may still detach a reader of an engine that has failed.
+  // The readers of this engine. The host thread may still detach a reader of an earlier engine that
+  // has failed, which has to be ignored.
   const readers = new Set<number>()
   const attach = (requestId: number): void => {
     const answer = attachReader(engine, versions, requestId)

@@ -8,19 +8,29 @@ import type { DirtyLevel } from '../protocol/page-messages.ts'
 import { outOfMemory, type SnapshotRegistry } from '../reader/snapshot-registry.ts'
 import type { Databases } from './databases.ts'
 
-/** Shares of the page memory. Dirty pages cannot be evicted. */
+/**
+ * Dirty pages cannot be evicted. A checkpoint is due when they take `DUE_RATIO` of the page memory,
+ * and writes wait for it at `FULL_RATIO`.
+ */
 const DUE_RATIO = 1 / 4
 const FULL_RATIO = 1 / 2
 /**
- * Of the memory beyond the initial size of SQLite. The rest is for transactions and connections,
- * which cannot use the scattered places of evicted pages.
+ * The bounds on the share that pages may get of the memory beyond SQLite's initial size. The rest
+ * is for transactions and connections, which cannot use the scattered gaps that evicted pages
+ * leave.
  */
 const PAGE_MEMORY_RATIO = { min: 1 / 4, max: 3 / 4 }
-/** The rest is at least this, if the ratios allow it: the caches of three connections. */
+/**
+ * At least this much memory is left for other things than pages, if `PAGE_MEMORY_RATIO` allows it.
+ * It holds the caches of three connections.
+ */
 const REST_BYTES = 48 << 20
 /** After an allocation has failed, this share of the page memory is evicted. */
 const FREED_RATIO = 1 / 8
-/** Pages that are loaded ahead at a time: about half a millisecond from the file cache. */
+/**
+ * Background loading reads this many pages at a time, which takes about half a millisecond from the
+ * file cache.
+ */
 const LOADED_PER_SLICE = 32
 
 export interface PageMemoryOptions {
@@ -30,14 +40,15 @@ export interface PageMemoryOptions {
   readonly databases: Databases
   readonly snapshots: SnapshotRegistry
   readonly report: SendReport
-  /** `isAwaitingCheckpoint` has become false. */
+  /** Called when the page memory is no longer full, so that waiting writes can continue. */
   readonly onRoom: () => void
 }
 
 /**
- * Keeps the pages within `pageMemoryBytes`: evicts those that are on disk, and asks for a checkpoint
- * of the others. While there is room, it loads the databases that are in use, so that data which
- * fits ends up in memory: other threads load nothing.
+ * Keeps the pages in memory within `pageMemoryBytes`: evicts those that are on disk, and asks for a
+ * checkpoint of the others. While there is room, it loads the databases that are in use, so that
+ * data which fits ends up in memory. That has to happen here, because reads in other threads add no
+ * pages to the memory.
  */
 export class PageMemory implements MemoryReclaimer {
   readonly bytes: number
@@ -46,7 +57,7 @@ export class PageMemory implements MemoryReclaimer {
   /** Stores that are being loaded, in turn, each with its next page. */
   readonly #loading = new Map<PageStore, number>()
   #level: DirtyLevel = 'low'
-  /** A write has lacked memory, and waits until a checkpoint makes pages evictable. */
+  /** True if a write has run out of memory, and waits until a checkpoint makes pages evictable. */
   #isStarved = false
 
   constructor(options: PageMemoryOptions) {
@@ -63,7 +74,10 @@ export class PageMemory implements MemoryReclaimer {
     return this.#level === 'full' || this.#isStarved
   }
 
-  /** Runs after each task. */
+  /**
+   * Evicts pages above the limit, and reports when the level of dirty pages changes. Runs after
+   * each task.
+   */
   maintain(): void {
     const { engine, report, onRoom } = this.#options
     const ratio = (engine.maintainPages(this.#onDamaged) * PAGE_BYTES) / this.bytes
@@ -89,7 +103,7 @@ export class PageMemory implements MemoryReclaimer {
     this.#loading.set(store, 1)
   }
 
-  /** A checkpoint has ended, or all databases were dropped. */
+  /** Called when a checkpoint has ended, or all databases were dropped. */
   onCheckpoint(): void {
     if (this.#isStarved) this.#options.engine.evictPages(this.bytes)
     this.#isStarved = false
@@ -112,7 +126,11 @@ export class PageMemory implements MemoryReclaimer {
     }
   }
 
-  /** Gives up a checkpoint last: it has to be made again. Returns false if there is nothing to free. */
+  /**
+   * Frees some memory: evicts pages, or else closes the oldest snapshot, or else releases the pins
+   * of checkpoints. Those come last because the checkpoint has to be made again. Returns false if
+   * there is nothing to free.
+   */
   #freeMemory(): boolean {
     const { engine, snapshots, databases } = this.#options
     if (engine.evictPages(this.bytes * FREED_RATIO)) return true

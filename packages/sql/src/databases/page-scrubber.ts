@@ -5,10 +5,13 @@ import { corruptPage } from './checkpoint-pins.ts'
 
 type Databases = () => Iterable<readonly [id: number, { readonly store: PageStore }]>
 
-/** Compares the committed pages in memory with their hashes, a few at a time, in a cycle over all databases. */
+/**
+ * Compares the committed pages in memory with their hashes, a few at a time, in a cycle over all
+ * databases.
+ */
 export class PageScrubber {
   readonly #databases: Databases
-  /** Where the next call begins. */
+  /** The database and the page at which the next call of `next` begins. */
   #database = 0
   #pgno = 1
 
@@ -53,7 +56,7 @@ export class PageScrubber {
   }
 }
 
-/** The first pages in memory that do not match their hashes. */
+/** Returns the first `CORRUPT_PAGES_MAX` pages in memory that do not match their hashes. */
 export function findCorruptPages(databases: ReturnType<Databases>): CorruptPage[] {
   const found: CorruptPage[] = []
   for (const [database, { store }] of databases) {
@@ -69,7 +72,7 @@ export function findCorruptPages(databases: ReturnType<Databases>): CorruptPage[
 }
 
 const VERIFIED_PAGES = 4_096
-/** Pages that one report names. */
+/** The maximum number of corrupt pages that one report names. */
 const CORRUPT_PAGES_MAX = 64
 
 /** Compares pages that were read from disk with the hashes stored with them. */

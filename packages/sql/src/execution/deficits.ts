@@ -1,26 +1,43 @@
+// Shares the time of the SQL worker fairly. Slow requests are charged to an account, such as their
+// client stream or principal. An account that has used more than its share has a "deficit", and its
+// requests are held back until that is made up (docs/limits.md#deficits).
+
 import type { Clock } from '@quorumlite/runtime'
 import type { FromStream } from '../protocol/request-messages.ts'
 
-/** Requests that take their turns together. */
+/** A group of requests whose time is counted together. */
 export type Account = `${'principal' | 'stream' | 'large writes of'} ${number}` | 'slow queries'
 
-/** Work in a row that causes no deficit, so that a slow request now and then has no consequence. */
+/**
+ * An account may work this long in a row without getting a deficit, so that an occasional slow
+ * request has no consequence.
+ */
 const BURST_MS = 500
-/** Well below the driver's default timeout, so that a write that waits for a deficit succeeds. */
+/**
+ * The longest deficit. It is well below the driver's default timeout, so that a write that waits
+ * for the end of a deficit succeeds.
+ */
 const DEFICIT_MS_MAX = 2_000
-/** Shorter writes only end a turn: a flood of small ones may use the whole thread. */
+/**
+ * Writes that are shorter than this are not charged, and only end their turn in the writer's queue.
+ * So a flood of small writes may use the whole thread.
+ */
 const SLOW_WRITE_MS = 50
-/** A write counts as having delayed the others that sent a request so long before it began. */
+/**
+ * A write counts as having delayed other senders if one of them sent a request during the write, or
+ * within this time before it.
+ */
 const CONTENDED_MS = 1_000
 
 /**
  * The deficits of a round robin over the time of the SQL worker. An account earns half of the time
- * that passes, and gets no turn while it has used more. That holds also if nothing else waits at
- * the moment: a client that waits for each answer would otherwise get one request per slow one.
+ * that passes, and gets no turn while it has used more. That holds even if nothing else waits at
+ * the moment: otherwise a client that waits for each answer would get only one request through for
+ * each slow request of another client.
  */
 export class Deficits {
   readonly #clock: Clock
-  /** When each account has earned what it has used. */
+  /** For each account, the time at which it will have earned what it has used. */
   readonly #endsAtMs = new Map<Account, number>()
   readonly #streams = new LastRequests()
   readonly #principals = new LastRequests()
@@ -34,7 +51,10 @@ export class Deficits {
     return endsAtMs !== undefined && endsAtMs >= this.#clock.nowMs()
   }
 
-  /** Visits the accounts that have a deficit, and forgets those that have their whole burst. */
+  /**
+   * Visits the accounts that have a deficit, and forgets those that have earned their whole burst
+   * again.
+   */
   forEach(visit?: (account: Account, leftMs: number) => void): void {
     for (const [account, endsAtMs] of this.#endsAtMs) {
       const leftMs = endsAtMs - this.#clock.nowMs()
@@ -43,7 +63,10 @@ export class Deficits {
     }
   }
 
-  /** For work that has just ended. `tookMs` is Infinity after a trap, which costs a verification of all pages. */
+  /**
+   * Charges an account for work that has just ended. `tookMs` is Infinity after a trap, because
+   * that causes a verification of all pages.
+   */
   charge(account: Account, tookMs: number, burstMs: number = BURST_MS): void {
     const nowMs = this.#clock.nowMs()
     const before = this.#endsAtMs.get(account)
@@ -53,7 +76,10 @@ export class Deficits {
     this.#endsAtMs.set(account, Math.min(fromMs + tookMs, nowMs + DEFICIT_MS_MAX))
   }
 
-  /** Requests of the node itself have no stream: it explains each slow statement, for example. */
+  /**
+   * Notes who has sent a request. Requests of the node itself, such as the EXPLAIN of a slow
+   * statement, have no stream and do not count.
+   */
   onRequest({ principal = 0, stream }: FromStream): void {
     if (stream === undefined) return
     const nowMs = this.#clock.nowMs()
@@ -62,8 +88,9 @@ export class Deficits {
   }
 
   /**
-   * Charges the stream if it has delayed others, and the principal likewise. The holders of the
-   * cluster secret (0) are charged only by stream: one of them may have to act in an emergency.
+   * Charges a slow write to its stream if it has delayed other streams, and to its principal if it
+   * has delayed other principals. The holders of the cluster secret (principal 0) are charged only
+   * by stream, because one of them may have to act in an emergency.
    */
   chargeWrite({ principal, stream = 0 }: FromStream, startedMs: number, hasTrapped = false): void {
     const tookMs = hasTrapped ? Infinity : this.#clock.nowMs() - startedMs
@@ -74,14 +101,20 @@ export class Deficits {
       this.charge(`principal ${principal}`, tookMs)
   }
 
-  /** The large writes of a database have one account, without a burst: any number of clients may send them. */
+  /**
+   * Charges a large write. All large writes of a database share one account, without a burst,
+   * because any number of clients may send them.
+   */
   chargeLargeWrite(database: number, startedMs: number): void {
     const tookMs = this.#clock.nowMs() - startedMs
     if (tookMs >= SLOW_WRITE_MS) this.charge(`large writes of ${database}`, tookMs, 0)
   }
 }
 
-/** The time of the last request, and of the last one of another sender. */
+/**
+ * Tells when any sender other than a given one last sent a request. For that it keeps the time of
+ * the last request, and of the last one from a different sender.
+ */
 class LastRequests {
   #sender: number | undefined
   #lastMs = -Infinity

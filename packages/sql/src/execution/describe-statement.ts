@@ -17,7 +17,8 @@ export function describeStatement(
   connection: Connection,
   { sql, describeTables }: StatementText,
 ): Uint8Array {
-  // SQLite notices a schema change of another connection only when a statement reads the database.
+  // This read refreshes the schema: SQLite notices a schema change of another connection only when
+  // a statement reads the database.
   connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
   let description: StatementDescription | undefined
   for (const statement of connection.statements(sql, { hostControl: true })) {
@@ -26,7 +27,8 @@ export function describeStatement(
     description = { ...toDescription(statement), tables }
   }
   if (!description) throw notOneStatement()
-  // A copy, because the encoder returns a view of a pooled buffer, which must not be transferred.
+  // The result is copied, because the encoder returns a view of a pooled buffer, which must not be
+  // transferred to another thread.
   return encodeCells([encodeDescription(description)]).slice()
 }
 
@@ -34,7 +36,8 @@ function toDescription(statement: Statement): StatementDescription {
   const { columns, columnTypes, columnOrigins, kind } = statement
   const origins = columnOrigins.flatMap(({ table, column }) => [table, column])
   if (!areNamesShort(columns, [...columnTypes, ...origins])) throw namesTooLong()
-  // Transaction control and settings compile to an empty program.
+  // Transaction control and settings compile to an empty program, so SQLite would call them
+  // read-only.
   const isQuery = kind === 'ordinary' || kind === 'describes-schema'
   return {
     columns: columns.map((name, i) => ({ name, type: columnTypes[i]!, ...columnOrigins[i]! })),

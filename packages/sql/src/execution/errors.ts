@@ -1,3 +1,6 @@
+// Classifies the errors of the SQLite engine and the page store, and converts them to the errors
+// that clients get, with their codes and hints.
+
 import { ClosedError, PageStoreError, ParameterError, SqliteError } from '@quorumlite/sqlite'
 import {
   QuorumliteError,
@@ -24,9 +27,12 @@ export interface FailureSource {
 }
 
 export interface CapacityErrors {
-  /** The limit behind SQLITE_FULL. */
+  /** Returns the error that names the size limit behind SQLITE_FULL. */
   fullError(limit: SqliteError['sizeLimit']): QuorumliteError
-  /** Undefined if the node has memory left, so that the statement itself asked for too much. */
+  /**
+   * Returns the error for SQLITE_NOMEM if the node is low on memory. Returns undefined otherwise,
+   * because the statement itself then asked for too much.
+   */
   noMemoryError(): QuorumliteError | undefined
 }
 
@@ -74,7 +80,10 @@ const DAMAGED_HINT =
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
-/** Converts an error that a statement can cause. Throws any other error: it fails the node. */
+/**
+ * Converts an error that a statement can cause to a failure for the client. Any other error is
+ * thrown again, and fails the node.
+ */
 export function toStatementFailure(error: unknown, source: FailureSource): Failure {
   if (error instanceof RowError) {
     return { ...toStatementFailure(error.cause, source), rowIndex: error.rowIndex }
@@ -89,12 +98,12 @@ export function readError(error: unknown, sql?: string): QuorumliteError {
   return sql === undefined ? known : known.copy().setStatement(sql)
 }
 
-/** A failure that no statement caused. */
+/** Builds a failure that no statement caused. */
 export function failure(code: ErrorCode, message: string): Failure {
   return errorToFailure(new QuorumliteError(code, message))
 }
 
-/** The cause with which the SQL worker stops. */
+/** Converts an unexpected error to the failure with which the SQL worker stops. */
 export function toNodeFailure(error: unknown): Failure {
   if (error instanceof QuorumliteError) return errorToFailure(error)
   const cause = error instanceof Error ? error : new Error(String(error))
@@ -102,14 +111,17 @@ export function toNodeFailure(error: unknown): Failure {
   return errorToFailure(new QuorumliteError('NODE_FAILED', message, { cause }))
 }
 
-/** The content of a database is not what the log says. */
+/** Builds the error for a database whose content is not what the log says. */
 export function diverged(database: number, why: string): QuorumliteError {
   return new QuorumliteError('DIVERGED', `database ${database} is not what the log says: ${why}`, {
     hint: REJOIN_HINT,
   })
 }
 
-/** Pages differ from what the log says, or from their checksums. */
+/**
+ * Whether the error means that pages differ from what the log says or from their checksums, or
+ * cannot be read from disk.
+ */
 export function isCorruption(error: unknown): error is Error {
   if (error instanceof QuorumliteError) return error.code === 'DIVERGED'
   return error instanceof PageStoreError && CORRUPTION_CODES.has(error.code)
@@ -126,38 +138,50 @@ const CORRUPTION_CODES: ReadonlySet<string> = new Set([
   'UNREADABLE',
 ])
 
-/** The WebAssembly module has trapped. */
+/** Whether the error means that the WebAssembly module has trapped. */
 export function isTrap(error: unknown): error is ClosedError & { reason: 'failed' } {
   return error instanceof ClosedError && error.reason === 'failed'
 }
 
-/** SQLite has found an error by itself, and was not interrupted: the connection is open, and another attempt is cheap. */
+/**
+ * Whether SQLite has found an error by itself, and was not interrupted. The connection is then
+ * still open, and another attempt is cheap.
+ */
 export function isOrdinarySqlError(error: unknown): error is SqliteError {
   return error instanceof SqliteError && error.interruptedBy === undefined && !isUnreadable(error)
 }
 
-/** The request has used up its time, was cancelled, or has crashed SQLite. It must not run again. */
+/**
+ * Whether the request has used up its time, was cancelled, or has crashed SQLite. Such a request
+ * must not run again.
+ */
 export function wasStopped({ code }: Failure): boolean {
   return code === 'INTERRUPTED' || code === 'CANCELLED' || code === 'ENGINE_FAILED'
 }
 
-/** For a request that `ThreadSignals` has as cancelled. */
+/** Builds the error for a request that was cancelled through `ThreadSignals`. */
 export function cancelled(): QuorumliteError {
   return new QuorumliteError('CANCELLED', 'the statement was cancelled')
 }
 
-/** The page store found no memory, and has changed nothing. */
+/** Whether the page store has run out of memory. The failed call has changed nothing. */
 export function isOutOfMemory(error: unknown): error is PageStoreError {
   return error instanceof PageStoreError && error.code === 'NO_MEMORY'
 }
 
-/** A page is not in memory, and this thread could not read it from disk. */
+/**
+ * Whether the error means that a page is not in memory, and that this thread could not read it from
+ * disk.
+ */
 export function isUnreadable(error: unknown): error is Error {
   if (error instanceof SqliteError) return error.code === SQLITE_IOERR_DATA
   return error instanceof PageStoreError && error.code === 'UNREADABLE'
 }
 
-/** Opens a connection. @throws QuorumliteError MEMORY_LOW, STORAGE_DAMAGED; nothing is left open */
+/**
+ * Opens a connection by calling `connect`, and converts its errors for the client.
+ * @throws QuorumliteError MEMORY_LOW, STORAGE_DAMAGED; nothing is left open
+ */
 export function connectOrRefuse<T>(connect: () => T): T {
   try {
     return connect()
@@ -223,11 +247,11 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
   }
   if (source.readOnly) {
-    // A reader thread gets these when its snapshot was evicted or its database dropped.
+    // A reader thread gets these codes when its snapshot was evicted or its database dropped.
     if (error.code === SQLITE_ERROR_SNAPSHOT || error.code === SQLITE_ABORT_ROLLBACK) {
       return refuse('SNAPSHOT_TOO_OLD')
     }
-    // Too many versions are pinned.
+    // SQLITE_PROTOCOL means that readers in other threads have pinned too many versions.
     if (error.code === SQLITE_PROTOCOL) return refuse('TOO_MANY_REQUESTS')
   }
   switch (error.primaryCode) {

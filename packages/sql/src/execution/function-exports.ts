@@ -1,3 +1,6 @@
+// The types of the SQL functions that users export from the module of the option `functions`, and
+// the code that validates those exports and converts them for the engine.
+
 import { isAsyncFunction, isGeneratorFunction } from 'node:util/types'
 import type { FunctionDefinition } from '@quorumlite/sqlite'
 import { checkOption, OptionError, rule, type SqlParameter } from '@quorumlite/wire'
@@ -6,23 +9,39 @@ import { checkOption, OptionError, rule, type SqlParameter } from '@quorumlite/w
 // oxlint-disable-next-line typescript/no-explicit-any -- each function declares the types that its SQL passes
 type Arguments = any[]
 
-/** The options of `db.function()` and `db.aggregate()` in better-sqlite3. */
+/**
+ * The options of an SQL function. They are those of `db.function()` and `db.aggregate()` in
+ * better-sqlite3.
+ */
 export interface SqlFunctionOptions {
-  /** Takes any number of arguments. Default: as many as the function declares. */
+  /** If true, the function takes any number of arguments. Default: as many as it declares. */
   readonly varargs?: boolean
-  /** Equal arguments give equal results, so SQLite may call it less often. Default: false. */
+  /**
+   * Set it if equal arguments always give equal results, so that SQLite may call the function less
+   * often. Default: false.
+   */
   readonly deterministic?: boolean
-  /** Integers arrive as bigint. Default: as number, and one beyond 2^53-1 fails the statement. */
+  /**
+   * If true, integer arguments arrive as bigint. By default they arrive as number, and one beyond
+   * 2^53-1 fails the statement.
+   */
   readonly safeIntegers?: boolean
-  /** Always true: a schema cannot use the function. */
+  /**
+   * Only true is accepted: a schema (a view, trigger, index or default) can never use the function.
+   */
   readonly directOnly?: true
 }
 
 /**
- * A scalar function with options, as an export of the module `functions`. Its result is stored as
- * a parameter would be; undefined is NULL.
+ * A scalar SQL function with options, as an export of the module that the option `functions` names.
+ * A function without options can be exported directly.
+ *
+ * `call` must be synchronous. It gets null, number, string or Buffer, and its result is converted
+ * like a parameter; undefined becomes NULL. If it throws, its statement fails with SQL_ERROR. An
+ * export of another shape is refused with an OptionError when the node starts.
  *
  * @example
+ * // SELECT joined('a', 'b') returns 'a/b'.
  * export const joined = { varargs: true, call: (...parts) => parts.join('/') }
  */
 export interface SqlFunction extends SqlFunctionOptions {
@@ -30,25 +49,29 @@ export interface SqlFunction extends SqlFunctionOptions {
 }
 
 /**
- * An aggregate function, as an export of the module `functions`.
+ * An aggregate SQL function, as an export of the module that the option `functions` names.
+ *
+ * All callbacks must be synchronous. If one throws, its statement fails with SQL_ERROR. An export
+ * of another shape is refused with an OptionError when the node starts.
  *
  * @example
+ * // SELECT product(factor) FROM rates
  * export const product = { start: 1, step: (total, value) => total * value }
  */
 export interface SqlAggregate<State = unknown> extends SqlFunctionOptions {
   /** The first state of each group, or a function that returns it. Default: null. */
   readonly start?: State | (() => State)
-  /** Returns the next state, or undefined to keep it. */
+  /** Adds a row to the state. Returns the next state, or undefined to keep it. */
   readonly step: (state: State, ...values: Arguments) => State | void
-  /** Takes a row out of the state again, which allows OVER. */
+  /** Takes a row out of the state again, which allows use as a window function (OVER). */
   readonly inverse?: (state: State, ...values: Arguments) => State | void
-  /** Default: the state itself. */
+  /** Computes the result from the state. Default: the state itself. */
   readonly result?: (state: State) => SqlParameter | undefined
 }
 
 const NAME_BYTES_MAX = 255
 const ARGUMENTS_MAX = 1_000
-/** Compilers and Node add the last two to CommonJS modules. */
+/** Export names that are not functions. Compilers and Node add the last two to CommonJS modules. */
 const NOT_NAMES: ReadonlySet<string> = new Set(['default', '__esModule', 'module.exports'])
 
 const SYNCHRONOUS = rule.where(
@@ -70,7 +93,11 @@ const AGGREGATE_RULE = rule.object<SqlAggregate>({
   result: SYNCHRONOUS,
 })
 
-/** The named exports of a module and the properties of its default export, by name. @throws OptionError */
+/**
+ * Converts the named exports of a module, and the properties of its default export, to function
+ * definitions that are sorted by name.
+ * @throws OptionError if an export is not a valid function
+ */
 export function toDefinitions(exports: object): FunctionDefinition[] {
   const definitions = new Map<string, FunctionDefinition>()
   for (const [name, value] of namedExports(exports)) {

@@ -1,4 +1,5 @@
-// The module of the option `functions`. Each thread that runs SQL imports it for itself.
+// Loads the module of SQL functions that the option `functions` names. Each thread that runs SQL
+// imports it for itself.
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -8,7 +9,7 @@ import { toDefinitions } from './function-exports.ts'
 
 interface FunctionSignature {
   readonly name: string
-  /** -1: any number. */
+  /** The number of arguments, or -1 for any number. */
   readonly argumentCount: number
   readonly isAggregate: boolean
 }
@@ -16,14 +17,17 @@ interface FunctionSignature {
 /** The module as it was when the node started. It can be posted to other threads. */
 export interface FunctionModule {
   readonly url: string
-  /** Of its file, without the files that it imports. */
+  /** A hash of the module's file. It does not cover the files that the module imports. */
   readonly digest: string
   readonly signatures: readonly FunctionSignature[]
 }
 
 const DIGEST_LENGTH = 12
 
-/** Imports a module by its path or file URL, and checks its exports. @throws OptionError */
+/**
+ * Imports a module by its path or file URL, and checks its exports.
+ * @throws OptionError
+ */
 export async function inspectFunctions(source: string | URL): Promise<FunctionModule> {
   const text = String(source)
   const url = text.startsWith('file:') ? text : pathToFileURL(text).href
@@ -37,7 +41,10 @@ export async function inspectFunctions(source: string | URL): Promise<FunctionMo
   return { url, digest, signatures }
 }
 
-/** @throws OptionError, also if the file has changed */
+/**
+ * Imports the functions into this thread.
+ * @throws OptionError if the import fails, or the file has changed since the node started
+ */
 export async function importFunctions(
   module: FunctionModule | undefined,
 ): Promise<readonly FunctionDefinition[]> {
@@ -46,7 +53,10 @@ export async function importFunctions(
   throw new OptionError('functions', 'names a file that has changed since the node started')
 }
 
-/** For a thread that starts later. If the import fails, only statements that call a function fail. */
+/**
+ * Like `importFunctions`, for a thread that starts after the node. If the import fails, only the
+ * statements that call a function fail.
+ */
 export function importFunctionsLater(
   module: FunctionModule | undefined,
 ): Promise<readonly FunctionDefinition[]> {
@@ -80,7 +90,10 @@ async function importDefinitions(url: string): Promise<FunctionDefinition[]> {
   return toDefinitions(exports)
 }
 
-/** Schemas use built-in functions, and would be unreadable on a node that has replaced one. */
+/**
+ * Refuses functions that would replace a built-in one. Schemas use built-in functions, and would be
+ * unreadable on a node that has replaced one.
+ */
 async function refuseBuiltIns(signatures: readonly FunctionSignature[]): Promise<void> {
   using engine = await createEngine()
   const store = engine.createStore('functions')

@@ -3,35 +3,43 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import type { MemoryFigures } from '../protocol/replication-messages.ts'
 
 /**
- * New databases may not take this fraction of the memory. Running transactions, versions that
- * readers keep, and commits of a leader whose memory is less fragmented need it: followers cannot
- * reject them.
+ * The share of the memory that is kept in reserve, and that new databases may not take. It is
+ * needed for running transactions, for versions that readers keep, and for the commits of a leader
+ * whose memory is less fragmented, which a follower cannot reject.
  */
 const RESERVE_RATIO = 1 / 8
-/** Memory is low when less than this fraction is left beyond that. */
+/** Memory counts as low when less than this share is free beyond the reserve. */
 const LOW_RATIO = 1 / 32
-/** A transaction may always write this much, since deleting rows writes pages as well. */
+/** A transaction may always write this many pages, since deleting rows writes pages as well. */
 const TRANSACTION_PAGES_MIN = 64
 
 /** How many more pages fit into the memory of a node. */
 export interface HeapCapacity {
-  /** Pages that fit beside the reserve, after all that are on disk were evicted. */
+  /**
+   * The number of pages that fit without the reserve, if all pages that are on disk are evicted.
+   */
   readonly growthPages: number
-  /** Pages that one transaction may write. */
+  /** The number of pages that one transaction may write. */
   readonly transactionPages: number
-  /** SQLITE_NOMEM is then caused by the node's memory, not by the statement. */
+  /** True if memory is low. SQLITE_NOMEM is then blamed on the node, not on the statement. */
   readonly isLow: boolean
 }
 
 /** Frees memory by evicting pages and by waiting for checkpoints. */
 export interface MemoryReclaimer {
-  /** The memory for pages. */
+  /** The size of the memory for pages. */
   readonly bytes: number
-  /** True while a checkpoint that allows evictions is awaited: writes wait, too. */
+  /** True while memory can only be freed by a checkpoint. Writes wait meanwhile. */
   readonly isAwaitingCheckpoint: boolean
-  /** Frees all that it can for a write that has lacked memory. Returns true if that is worth another attempt. */
+  /**
+   * Frees as much memory as possible after a write has run out of it. Returns true if the write is
+   * worth another attempt.
+   */
   reclaim(): boolean
-  /** Runs `work`. If it lacks memory, frees some and runs it again, until there is nothing left to free. */
+  /**
+   * Runs `work`. If it lacks memory, frees some and runs it again, until there is nothing left to
+   * free.
+   */
   retry<T>(work: () => T): T
 }
 

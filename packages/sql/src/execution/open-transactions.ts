@@ -8,7 +8,7 @@ export interface OpenTransaction {
   readonly transaction: number
   step(requestId: number, statement: Statement): void
   commit(requestId: number): void
-  /** Starts the idle time again, if the transaction has a limit for it. */
+  /** Restarts the idle timeout, if the transaction has one. */
   touch?(isKeepAlive: boolean): void
   /** Refuses the request if it waits for this transaction. Returns whether it did. */
   withdrawBlocked?(requestId: number): boolean
@@ -67,7 +67,7 @@ export class OpenTransactions {
     else this.#refuse(requestId, transaction)
   }
 
-  /** Succeeds also if the transaction is not open. */
+  /** Rolls back and reports `rolledBack`, even if the transaction is no longer open. */
   rollback(requestId: number, transaction: number): void {
     this.#open.get(transaction)?.rollback()
     this.#report({ kind: 'rolledBack', requestId })

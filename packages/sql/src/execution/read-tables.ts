@@ -7,28 +7,37 @@ import { isOrdinarySqlError } from './errors.ts'
 
 /** A table or a view. */
 interface Relation {
-  /** Quoted, with its schema. */
+  /** The quoted name, qualified by its schema. */
   readonly path: string
   readonly schema: string
   readonly name: string
   readonly kind: 'table' | 'view' | 'virtual'
-  /** Of a virtual table: its CREATE statement. */
+  /** The CREATE statement of a virtual table. It is not read for other relations. */
   readonly sql: string
 }
 
-/** A PRAGMA reads the header of the file, or the schema, without a cursor. */
+/**
+ * The first words of the statements that can be analyzed. PRAGMA is not among them, because it
+ * reads the header of the file or the schema without opening a cursor.
+ */
 const QUERY_WORDS: ReadonlySet<string> = new Set(['select', 'with', 'values'])
 /** Table-valued functions that depend on their arguments only. */
 const PURE_FUNCTIONS = ['json_each', 'json_tree', 'jsonb_each', 'jsonb_tree']
-/** Modules that read only their shadow tables, and tables that their arguments name. */
+/**
+ * The modules of virtual tables that read only their shadow tables, and tables that their arguments
+ * name.
+ */
 const LOCAL_MODULE = /^(fts3|fts3tokenize|fts4|fts4aux|fts5|fts5vocab|geopoly|rtree|rtree_i32)$/
 const OPEN_OPCODES: ReadonlySet<unknown> = new Set(['OpenRead', 'ReopenIdx', 'VOpen'])
-/** The only SQL function that reads tables, as a program names it. */
+/** The only SQL function that reads tables, as EXPLAIN shows it. */
 const READING_FUNCTION = 'rtreecheck(-1)'
 const STEP_ROWS = 1_000
 const MODULE = /\busing\s+["'`[]?(\w+)/gi
 
-/** Names as commits report them, of all attached databases. Undefined if any commit may change the result. */
+/**
+ * Returns the tables that a query reads in all attached databases, named as commits report them.
+ * Returns undefined if any commit may change the result.
+ */
 export function findReadTables(connection: Connection, statement: Statement): TableList {
   if (!statement.readonly || !QUERY_WORDS.has(firstWord(statement.sql))) return undefined
   try {
@@ -40,15 +49,24 @@ export function findReadTables(connection: Connection, statement: Statement): Ta
   }
 }
 
-/** Methods that add something return false if they cannot tell on which tables it depends. */
+/**
+ * Collects the tables that a query depends on. Each `add` method returns false if it cannot tell
+ * which tables those are.
+ */
 class TableSearch {
   readonly names: Set<string> = new Set()
   readonly #connection: Connection
   readonly #relations: Relation[] = []
-  /** By the number of the database and the root page of the table or of an index. */
+  /**
+   * The tables, by the number of their database and the root page of the table or of one of its
+   * indexes.
+   */
   readonly #byRoot = new Map<string, Relation | undefined>()
   readonly #visited = new Set<Relation>()
-  /** Virtual tables by their operand in a program, which is an address. Null: a pure function. */
+  /**
+   * The virtual tables, by the operand of their VOpen instruction, which is an address. Null stands
+   * for one of `PURE_FUNCTIONS`.
+   */
   #byOperand: Map<unknown, Relation | null> | undefined
 
   constructor(connection: Connection) {
@@ -95,14 +113,16 @@ class TableSearch {
   }
 
   #add(relation: Relation | undefined): boolean {
-    // SQLite and the change feed write these tables without naming them.
+    // SQLite and the change feed write the tables with the prefix `sqlite_` without commits
+    // reporting them.
     if (!relation || fold(relation.name).startsWith('sqlite_')) return false
     if (this.#visited.has(relation)) return true
     this.#visited.add(relation)
     if (relation.kind === 'view') return this.addQuery(`SELECT * FROM ${relation.path}`)
     this.names.add(relation.name)
     const others = this.#relations.filter(({ schema }) => schema === relation.schema)
-    // A write names a virtual table, and not always the shadow tables that it changes.
+    // For a shadow table, its virtual table is added too. A commit reports the virtual table, but
+    // not always the shadow tables that it changes.
     if (relation.kind === 'table') {
       const isOwner = ({ kind, name }: Relation): boolean =>
         kind === 'virtual' && fold(relation.name).startsWith(`${fold(name)}_`)
@@ -111,11 +131,15 @@ class TableSearch {
     }
     const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => fold(name!))
     if (modules.length !== 1 || !LOCAL_MODULE.test(modules[0]!)) return false
-    // Such as the external content of FTS, or the table of a vocabulary, which may be in another schema.
+    // Also adds the tables that the module's arguments may name, such as the external content of
+    // FTS or the table of a vocabulary. They may be in another schema.
     return this.#relations.every((it) => !mayName(relation.sql, it.name) || this.#add(it))
   }
 
-  /** Undefined if it cannot be read, for example without its module. */
+  /**
+   * Returns the VOpen operand of a virtual table. Undefined if the table cannot be read, for
+   * example because its module is missing.
+   */
   #operandOf(source: string): unknown {
     try {
       return this.#opensOf(`SELECT 1 FROM ${source}`).find((it) => it[1] === 'VOpen')?.[5]
@@ -125,7 +149,10 @@ class TableSearch {
     }
   }
 
-  /** The instructions that open a table or an index, or call a function that does. A short query can have millions of others. */
+  /**
+   * Returns the instructions of a query's program that open a table or an index, or call a function
+   * that does. The others are not kept, because a short query can have millions.
+   */
   #opensOf(sql: string): unknown[][] {
     return this.#all(
       `EXPLAIN ${sql}`,
@@ -134,7 +161,10 @@ class TableSearch {
     )
   }
 
-  /** Without values, SQLite makes a plan that is valid for all. */
+  /**
+   * Returns the rows of a statement that `keeps` accepts. Parameters are bound as NULL: without
+   * values, SQLite makes a plan that is valid for all values.
+   */
   #all(sql: string, keeps: (row: unknown[]) => boolean = () => true): unknown[][] {
     using statement = this.#connection.prepare(sql).statement!
     statement.bind(statement.parameterNames.map(() => null))
@@ -147,7 +177,10 @@ class TableSearch {
   }
 }
 
-/** Each module has its own rules for quotes and spaces in arguments, so any mention counts. */
+/**
+ * Whether the definition of a virtual table may name `table`. Each module has its own rules for
+ * quotes and spaces in arguments, so any mention counts.
+ */
 function mayName(definition: string, table: string): boolean {
   const unquote = (it: string): string => fold(it).replaceAll(/["'`[\]]+/g, ' ')
   const [text, name] = [unquote(definition), unquote(table).trim()]
@@ -157,7 +190,7 @@ function mayName(definition: string, table: string): boolean {
   return false
 }
 
-/** As SQLite compares names. */
+/** Converts ASCII letters to lower case, which is how SQLite compares names. */
 function fold(name: string): string {
   return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }

@@ -11,7 +11,10 @@ export const TEMPORARY_HINT =
 const ATTACH_HINT =
   "To read other databases, give a query or a read-only transaction the option attach: { alias: 'database' }. To copy one, use export() or copyDatabase()."
 
-/** `reason`: from the authorizer (wasm/src/sql/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
+/**
+ * Returns the hint for a statement that the authorizer (wasm/src/sql/authorizer.c) has refused with
+ * `reason`. Undefined if the default hint of STATEMENT_REFUSED is enough.
+ */
 export function refusalHint(reason: string): string | undefined {
   const [verb = '', name = ''] = reason.toLowerCase().split(' ')
   if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT

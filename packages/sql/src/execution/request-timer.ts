@@ -4,7 +4,7 @@ import type { RunningRequest } from './running-request.ts'
 
 export interface TimeLimit {
   readonly ms: number
-  /** Undefined if it is no limit of the node. */
+  /** The name of the node's limit that `ms` comes from. Undefined if it is not such a limit. */
   readonly name?: LimitName
 }
 
@@ -26,7 +26,11 @@ export class RequestTimer {
     this.#startedMs = clock.nowMs()
   }
 
-  /** Called between statements, of which short ones do not poll for interrupts. @throws QuorumliteError INTERRUPTED, CANCELLED */
+  /**
+   * Checks the time limit and cancellation between statements. That is needed because short
+   * statements never poll for interrupts.
+   * @throws QuorumliteError INTERRUPTED, CANCELLED
+   */
   check(): void {
     if (this.#running.isCancelled) throw cancelled()
     const { ms, name } = this.#limit

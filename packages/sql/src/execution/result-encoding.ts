@@ -16,7 +16,10 @@ import {
 
 const NO_BYTES = new Uint8Array(0)
 
-/** The names and types of all columns of a batch. A driver decodes only so many fields of one message. */
+/**
+ * The limit on the number of column names and types in the results of a batch. It exists because a
+ * driver decodes only a limited number of fields in one message.
+ */
 const NAMES_MAX = FRAME_FIELDS_MAX - 4 * BATCH_STATEMENTS_MAX
 
 /**
@@ -31,9 +34,10 @@ export class ResultBudget {
   #bytes = 0
 
   /**
-   * @param resultBytesMax the limit of the node
-   * @param rowsBytesMax as in the `Statement` of the request
-   * @param refusal if given, the error for a result that would be sent in parts
+   * @param resultBytesMax the node's limit on the size of a result
+   * @param rowsBytesMax the client's limit on the size of the rows, from the request's `Statement`;
+   * 0 if it has sent none
+   * @param refusal if given, the error for a result that is so large that it would be sent in parts
    */
   constructor(resultBytesMax: number, rowsBytesMax: number = 0, refusal?: QuorumliteError) {
     this.#resultBytesMax = resultBytesMax
@@ -46,23 +50,29 @@ export class ResultBudget {
     )
   }
 
-  /** For further cells. */
+  /** The number of bytes that are left for further cells (encoded values). */
   get bytesLeft(): number {
     return Math.min(this.#bytesMax, this.#rowsBytesMax) - this.#bytes
   }
 
-  /** Counts cells. @throws QuorumliteError RESULT_TOO_LARGE, or the refusal */
+  /**
+   * Counts the bytes of more cells.
+   * @throws QuorumliteError RESULT_TOO_LARGE, or the constructor's `refusal`
+   */
   consume(bytes: number): void {
     this.#bytes += bytes
     if (this.bytesLeft < 0) throw this.exceeded()
   }
 
-  /** Cells that were counted are not part of the result. */
+  /** Gives back the bytes of cells that were counted, but will not be part of the result. */
   release(bytes: number): void {
     this.#bytes -= bytes
   }
 
-  /** Checks the size of the whole result. @throws as `consume` */
+  /**
+   * Checks the size of the whole encoded result.
+   * @throws the same errors as `consume`
+   */
   check(bytes: number): void {
     if (bytes > this.#bytesMax) throw this.#exceededByResult()
   }
@@ -82,7 +92,10 @@ export class ResultBudget {
   }
 }
 
-/** False if the names and types of the columns take too much of a frame: every chunk of rows repeats them. */
+/**
+ * False if the names and types of the columns take too much of a frame: every chunk of rows repeats
+ * them.
+ */
 export function areNamesShort(columns: readonly string[], types?: readonly string[]): boolean {
   return unitsOf(columns, types) <= COLUMNS_MAX * 1024
 }
@@ -99,7 +112,10 @@ export function namesTooLong(): QuorumliteError {
   return limitExceeded('RESULT_TOO_LARGE', 'columnNamesBytesMax', message)
 }
 
-/** @throws as `ResultBudget.check` */
+/**
+ * Encodes the results of a successful write as a RecordedResult.
+ * @throws the same errors as `ResultBudget.check`
+ */
 export function encodeOk(results: readonly StatementResult[], budget: ResultBudget): Uint8Array {
   checkNames(results, budget)
   const encoded = encodeRecordedResult({ kind: 'ok', value: { results } })
@@ -107,12 +123,15 @@ export function encodeOk(results: readonly StatementResult[], budget: ResultBudg
   return encoded
 }
 
-/** For a write without statements. */
+/** Encodes the result of a successful write that has no statements, such as a commit or a load. */
 export function encodeDone(): Uint8Array {
   return encodeRecordedResult({ kind: 'ok', value: { results: [] } })
 }
 
-/** Before encoding, because each statement of a batch can have megabytes of names. */
+/**
+ * Checks the number and size of column names and types. This comes before encoding, because each
+ * statement of a batch can have megabytes of names.
+ */
 function checkNames(results: readonly StatementResult[], budget: ResultBudget): void {
   let count = 0
   let units = 0
@@ -128,7 +147,10 @@ export function encodeFailed(failure: Failure): Uint8Array {
   return encodeRecordedResult({ kind: 'failure', value: failure })
 }
 
-/** @throws as `ResultBudget.check` */
+/**
+ * Encodes the result of one statement in a transaction.
+ * @throws the same errors as `ResultBudget.check`
+ */
 export function encodeStepped(result: StatementResult, budget: ResultBudget): Uint8Array {
   checkNames([result], budget)
   const encoded = encodeStatementResult(result)
@@ -136,7 +158,10 @@ export function encodeStepped(result: StatementResult, budget: ResultBudget): Ui
   return encoded
 }
 
-/** An empty cell if nothing was inserted: SQLite begins each request with 0. */
+/**
+ * Encodes a last insert rowid. The result is empty for 0, which means that nothing was inserted:
+ * each request begins with that value.
+ */
 export function rowidCell(rowid: number | bigint): Uint8Array {
   return rowid === 0 ? NO_BYTES : encodeIntegerCell(rowid)
 }
@@ -156,7 +181,7 @@ const TRANSFER_BYTES_MIN = 16 * 1024
 export function transferable(...all: readonly Uint8Array[]): ArrayBuffer[] {
   const buffers: ArrayBuffer[] = []
   for (const bytes of all) {
-    // Checked first, because reading `buffer` of a small array allocates one.
+    // The length is checked first, because reading `buffer` of a small array allocates one.
     if (bytes.length < TRANSFER_BYTES_MIN) continue
     const { buffer } = bytes
     if (buffer instanceof ArrayBuffer) buffers.push(buffer)

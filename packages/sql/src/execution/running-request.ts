@@ -10,18 +10,24 @@ export interface RunningRequestOptions {
   readonly report: (report: SqlTimeReport) => void
 }
 
-/** With this many owners, the times are reported without `reportTimes`. */
+/**
+ * When times have been collected for this many owners (pairs of database and principal), they are
+ * reported without waiting for a call of `reportTimes`.
+ */
 const OWNERS_MAX = 1_024
 
-/** The request that one thread runs. Shows it to the other threads, lets them cancel it, and adds up the time of each owner. */
+/**
+ * The request that one thread runs. Shows it to the other threads, lets them cancel it, and adds up
+ * the time of each owner.
+ */
 export class RunningRequest {
   readonly signals: ThreadSignals
   readonly #options: RunningRequestOptions
   readonly #times = new Map<string, SqlTime>()
-  /** The one of `#times` that was added to last. */
+  /** The entry of `#times` that was used last, which saves a lookup. */
   #last: SqlTime | undefined
   #cancellable = NO_REQUEST
-  /** 0 between requests. */
+  /** The database of the running request, or 0 between requests. */
   #database = 0
   #principal = 0
   #startedMs = 0
@@ -37,7 +43,10 @@ export class RunningRequest {
     return this.#cancellable !== NO_REQUEST && this.signals.isCancelled(this.#cancellable)
   }
 
-  /** The statements that follow belong to this request. Consecutive requests of one owner do not read the clock. */
+  /**
+   * Attributes the statements that follow to this request. The clock is not read between
+   * consecutive requests of the same database and principal.
+   */
   begin(requestId: number, database: number, principal: number = 0): void {
     const { clock, thread } = this.#options
     if (database !== this.#database || principal !== this.#principal) {
@@ -45,14 +54,18 @@ export class RunningRequest {
       this.#database = database
       this.#principal = principal
       this.#startedMs = clock.nowMs()
-      // Only the placement of reads needs it.
+      // The wall clock is only needed to choose a reader thread for a read, so the SQL worker does
+      // not read it.
       if (thread !== SQL_WORKER_THREAD) this.#startedWallMs = clock.wallMs()
     }
     this.#cancellable = requestId
     this.signals.setRunning(thread, requestId, this.#startedWallMs)
   }
 
-  /** What follows must not be interrupted: a rollback, or a commit that other requests share. */
+  /**
+   * Makes the request uncancellable, for work that must not be interrupted: a rollback, or a commit
+   * that other requests share.
+   */
   protect(): void {
     this.#cancellable = NO_REQUEST
   }

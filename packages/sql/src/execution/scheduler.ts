@@ -31,7 +31,7 @@ export class Scheduler {
     return this.#tasks
   }
 
-  /** The current slice has been long enough: leave the rest to `defer`. */
+  /** True if the current slice has run long enough. Remaining work should then go to `defer`. */
   get isSliceOver(): boolean {
     return this.clock.nowMs() > this.#sliceEndsAtMs
   }
@@ -70,7 +70,7 @@ export class Scheduler {
     return this.clock.setTimer(delayMs, () => this.run(work))
   }
 
-  /** Nothing runs after this call. */
+  /** Stops the scheduler: no work runs after this call. */
   stop(): void {
     this.#isStopped = true
   }

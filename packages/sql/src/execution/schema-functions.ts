@@ -1,3 +1,6 @@
+// Keeps calls of functions in JavaScript out of the stored schema, by checking each CREATE or ALTER
+// statement that mentions one.
+
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import { firstWord } from '@quorumlite/wire'
 import { isOrdinarySqlError, UNSAFE_FUNCTION } from './errors.ts'
@@ -10,8 +13,9 @@ export function mayStoreCall({ mayCallFunction, sql }: Statement): boolean {
 }
 
 /**
- * Runs a change of the schema, and undoes it if a view, trigger or default calls a function in
- * JavaScript. SQLite would accept that, and fail each later statement that uses it.
+ * Runs a change of the schema, and undoes it if a view, trigger or default then calls a function in
+ * JavaScript. SQLite would accept such a schema, but fail each later statement that uses the
+ * object.
  * @throws SqliteError
  */
 export function refusingStoredCalls(connection: Connection, change: () => void): void {
@@ -24,7 +28,8 @@ export function refusingStoredCalls(connection: Connection, change: () => void):
     for (const [table, sql] of schemaOf(connection))
       if (!before.has(sql)) compileUses(connection, String(table))
   } catch (error) {
-    // Releasing the outermost savepoint would commit the pages that were restored.
+    // Without an outer transaction, a full rollback is needed: releasing the outermost savepoint
+    // would commit the pages that ROLLBACK TO has restored.
     if (isOutermost) connection.rollback()
     else if (isOpen()) connection.controlTransaction(`ROLLBACK TO ${SAVEPOINT}`)
     throw error
@@ -37,7 +42,11 @@ function schemaOf(connection: Connection): unknown[][] {
   return connection.cached('SELECT tbl_name, sql FROM main.sqlite_schema').all()
 }
 
-/** Other errors are ignored: a view or trigger may name a table that is created later. */
+/**
+ * Compiles each kind of statement on a table or view, and throws if SQLite reports an unsafe use of
+ * a function. Other SQL errors are ignored, because a view or trigger may name a table that is
+ * created later.
+ */
 function compileUses(connection: Connection, name: string): void {
   const table = `main.${quote(name)}`
   const attempt = (compile: () => void): void => {

@@ -20,7 +20,7 @@ export class SizeLimits {
     this.#own.delete(database)
   }
 
-  /** Keeps the default. */
+  /** Removes the limits of all individual databases, and keeps the default. */
   forgetAll(): void {
     this.#own.clear()
   }

@@ -11,8 +11,8 @@ export function reportSlowStatements(
 ): void {
   if (slowStatementMs === Infinity) return
   engine.timeStatements(({ store, sql, parameterCount, durationMs }) => {
-    // The name of a store begins with the id of its database. Other stores have files that are
-    // being checked.
+    // The name of a database's store begins with its id. Stores with other names hold files that
+    // are being checked, and are not reported.
     const database = Number.parseInt(store)
     if (durationMs < slowStatementMs || Number.isNaN(database)) return
     const text = { sql: sql.slice(0, SQL_LENGTH_MAX), isTruncated: sql.length > SQL_LENGTH_MAX }

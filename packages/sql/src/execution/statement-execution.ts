@@ -10,12 +10,15 @@ import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts
 import { mayStoreCall, refusingStoredCalls } from './schema-functions.ts'
 
 const ROWS_MAX = 0x7fff_ffff
-/** The engine counts the header of its output as output. */
+/**
+ * Added to the size limit of a result, because the engine counts the header of its output against
+ * that limit.
+ */
 const OUTPUT_SLACK_BYTES = 64
 
 /**
- * The statement of a text, from the cache of the connection. Undefined if the text has none or
- * several.
+ * Compiles a text through the connection's statement cache. Returns undefined unless the text has
+ * exactly one statement.
  * @throws SqliteError
  */
 export function prepareOne(connection: Connection, sql: string): Statement | undefined {
@@ -54,7 +57,10 @@ export function prepareOrNot(connection: Connection, sql: string): Statement | u
   }
 }
 
-/** Runs a statement with the parameters of its text. Throws errors that `toStatementFailure` converts. */
+/**
+ * Runs a statement with the parameters of its text. Throws errors that `toStatementFailure`
+ * converts.
+ */
 export function runPrepared(
   connection: Connection,
   statement: Statement,
@@ -67,7 +73,10 @@ export function runPrepared(
   return columnTypes ? { ...result, columnTypes: statement.columnTypes } : result
 }
 
-/** Runs a statement once for each row of parameters. Returns the changes of all. */
+/**
+ * Runs a statement once for each row of parameters. The result has the total number of changed
+ * rows.
+ */
 function runMany(
   connection: Connection,
   statement: Statement,
@@ -117,6 +126,7 @@ export function bindParameters(
 }
 
 function run(connection: Connection, statement: Statement, room: ResultBudget): StatementResult {
+  // A schema change that may call a function is run without reading rows, even if it has columns:
   // ADD COLUMN may have a result column, for the checks that SQLite runs with it.
   if (statement.columns.length === 0 || mayStoreCall(statement))
     return runToEnd(connection, statement)
@@ -134,7 +144,10 @@ export function changesRows(statement: Statement): boolean {
   return effectOf(statement) !== 'none'
 }
 
-/** SQLite's counters keep the values of the last statement that changed rows. */
+/**
+ * Builds the result of a statement that has run. SQLite's counters keep the values of the last
+ * statement that changed rows, so they are read only if this statement can have set them.
+ */
 function resultOf(
   connection: Connection,
   statement: Statement,
@@ -152,7 +165,7 @@ function resultOf(
 
 type RowEffect = 'inserts' | 'changes' | 'none'
 
-/** By prepared statement, so that its text is parsed once. */
+/** Caches the effect of each prepared statement, so that its text is parsed once. */
 const rowEffects = new WeakMap<Statement, RowEffect>()
 
 function effectOf(statement: Statement): RowEffect {
@@ -162,7 +175,7 @@ function effectOf(statement: Statement): RowEffect {
 }
 
 function readEffect({ sql, readonly }: Statement): RowEffect {
-  // WITH can begin a SELECT.
+  // This check comes first because WITH can also begin a SELECT.
   if (readonly) return 'none'
   const word = firstWord(sql)
   if (INSERTING_WORDS.has(word)) return 'inserts'

@@ -47,10 +47,16 @@ export class StatementRunner {
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
   #foreignKeys: 'on' | 'off' | 'on again' = 'on'
-  /** Settings that left their default after the last other statement. */
+  /**
+   * The settings that were changed from their default, and that no statement has followed yet.
+   * `endBatch` refuses them as useless.
+   */
   #unusedSettings: readonly Setting[] = NO_SETTINGS
 
-  /** `isRemembered`: the driver applies the settings at the end of the batch to its later requests. */
+  /**
+   * `isRemembered` is true if the driver applies the settings in force at the end of the batch to
+   * its later requests.
+   */
   constructor(
     connection: Connection,
     transaction: 'batch' | 'interactive',
@@ -63,14 +69,20 @@ export class StatementRunner {
     this.#isInteractive = transaction === 'interactive'
   }
 
-  /** Runs one text of a batch. A script returns the rows of its last ordinary statement, and the changes of all. */
+  /**
+   * Runs one text of a batch. If the text is a script, the result has the rows of its last ordinary
+   * statement, and the total changes of all.
+   */
   run(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     const statement = prepareOrdinary(this.#connection, text)
     if (!statement) return this.#runScript(text, budget, timer)
     return this.#runOrdinary(statement, text, budget)
   }
 
-  /** Refuses a batch that expects later requests to continue it. */
+  /**
+   * Refuses a batch that expects later requests to continue it: one that leaves a BEGIN open, or
+   * ends with a temporary object or a setting that nothing has used.
+   */
   endBatch(): void {
     this.#checkBlockClosed()
     if (createsTemporaryObject(this.#lastSql ?? '')) {
@@ -84,7 +96,10 @@ export class StatementRunner {
     throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: SETTING_HINT })
   }
 
-  /** Runs one request of an interactive transaction. If it fails within a block, the block is rolled back. */
+  /**
+   * Runs one request of an interactive transaction. If it fails within a block, the block is rolled
+   * back.
+   */
   step(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     if (text.describe) {
       const cells = describeStatement(this.#connection, text)
@@ -204,8 +219,9 @@ const COMMENT = /--|\/\*/
 const NO_SETTINGS: readonly Setting[] = []
 
 /**
- * ADD COLUMN copies the rest of its statement into the middle of the stored CREATE TABLE. A comment
- * that is open there swallows constraints, and can turn a string into further statements.
+ * Whether this is an ALTER statement that ends in an unterminated comment. ADD COLUMN copies the
+ * rest of its statement into the middle of the stored CREATE TABLE. A comment that is open there
+ * hides the constraints after it, and can turn a string into further statements.
  */
 function altersWithOpenComment(sql: string): boolean {
   if (!COMMENT.test(sql) || firstWord(sql) !== 'alter') return false

@@ -1,8 +1,17 @@
-/** Requests are also cancelled while they wait behind a long one, so each needs its own slot. */
+/**
+ * The number of slots for cancelled requests. One for each thread is not enough, because requests
+ * are also cancelled while they wait behind a long one.
+ */
 const CANCELLED_SLOTS = 16_384
-/** The SQL worker, and the 32 readers that its engine can have. */
+/**
+ * The number of threads that can run SQL: the SQL worker, and the 32 readers that its engine can
+ * have.
+ */
 const THREADS_MAX = 33
-/** 64-bit numbers of one thread. They fill a cache line, so that threads do not slow each other down. */
+/**
+ * Each thread has this many 64-bit fields. They fill a cache line, so that threads do not slow each
+ * other down.
+ */
 const THREAD_FIELDS = 8
 const RUNNING = 0
 const SINCE = 1
@@ -18,13 +27,20 @@ export function threadOfReader(reader: number): number {
 
 /**
  * Memory that the replica shares with all threads that run SQL, because a thread handles no
- * messages while a statement runs. It tells which request each thread runs, and which are cancelled.
+ * messages while a statement runs. It tells which request each thread runs, and which are
+ * cancelled.
  */
 export class ThreadSignals {
   readonly buffer: SharedArrayBuffer
-  /** Not atomic: a wrong value only makes a read go to another thread, or be listed as waiting. */
+  /**
+   * For each thread, the request that it runs and since when. Access is not atomic, because a wrong
+   * value only makes a read go to another thread, or be listed as waiting.
+   */
   readonly #threads: Float64Array
-  /** The remainder of an id is its slot, which stores the quotient. So ids above 2^32 stay distinct. */
+  /**
+   * The cancelled requests. An id modulo the number of slots selects the slot, which stores the
+   * quotient (see `markOf`). That way ids above 2^32 stay distinct.
+   */
   readonly #cancelled: Int32Array
 
   constructor(
@@ -46,7 +62,10 @@ export class ThreadSignals {
     return ids.filter((id) => id !== NO_REQUEST)
   }
 
-  /** Of a reader thread. By the wall clock, which is the same in all threads. */
+  /**
+   * When a reader thread began its current request. The time is by the wall clock, which is the
+   * same in all threads.
+   */
   runningSinceMs(thread: number): number {
     return this.#threads[thread * THREAD_FIELDS + SINCE]!
   }
@@ -66,7 +85,10 @@ export class ThreadSignals {
   }
 }
 
-/** Never 0, which an unused slot has. */
+/**
+ * Returns the value that marks a request as cancelled in its slot. It is never 0, which is the
+ * value of an unused slot.
+ */
 function markOf(requestId: number): number {
   return Math.floor(requestId / CANCELLED_SLOTS) + 1
 }

@@ -9,7 +9,10 @@ const CONTENTION_CHECK_MS = 100
 /** Who waits for the writer that a transaction holds. */
 export type Contention = 'nobody' | 'another client' | 'another principal'
 
-/** Ends a write transaction when its time is over, or when it keeps others waiting without using the writer. */
+/**
+ * Ends a write transaction when its time is over, or when it keeps others waiting without using the
+ * writer.
+ */
 export class TransactionDeadline {
   readonly #scheduler: Scheduler
   readonly #limits: NodeLimits
@@ -42,7 +45,10 @@ export class TransactionDeadline {
     return this.#scheduler.clock.nowMs() - this.#beganAtMs
   }
 
-  /** The client has used the transaction, or with `isKeepAlive` only shown that it still runs. */
+  /**
+   * Notes that the client has used the transaction or, with `isKeepAlive`, has only shown that it
+   * is still alive.
+   */
   touch(isKeepAlive: boolean): void {
     this.#heardAtMs = this.#scheduler.clock.nowMs()
     if (!isKeepAlive) this.#usedAtMs = this.#heardAtMs
@@ -67,7 +73,8 @@ export class TransactionDeadline {
     const idleInMs = Math.min(this.#silentAtMs, this.#yieldsAtMs) - scheduler.clock.nowMs()
     const leftMs = Math.ceil(this.#time.durationMs - this.openMs)
     const inMs = Math.min(Math.max(idleInMs, CONTENTION_CHECK_MS), leftMs)
-    // Messages are read first: the next statement may have arrived while this thread was busy.
+    // The check is deferred until pending messages were read, because the next statement may have
+    // arrived while this thread was busy.
     return scheduler.setTimer(inMs, () => scheduler.defer(() => this.#check()))
   }
 

@@ -9,9 +9,15 @@ export interface SeenStore {
   readonly version: number
 }
 
-/** A power of two. A read that is slower than so many steps of the SQL worker has to pin its snapshot again. */
+/**
+ * The size of the ring, a power of two. If the SQL worker records this many steps while a read
+ * determines its log index, the read has to pin its snapshot again.
+ */
 const SLOTS = 8192
-/** A slot has the log index after its step, and the store and the version that the step has replaced. */
+/**
+ * The fields of a slot: the log index after its step, and the store id and the version that the
+ * step has replaced.
+ */
 const FIELDS = 3
 const COUNTER_BYTES = 8
 const NO_STORE = -1
@@ -22,7 +28,7 @@ const NO_STORE = -1
  * newer than the last step, and it is the current one up to the step that has replaced it.
  */
 export class VersionHistory {
-  /** Passed to other threads. */
+  /** The shared memory of the ring, which other threads pass to the constructor. */
   readonly memory: SharedArrayBuffer
   /** The number of the last step. It wraps around. */
   readonly #counter: Int32Array
@@ -36,12 +42,17 @@ export class VersionHistory {
     this.#slots = new Float64Array(memory, COUNTER_BYTES)
   }
 
-  /** In the SQL worker, between two commands: the log index that all its databases have. */
+  /**
+   * The log index that all databases are at. Only valid in the SQL worker, between two commands.
+   */
   get index(): number {
     return this.#slots[offsetOf(this.mark())]!
   }
 
-  /** For the SQL worker: the databases are about to have this index. `replaced` is the version that ends with that. */
+  /**
+   * Records that the databases are about to reach this log index. Only the SQL worker calls it.
+   * `replaced` is the version of a store that this step replaces.
+   */
   record(index: number, replaced?: SeenStore): void {
     const step = (this.mark() + 1) | 0
     const at = offsetOf(step)
@@ -51,15 +62,18 @@ export class VersionHistory {
     Atomics.store(this.#counter, 0, step)
   }
 
-  /** Called before a read pins its snapshot. The result is for `indexOf`. */
+  /**
+   * Returns the number of the last step. A read calls this before it pins its snapshot, and passes
+   * the result to `indexOf`.
+   */
   mark(): number {
     return Atomics.load(this.#counter, 0)
   }
 
   /**
-   * The highest known log index at which the stores had the versions that a read has pinned since
-   * `mark`. It is at least the index that was published at that time. Undefined if the ring has
-   * been overwritten since.
+   * Returns the highest known log index at which the stores had the versions that a read has pinned
+   * since `mark`. It is at least the index that was published at the time of `mark`. Returns
+   * undefined if the ring has been overwritten since.
    */
   indexOf(mark: number, stores: readonly SeenStore[]): number | undefined {
     const slots = this.#slots
@@ -75,7 +89,10 @@ export class VersionHistory {
     return this.#has(mark) ? index : undefined
   }
 
-  /** Whether this step and the one before it are intact. The SQL worker may be writing the slot after the last one. */
+  /**
+   * Whether this step and the one before it are intact. The SQL worker may be writing the slot
+   * after the last one.
+   */
   #has(step: number): boolean {
     return (this.mark() - step) >>> 0 < SLOTS - 2
   }

@@ -10,8 +10,9 @@ const SIMPLIFY =
   'Simplify its schema and CHECK constraints, or create the schema here and copy the rows.'
 
 /**
- * Errors that the program which wrote the file may not have had. Others, such as a view of a table
- * that was dropped, are the same everywhere, and must not prevent the restore of a backup.
+ * Matches the errors that are specific to this build of SQLite, which the program that wrote the
+ * file may not have had. Only these refuse a file. Others, such as a view of a table that was
+ * dropped, are the same everywhere, and must not prevent the restore of a backup.
  */
 const NOT_AVAILABLE =
   /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)|unsafe use of \S+\(\)/
@@ -64,7 +65,10 @@ export function checkContent(
   if (finding !== 'ok') throw unsupported(`it is damaged (${String(finding)})`)
 }
 
-/** Compiles each kind of statement on a table or view, and so its module, constraints, and triggers. Runs none of them. */
+/**
+ * Compiles each kind of statement on a table or view, and so its module, constraints, and triggers.
+ * Runs none of them.
+ */
 function compile(connection: Connection, name: string, what: string): void {
   const table = quote(name)
   const compiles = (sql: string, describe: () => string): boolean => {

@@ -16,7 +16,10 @@ export function countPages(start: Uint8Array, fileBytes: number): number {
   return pagesOf(header, fileBytes)
 }
 
-/** @throws QuorumliteError DATABASE_FULL */
+/**
+ * Checks that a file with `pageCount` pages fits the size limit of its database.
+ * @throws QuorumliteError DATABASE_FULL
+ */
 export function checkSize(pageCount: number, pagesMax: number): void {
   if (pageCount <= pagesMax) return
   const message = `the file has more than the ${sizeOf(pagesMax)} (${pagesMax} pages) that the database may have`

@@ -1,4 +1,5 @@
-// How the frequent messages of reads, writes and transactions are packed. All others are cloned.
+// Binary encodings for the frequent messages between the replica and the SQL worker: those of
+// reads, writes and transactions. All other messages use the structured clone.
 
 import assert from 'node:assert'
 import { COALESCED_WRITES_BYTES_MAX } from '@quorumlite/wire'
@@ -8,9 +9,15 @@ import type { Executed, ExecutedAnswer } from './request-messages.ts'
 
 /** Larger values are transferred or cloned instead of copied into the shared buffer. */
 export const PACKED_BYTES_MAX: number = 16 * 1024
-/** For commits with the results of several requests, which cost more to clone than the pages cost to copy. */
+/**
+ * The higher limit for a commit with the results of several requests. Cloning those results costs
+ * more than copying the pages.
+ */
 const PACKED_COMMIT_BYTES_MAX = 256 * 1024
-/** Long names of columns cost more to encode and decode than to clone. */
+/**
+ * Rows whose column names are longer than this in total are cloned, because encoding and decoding
+ * the names would cost more.
+ */
 const PACKED_TEXT_UNITS_MAX = 1024
 
 const Tag = {
@@ -230,7 +237,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
   },
 }
 
-/** Stands for a missing credit. */
+/** The encoded credit of a query that has no limit. */
 const UNLIMITED = 0
 
 function isSmallCommit({ pages, result, others }: Executed): boolean {

@@ -54,7 +54,10 @@ export type SqlReport =
 /** `transfer` lists buffers that are moved instead of copied. */
 export type SendReport = (report: SqlReport, transfer?: readonly ArrayBuffer[]) => void
 
-/** Commands of the SQL worker to a reader thread. Its reports are passed on to the replica as they are. */
+/**
+ * Commands of the SQL worker to a reader thread. Its reports are passed on to the replica as they
+ * are.
+ */
 export type ReaderCommand =
   | ReaderQuery
   | ReaderBegin
@@ -65,7 +68,7 @@ export type ReaderCommand =
   | CancelCommand
   | CloseStoreCommand
 
-/** Another database of a read. */
+/** A database that a read attaches under an alias. */
 export interface Attached<Store> {
   readonly alias: string
   readonly store: Store
@@ -90,7 +93,7 @@ export interface ReaderBegin extends ReaderRead {
   readonly time: TransactionTime | undefined
   readonly store: StoreAddress
 }
-/** The store is closed: ends its reads. */
+/** Ends the reads of a store that is being closed. */
 export interface CloseStoreCommand {
   readonly kind: 'closeStore'
   readonly storeId: number

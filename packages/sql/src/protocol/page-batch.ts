@@ -3,11 +3,14 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 export interface StoredPage {
   readonly pgno: number
   readonly data: Uint8Array
-  /** 8 bytes, as the page store computed them. */
+  /** The hash of the page as the page store computed it, 8 bytes. */
   readonly hash: Uint8Array
 }
 
-/** Pages in one buffer, which can be transferred. Cloning pages one by one costs more than restoring them. */
+/**
+ * Pages in one buffer, which can be transferred. Cloning pages one by one costs more than restoring
+ * them.
+ */
 export interface PageBatch {
   readonly numbers: readonly number[]
   /** The bytes and the hash of each page, one after the other. */
@@ -26,7 +29,7 @@ export function packPages(pages: readonly StoredPage[]): PageBatch {
   return { numbers: pages.map(({ pgno }) => pgno), bytes }
 }
 
-/** The pages are views of the buffer. */
+/** Yields the pages of a batch, as views of its buffer. */
 export function* unpackPages({ numbers, bytes }: PageBatch): Generator<StoredPage> {
   for (const [position, pgno] of numbers.entries()) {
     const start = position * PACKED_BYTES

@@ -3,7 +3,7 @@ import type { EngineSharing, StoreAddress } from '@quorumlite/sqlite'
 import type { PageBatch } from './page-batch.ts'
 import type { Refused } from './request-messages.ts'
 
-// Checkpoints read pinned versions of databases.
+// Messages for checkpoints, which read pinned versions of databases.
 
 export type CheckpointCommand =
   | PinDatabasesCommand
@@ -21,9 +21,9 @@ export interface PinDatabasesCommand {
   readonly pin: number
 }
 /**
- * Pages of a pinned database that changed after `sinceVersion` (0: all in memory). Also a dropped
- * database stays readable. Answer: `pinnedPages`, or `refused` with ABORTED if the pin was
- * released.
+ * Reads the pages of a pinned database that changed after `sinceVersion` (0: all pages in memory).
+ * That works even if the database was dropped since. Answer: `pinnedPages`, or `refused` with
+ * ABORTED if the pin was released.
  */
 export interface ReadPinnedPagesCommand {
   readonly kind: 'readPinnedPages'
@@ -40,7 +40,10 @@ export interface UnpinDatabasesCommand {
   /** The new roots of pinned versions that are on disk now. */
   readonly roots: readonly { readonly database: number; readonly root: Uint8Array }[]
 }
-/** Answer: `roots`. The SQL worker will not use any other root that it was given before. */
+/**
+ * Asks which roots are still in use. Answer: `roots`. The SQL worker will not use any other root
+ * that it was given before.
+ */
 export interface ListRootsCommand {
   readonly kind: 'listRoots'
   readonly requestId: number
@@ -54,17 +57,22 @@ export interface Pinned {
 }
 export interface PinnedDatabase {
   readonly database: number
-  /** Versions have no meaning on other nodes. */
+  /** The store's number of the pinned version, which has no meaning on other nodes. */
   readonly version: number
   readonly pageCount: number
   readonly checksum: string
-  /** The pages are those of this root, except for those that changed after its version. */
+  /**
+   * The root on disk that the pinned version is based on. The two differ only in the pages that
+   * changed after `rootVersion`.
+   */
   readonly root: Uint8Array
   readonly rootVersion: number
-  /** For a fork that no checkpoint contains. */
+  /** Set for a fork (a copy of another database) that no checkpoint contains yet. */
   readonly origin?: ForkOrigin | undefined
 }
-/** Version `forkVersion` of a fork has the content of this version of another database. */
+/**
+ * Where a fork comes from: its version `forkVersion` has the content of `version` of `database`.
+ */
 export interface ForkOrigin {
   readonly database: number
   readonly version: number
@@ -79,7 +87,7 @@ export interface PinnedPages {
 }
 export interface PinnedPage {
   readonly pgno: number
-  /** Absent if the page was deleted or has no content. */
+  /** The content of the page. Absent if the page was deleted or has no content. */
   readonly data?: Uint8Array
   readonly hash?: Uint8Array
 }
@@ -89,18 +97,19 @@ export interface RootsInUse {
   readonly requestId: number
   readonly roots: readonly Uint8Array[]
 }
-/** Sent whenever the level changes. It begins as 'low'. */
+/** Reports each change of the level of dirty pages. The level begins as 'low'. */
 export interface DirtyPages {
   readonly kind: 'dirtyPages'
   readonly level: DirtyLevel
 }
 /**
- * How much of the page memory only a checkpoint can free. 'due': it should start. 'full': writes wait
- * for it, and a follower should stop applying.
+ * How much of the page memory is taken by dirty pages, which only a checkpoint can free.
+ * - 'due': a checkpoint should start.
+ * - 'full': writes wait for a checkpoint, and a follower should stop applying entries.
  */
 export type DirtyLevel = 'low' | 'due' | 'full'
 
-// Pages are compared with their hashes, in memory and on disk.
+// Messages that compare pages with their hashes, in memory and on disk.
 
 export type IntegrityCommand = ScrubMemoryCommand | CheckPagesCommand
 export type IntegrityReport = Scrubbed | CheckedPages | Corruption | DamagedBlock
@@ -126,10 +135,13 @@ export interface Scrubbed {
 export interface CheckedPages {
   readonly kind: 'checkedPages'
   readonly requestId: number
-  /** Indexes in the list of the command. */
+  /** The positions of the corrupt pages in the command's list. */
   readonly corrupt: readonly number[]
 }
-/** All databases were discarded. Commands are refused until `resetDatabases`. */
+/**
+ * The SQL worker has found corruption, and has discarded all databases. Commands are refused until
+ * `resetDatabases`.
+ */
 export interface Corruption {
   readonly kind: 'corruption'
   readonly failure: Failure
@@ -137,10 +149,16 @@ export interface Corruption {
    * Pages in memory that do not match their hashes. Empty if a commit did not match its database.
    */
   readonly pages: readonly CorruptPage[]
-  /** A commit needs a page that cannot be read from disk. `damagedBlock` has named it. */
+  /**
+   * True if a commit needs a page that cannot be read from disk. An earlier `damagedBlock` report
+   * has named the page.
+   */
   readonly isUnreadable?: true
 }
-/** A page, or a map block above it, could not be read from disk. Statements that need it are refused with STORAGE_DAMAGED. */
+/**
+ * A page, or a map block above it, could not be read from disk. Statements that need it are refused
+ * with STORAGE_DAMAGED.
+ */
 export interface DamagedBlock extends CorruptPage {
   readonly kind: 'damagedBlock'
 }
@@ -152,17 +170,23 @@ export interface CorruptPage {
 // The replica and the host thread read pages in place, without the SQL worker. These messages tell
 // both of them where the pages of each database are.
 
-/** Answer: `readerAttached`, after a `databaseAddress` for each database; `refused` if the memory is not shared. */
+/**
+ * Registers the sending thread as a reader of the shared memory. Answer: `readerAttached`, after a
+ * `databaseAddress` for each database; `refused` if the memory is not shared.
+ */
 export interface AttachReaderCommand {
   readonly kind: 'attachReader'
   readonly requestId: number
 }
-/** The reader was closed, or has failed. No answer. */
+/** Releases a reader that was closed, or has failed. No answer. */
 export interface DetachReaderCommand {
   readonly kind: 'detachReader'
   readonly reader: number
 }
-/** The database is in use, so that its pages are loaded if they fit. No answer. */
+/**
+ * Tells the SQL worker that a database is in use, so that it loads its pages if they fit. No
+ * answer.
+ */
 export interface LoadDatabaseCommand {
   readonly kind: 'loadDatabase'
   readonly database: number
@@ -178,17 +202,20 @@ export interface ReaderAttached {
   readonly versions: SharedArrayBuffer
 }
 /**
- * The pages of a database have a new address, or none. The order among all reports holds: when
+ * The pages of a database have a new address, or none. This report is ordered with all others: when
  * `applied` arrives, all changes of addresses up to that index have arrived.
  */
 export interface DatabaseAddress {
   readonly kind: 'databaseAddress'
   readonly database: number
   readonly name: string
-  /** Undefined: the database was dropped or replaced. */
+  /** The address of the store. Undefined if the database was dropped or replaced. */
   readonly store: StoreAddress | undefined
 }
-/** The shared memory is not used any more, and all addresses were withdrawn. Readers have to attach again. */
+/**
+ * The SQL worker's engine has failed. Its shared memory is not used any more, and all addresses
+ * were withdrawn. Readers have to attach again.
+ */
 export interface EngineFailed {
   readonly kind: 'engineFailed'
 }

@@ -1,7 +1,7 @@
 import type { Failure, MemoryStatus } from '@quorumlite/wire'
 
-// Committed entries are applied, in log order. On the leader the SQL worker has executed them
-// before, as speculative commits.
+// Messages that apply committed log entries, in log order. On the leader, the SQL worker has
+// already executed them as speculative commits.
 
 export type ReplicationCommand =
   | PublishCommitCommand
@@ -41,30 +41,44 @@ export interface ApplyCommitCommand {
 export interface StageFragmentCommand {
   readonly kind: 'stageFragment'
   readonly database: number
-  /** Discards the fragments of an earlier commit. */
+  /**
+   * True for the first fragment of a commit, which discards any staged fragments of an earlier one.
+   */
   readonly first: boolean
-  /** The SQL worker frees them. */
+  /** The encoded page records of the fragment. The SQL worker frees their buffer. */
   readonly pages: Uint8Array
 }
-/** All fragments are staged: publishes the commit. `header` has their number. */
+/**
+ * Publishes a commit whose fragments are all staged. `header` is the header of the commit, which
+ * counts the records of all fragments.
+ */
 export interface ApplyStagedCommitCommand {
   readonly kind: 'applyStagedCommit'
   readonly database: number
   readonly header: Uint8Array
 }
-/** The other fragments will not come, because the leader has changed. */
+/**
+ * Discards the staged fragments. The rest of their commit will not come, because the leader has
+ * changed.
+ */
 export interface DiscardStagedCommitCommand {
   readonly kind: 'discardStagedCommit'
   readonly database: number
 }
-/** Answer: `encodedFragment` with the next fragment of a speculative commit; `refused` if it was aborted. */
+/**
+ * Asks for the next fragment of a speculative commit. Answer: `encodedFragment`; `refused` if the
+ * commit was aborted.
+ */
 export interface EncodeFragmentCommand {
   readonly kind: 'encodeFragment'
   readonly requestId: number
   readonly database: number
   readonly speculation: number
 }
-/** Answer: `draftPart`, in the order of the commands; `refused` if the draft cannot be completed. */
+/**
+ * Asks for the next part of a draft. Answer: `draftPart`, in the order of the commands; `refused`
+ * if the draft cannot be completed.
+ */
 export interface EncodeDraftPartCommand {
   readonly kind: 'encodeDraftPart'
   readonly requestId: number
@@ -81,12 +95,18 @@ export interface EndDraftCommand {
 export interface AllowDraftsCommand {
   readonly kind: 'allowDrafts'
 }
-/** All entries up to `index` were sent before. Answer: `applied`. */
+/**
+ * Tells the SQL worker that the commands for all entries up to `index` have been sent. Answer:
+ * `applied`.
+ */
 export interface MarkAppliedCommand {
   readonly kind: 'markApplied'
   readonly index: number
 }
-/** The following commands change the databases to their state at this log index. Reads report it with their results. */
+/**
+ * Announces that the following commands bring the databases to their state at this log index. Reads
+ * report the index with their results.
+ */
 export interface BeginEntryCommand {
   readonly kind: 'beginEntry'
   readonly index: number
@@ -112,7 +132,7 @@ export interface SetLeadershipCommand {
   readonly epochs: readonly { readonly database: number; readonly epoch: number }[]
 }
 
-/** Answer: `pong`, in any state. */
+/** Checks that the SQL worker responds. Answer: `pong`, even after corruption. */
 export interface PingCommand {
   readonly kind: 'ping'
 }
@@ -127,19 +147,22 @@ export interface Applied {
 export interface DraftPart {
   readonly kind: 'draftPart'
   readonly requestId: number
-  /** An encoded commit of the draft, with its final page count. Undefined after the last one. */
+  /**
+   * The next part, as an encoded commit with the final page count of the draft. Undefined after the
+   * last part.
+   */
   readonly pages: Uint8Array | undefined
 }
 export interface EncodedFragment {
   readonly kind: 'encodedFragment'
   readonly requestId: number
-  /** Undefined after the last one. */
+  /** The next fragment of the commit. Undefined after the last one. */
   readonly fragment: Uint8Array | undefined
-  /** For `applyStagedCommit`; only after the last fragment. */
+  /** The header for `applyStagedCommit`. It is set only after the last fragment. */
   readonly header: Uint8Array | undefined
 }
 
-// Databases are created, copied, opened, and dropped.
+// Messages that create, copy, open and drop databases.
 
 export type DatabaseCommand =
   | CreateDatabaseCommand
@@ -160,32 +183,45 @@ export interface CreateDatabaseCommand {
   readonly name: string
   readonly page1: Uint8Array
 }
-/** Copies the committed content of `source`. Another checksum is reported as `corruption`. */
+/**
+ * Copies the committed content of `source`. If its checksum differs from `checksum`, that is
+ * reported as `corruption`.
+ */
 export interface CopyDatabaseCommand {
   readonly kind: 'copyDatabase'
   readonly database: number
   readonly name: string
   readonly source: number
-  /** 16 hex digits. */
+  /** The expected checksum of `source`, as 16 hex digits. */
   readonly checksum: string
 }
-/** Publishes the content of `draft` as the next version of `database`, which has no speculative commit and no transaction. */
+/**
+ * Publishes the content of `draft` as the next version of `database`, which has no speculative
+ * commit and no transaction.
+ */
 export interface AdoptDraftCommand {
   readonly kind: 'adoptDraft'
   readonly database: number
   readonly draft: number
-  /** 16 hex digits. Another checksum is reported as `corruption`. */
+  /**
+   * The expected checksum of the draft, as 16 hex digits. A mismatch is reported as `corruption`.
+   */
   readonly checksum: string
 }
-/** A database of a checkpoint or a snapshot. Reads no page. */
+/** Opens a database from the root in a checkpoint or a snapshot, without reading any page. */
 export interface OpenDatabaseCommand {
   readonly kind: 'openDatabase'
   readonly database: number
   readonly name: string
-  /** Its blocks have to stay until `listRoots` omits it. */
+  /**
+   * The root of the database on disk. The blocks below it must be kept until `listRoots` no longer
+   * lists it.
+   */
   readonly root: Uint8Array
   readonly pageCount: number
-  /** 16 hex digits. Another checksum is reported as `corruption`. */
+  /**
+   * The expected checksum of the root, as 16 hex digits. A mismatch is reported as `corruption`.
+   */
   readonly checksum: string
 }
 /** Drops a database. Its requests and transactions fail. */
@@ -197,25 +233,28 @@ export interface DropDatabaseCommand {
 export interface ResetDatabasesCommand {
   readonly kind: 'resetDatabases'
 }
-/** Has the effects of `corruption`, without its report: the replica repairs damaged blocks. */
+/**
+ * Discards all databases, as after `corruption` but without that report. The replica sends it when
+ * it repairs damaged blocks.
+ */
 export interface DiscardDatabasesCommand {
   readonly kind: 'discardDatabases'
   readonly failure: Failure
 }
 export interface SetSizeLimitCommand {
   readonly kind: 'setSizeLimit'
-  /** 0: the default of all databases. */
+  /** The id of the database, or 0 to set the default of all databases. */
   readonly database: number
-  /** 0: removes the limit of the database. */
+  /** The size limit in pages, or 0 to remove the database's own limit. */
   readonly pagesMax: number
 }
-/** Answer: `memory`. */
+/** Asks how the WebAssembly memory is used. Answer: `memory`. */
 export interface MeasureMemoryCommand {
   readonly kind: 'measureMemory'
   readonly requestId: number
 }
 
-/** The first report. */
+/** The first report of the SQL worker, sent when it is ready. */
 export interface Started {
   readonly kind: 'started'
   /** The buffer of the `ThreadSignals` of this service. */
@@ -226,12 +265,16 @@ export interface Started {
   /** The checksum of an empty database, 16 hex digits. */
   readonly blankChecksum: string
   /**
-   * A counter in shared memory. It changes with each command, and while a statement checks its time
-   * limit: the worker can send no report then. Absent if it runs in the thread of the replica.
+   * A counter in shared memory that shows that the SQL worker makes progress. It changes with each
+   * command, and whenever a statement checks its time limit, since the worker can send no report
+   * during a statement. Absent if the SQL service runs in the replica's thread.
    */
   readonly steps?: Int32Array
 }
-/** The SQL worker stops, because of a bug or because it has no memory. The node fails with this cause. */
+/**
+ * The SQL worker stops, because of a bug or because it has no memory. The node fails with this
+ * cause.
+ */
 export interface SqlFailed {
   readonly kind: 'sqlFailed'
   readonly failure: Failure

@@ -53,7 +53,10 @@ export interface Execution {
 export interface FromStream {
   /** The id of the client stream, from 1. Streams take turns at the writer. */
   readonly stream?: number | undefined
-  /** The id of the stream's principal; 0 or absent for the cluster secret. Principals take turns before their streams do. */
+  /**
+   * The id of the stream's principal; 0 or absent for the cluster secret. Principals take turns
+   * before their streams do.
+   */
   readonly principal?: number | undefined
 }
 
@@ -67,12 +70,12 @@ export interface ExecuteCommand extends FromStream {
   readonly kind: 'execute'
   readonly requestId: number
   readonly database: number
-  /** For how long its caller waits. Default: 0, no limit. */
+  /** How long the caller waits for the write. Default: 0, no limit. */
   readonly timeoutMs?: number | undefined
-  /** As in EncodedWrites. */
+  /** The number of writes that `statements` encodes, as in EncodedWrites. */
   readonly count: number
   readonly statements: Uint8Array
-  /** Instead of statements. */
+  /** A request to the change feed, such as enabling it. If set, it runs instead of `statements`. */
   readonly capture?: CaptureRequest | undefined
 }
 
@@ -82,30 +85,37 @@ export interface WritesSplit {
   readonly requestId: number
 }
 
-/** A write or a BEGIN holds the writer of its database, and runs in a write thread or waits for one. */
+/**
+ * Reports that a write or a BEGIN has become a long write. It holds the writer of its database, and
+ * runs in a write thread or waits for one.
+ */
 export interface WriteMoved {
   readonly kind: 'writeMoved'
-  /** Its `requestId`. */
+  /** The `requestId` of the write or BEGIN. */
   readonly request: number
 }
 
-/** Writes ran in one transaction. They become one log entry, also if they failed or changed nothing. */
+/**
+ * The outcome of one or more writes that ran in one transaction. They become one log entry, even if
+ * they failed or changed nothing.
+ */
 export interface Executed extends Execution {
   readonly kind: 'executed'
   readonly requestId: number
   /** Encoded page records; empty if no page was changed. */
   readonly pages: Uint8Array
-  /** Those that it may have written. */
+  /** The tables that the commit may have written. Undefined means any table. */
   readonly tables?: TableList
-  /** The commit is too large for one log entry: `encodeFragment` returns its pages. */
+  /** True if the commit is too large for one log entry. `encodeFragment` then returns its pages. */
   readonly isFragmented: boolean
   /** An encoded RecordedResult, or for coalesced writes an encoded ResultList. */
   readonly result: Uint8Array
   /** Further requests that ran in the same transaction, in order. */
   readonly others: readonly ExecutedAnswer[]
   /**
-   * The pages are too many for a commit in memory: `encodeDraftPart` returns them. The writer runs
-   * nothing until `endDraft`, or until speculative commits are aborted.
+   * Set if the write has changed too many pages for a commit in memory. `encodeDraftPart` then
+   * returns them, and the writer runs nothing until `endDraft`, or until speculative commits are
+   * aborted.
    */
   readonly draft?: OverlayChanges | undefined
 }
@@ -114,7 +124,9 @@ export interface ExecutedAnswer {
   readonly result: Uint8Array
 }
 
-/** Checks an SQLite file, and replaces the content of a database by it. Answer: as for `execute`. */
+/**
+ * Checks an SQLite file, and replaces the content of a database by it. Answer: as for `execute`.
+ */
 export interface ImportCommand extends FromStream {
   readonly kind: 'import'
   readonly requestId: number
@@ -123,41 +135,58 @@ export interface ImportCommand extends FromStream {
 }
 /** A scratch file that the replica has written, and keeps until the request is answered. */
 export interface UploadedFile {
-  /** For `ScratchDisk.readUpload`. */
+  /** The id by which `ScratchDisk.readUpload` reads the file. */
   readonly id: number
   readonly bytes: number
-  /** In shared memory: how often its check has read a page. */
+  /**
+   * A counter in shared memory of the pages that the check of the file has read, which shows its
+   * progress.
+   */
   readonly pagesRead: Int32Array
 }
-/** Another database of a read, by its id. */
+/** A database, given by its id, that a read attaches under an alias. */
 export interface AttachedDatabase {
   readonly alias: string
   readonly database: number
 }
-/** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; at once if it is concurrent; or `refused`. */
+/**
+ * Begins a transaction. Answer: `begun` or `refused`. `begun` is sent when a write transaction
+ * holds the writer, when a read-only one has its snapshot, and at once for a concurrent one.
+ */
 export interface BeginCommand extends FromStream {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number
   readonly database: number
   readonly readOnly: boolean
-  /** Default: `transactionTotalMs`, or `snapshotAgeMaxMs` if it is read-only. */
+  /**
+   * The time limits of the transaction. Default: `transactionTotalMs`, or `snapshotAgeMaxMs` if it
+   * is read-only.
+   */
   readonly time?: TransactionTime | undefined
-  /** Whether it runs in a write thread. Default: no. */
+  /**
+   * Whether the transaction runs in a write thread: always, or only if one is free. Default: no.
+   */
   readonly long?: 'always' | 'if free' | undefined
-  /** It yields the writer between its statements, and never runs in a write thread. Default: no. */
+  /**
+   * If true, the transaction gives up the writer between its statements, and never runs in a write
+   * thread. Default: false.
+   */
   readonly concurrent?: boolean | undefined
-  /** Only if it is read-only. */
+  /** Further databases to read. Only a read-only transaction may have them. */
   readonly attach?: readonly AttachedDatabase[] | undefined
 }
-/** When a transaction is ended. Only its duration applies to a read-only one. */
+/** The time limits of a transaction. Only `durationMs` applies to a read-only one. */
 export interface TransactionTime {
   readonly durationMs: number
-  /** Set if the duration is the maximum. */
+  /** The node's limit that `durationMs` comes from. Unset if the duration is not such a maximum. */
   readonly limit?: 'transactionTotalMs' | 'tokenTransactionTotalMs' | 'snapshotAgeMaxMs' | undefined
-  /** For how long its client may send nothing while another one waits. */
+  /** The limit on how long the transaction's client may send nothing while another client waits. */
   readonly silenceLimit?: 'transactionSilenceMs' | 'contendedTransactionIdleMs' | undefined
-  /** It ends after `contendedTransactionIdleMs` without a statement while another principal waits. */
+  /**
+   * If true, the transaction ends after `contendedTransactionIdleMs` without a statement while
+   * another principal waits.
+   */
   readonly yields?: boolean
 }
 /** Runs a statement in a transaction. Answer: `stepped` or `refused`. */
@@ -167,16 +196,25 @@ export interface StepCommand {
   readonly transaction: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
-  /** Set if its BEGIN has no answer yet: it then waits with that for the writer. */
+  /**
+   * Set if the BEGIN of the transaction has no answer yet. The statement then waits for the writer
+   * together with that BEGIN.
+   */
   readonly begin?: Pick<BeginCommand, 'database' | 'requestId'> | undefined
 }
-/** Answer: `executed`; `rolledBack` for a read-only transaction; `refused` if the transaction has ended. */
+/**
+ * Commits a transaction. Answer: `executed`; `rolledBack` for a read-only transaction; `refused` if
+ * the transaction has ended.
+ */
 export interface CommitCommand {
   readonly kind: 'commit'
   readonly requestId: number
   readonly transaction: number
 }
-/** Answer: `rolledBack`, also if the transaction has ended. A queued `begin` is refused with ABORTED. */
+/**
+ * Rolls a transaction back. Answer: `rolledBack`, even if it has already ended. If its `begin` is
+ * still queued, that is refused with ABORTED.
+ */
 export interface RollbackCommand {
   readonly kind: 'rollback'
   readonly requestId: number
@@ -189,18 +227,21 @@ export interface QueryCommand extends FromStream {
   readonly database: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
-  /** Chunks that may be sent before `grantCredit`. Absent: no limit. */
+  /** The number of chunks that may be sent before `grantCredit`. Absent: no limit. */
   readonly credit?: number
-  /** See `raisedTimeOf`. */
+  /** A time limit that replaces the node's limits for reads: see `raisedTimeOf`. */
   readonly time?: TransactionTime | undefined
   readonly attach?: readonly AttachedDatabase[] | undefined
 }
-/** Sends the committed version as an SQLite file. Answers: `exportChunk`, until one has `last`; or `refused`. */
+/**
+ * Sends the committed version as an SQLite file. Answers: `exportChunk`, until one has `last`; or
+ * `refused`.
+ */
 export interface ExportCommand {
   readonly kind: 'export'
   readonly requestId: number
   readonly database: number
-  /** Chunks that may be sent before `grantCredit`. */
+  /** The number of chunks that may be sent before `grantCredit`. */
   readonly credit: number
 }
 /** The reader of a query or an export accepts `count` more chunks. No answer. */
@@ -210,8 +251,9 @@ export interface GrantCreditCommand {
   readonly count: number
 }
 /**
- * Cancels a request that waits, a read, or a write in a write thread: it is refused with ABORTED, or with CANCELLED
- * if `ThreadSignals` has it as cancelled. Has no effect on writes that have run. No answer of its own.
+ * Cancels a waiting request, a read, or a write in a write thread. The request is refused with
+ * ABORTED, or with CANCELLED if it was also cancelled through `ThreadSignals`. The command has no
+ * effect on writes that have run, and no answer of its own.
  */
 export interface CancelCommand {
   readonly kind: 'cancel'
@@ -226,31 +268,41 @@ export interface ResumeStreamCommand {
   readonly database: number
   readonly stream: number
 }
-/** The replica has sent or dropped a result above `RESULT_PART_BYTES`, of a write or a step. No answer. */
+/**
+ * The replica has sent or dropped a result above `RESULT_PART_BYTES`, of a write or a step. No
+ * answer.
+ */
 export interface ReleaseResultCommand {
   readonly kind: 'releaseResult'
-  /** The `requestId` of its report. */
+  /** The `requestId` of the report that carried the result. */
   readonly request: number
 }
-/** Refuses the requests of a stream that wait for a writer, with UNAVAILABLE. No answer of its own. */
+/**
+ * Refuses the requests of a stream that wait for a writer, with UNAVAILABLE. No answer of its own.
+ */
 export interface WithdrawStreamCommand {
   readonly kind: 'withdrawStream'
   readonly stream: number
 }
-/** Refuses a request with NOT_EXECUTED if it waits for a transaction, a deficit or a long write, or is one. No answer of its own. */
+/**
+ * Refuses the request `blocked` with NOT_EXECUTED if it waits for a transaction, a deficit or a
+ * long write, or is itself a long write. No answer of its own.
+ */
 export interface WithdrawBlockedCommand {
   readonly kind: 'withdrawBlocked'
   readonly blocked: number
 }
-/** The idle time of a transaction starts again. No answer. */
+/** Restarts the idle timeout of a transaction. No answer. */
 export interface TouchTransactionCommand {
   readonly kind: 'touchTransaction'
   readonly transaction: number
-  /** Its client has only shown that it still runs. */
+  /** True if the client has not used the transaction, and has only shown that it is still alive. */
   readonly isKeepAlive: boolean
 }
 
-/** The request has changed nothing. The code says why, for example NOT_LEADER or TRANSACTION_LOST. */
+/**
+ * The request has changed nothing. The code says why, for example NOT_LEADER or TRANSACTION_LOST.
+ */
 export interface Refused {
   readonly kind: 'refused'
   readonly requestId: number
@@ -268,7 +320,7 @@ export interface Stepped {
   readonly requestId: number
   /** An encoded StatementResult. */
   readonly result: Uint8Array
-  /** The transaction is concurrent, and does not have to keep the writer. */
+  /** True if the transaction is concurrent, and can still give up the writer for other requests. */
   readonly yields?: boolean
 }
 export interface RolledBack {
@@ -281,7 +333,10 @@ export interface TransactionEnded {
   readonly transaction: number
   readonly failure: Failure
 }
-/** A read was queued behind a long statement, because no other reader thread was left for its client. */
+/**
+ * A read was queued behind a long statement, because no other reader thread was left for its
+ * client.
+ */
 export interface ReadDelayed {
   readonly kind: 'readDelayed'
 }
@@ -291,7 +346,7 @@ export interface RowsReport {
   /** The rows reflect exactly the commits up to this log index. */
   readonly index: number
   readonly columns: readonly string[]
-  /** If the statement asks for them. */
+  /** The declared types of the columns, if the statement asks for them. */
   readonly columnTypes?: readonly string[] | undefined
   readonly rowCount: number
   readonly cells: Uint8Array
@@ -302,7 +357,7 @@ export interface ExportChunkReport {
   readonly requestId: number
   /** The file has exactly the commits up to this log index. */
   readonly index: number
-  /** The pages of the whole file. */
+  /** The number of pages of the whole file. */
   readonly pageCount: number
   readonly data: Uint8Array
   readonly last: boolean
@@ -323,7 +378,7 @@ export interface SqlTime {
 export interface SlowStatementReport {
   readonly kind: 'slowStatement'
   readonly database: number
-  /** Its beginning, if it `isTruncated`. */
+  /** The SQL text, or only its beginning if `isTruncated`. */
   readonly sql: string
   readonly isTruncated: boolean
   readonly parameterCount: number

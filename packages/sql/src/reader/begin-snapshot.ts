@@ -10,9 +10,10 @@ export interface BegunSnapshot {
 }
 
 /**
- * Pins the committed version before a read begins: its first rows may take so long that `versions`
- * no longer has that moment. The caller releases the connection. Throws errors that
- * `toStatementFailure` converts.
+ * Opens a read transaction on the committed version, and determines its log index. That is done
+ * before the query runs, because its first rows may take so long that `versions` no longer covers
+ * that moment. The caller releases the connection. Throws errors that `toStatementFailure`
+ * converts.
  */
 export function beginSnapshot(
   versions: VersionHistory,

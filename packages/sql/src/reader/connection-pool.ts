@@ -5,14 +5,17 @@ import type { ReadableStore } from './snapshot-registry.ts'
 
 /** Where a read gets its connection. */
 export interface ConnectionSource {
-  /** Those whose pages the connection may pin. */
+  /** The stores whose pages a connection from this source may pin. */
   readonly stores: readonly ReadableStore[]
   acquire(options?: { fresh?: boolean }): Connection
   release(connection: Connection): void
   discard(connection: Connection): void
 }
 
-/** Connections to the committed version of a database. Each serves one read at a time, on its own snapshot. */
+/**
+ * Connections to the committed version of a database. Each serves one read at a time, on its own
+ * snapshot.
+ */
 export class ConnectionPool implements ConnectionSource {
   readonly store: ReadableStore
   readonly #limits: NodeLimits
@@ -28,13 +31,14 @@ export class ConnectionPool implements ConnectionSource {
     return [this.store]
   }
 
-  /** No read is running. */
+  /** True if no read is running. */
   get isIdle(): boolean {
     return this.#acquired === 0
   }
 
   /**
-   * `fresh`: a new connection, which has cached nothing of earlier versions.
+   * Returns a connection for one read. With `fresh` it is a new one, which has cached nothing of
+   * earlier versions.
    *
    * @throws QuorumliteError TOO_MANY_REQUESTS, MEMORY_LOW
    */
@@ -60,7 +64,7 @@ export class ConnectionPool implements ConnectionSource {
     this.#idle.push(connection)
   }
 
-  /** Closes the connection, to free its memory as well. */
+  /** Closes the connection instead of keeping it for reuse, which also frees its memory. */
   discard(connection: Connection): void {
     this.#acquired--
     connection[Symbol.dispose]()

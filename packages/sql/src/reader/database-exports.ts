@@ -12,19 +12,22 @@ import type { SendReport } from '../protocol/messages.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
 const CHUNK_PAGES = EXPORT_CHUNK_BYTES_MAX / PAGE_BYTES
-/** The file format write and read versions of the header: https://sqlite.org/fileformat2.html#file_format_version_numbers */
+/**
+ * The file format write and read versions of the header:
+ * https://sqlite.org/fileformat2.html#file_format_version_numbers
+ */
 const FORMAT_VERSION_OFFSETS = [18, 19] as const
 const ROLLBACK_JOURNAL_MODE = 1
 
 interface RunningExport extends OpenSnapshot {
-  /** Moves with each chunk: only an export that makes no progress is too old. */
+  /** The time of the last chunk, so that an export only becomes too old if it makes no progress. */
   openedAtMs: number
   readonly requestId: number
   readonly pin: PinnedVersion
   /** The log index of the pinned version. */
   readonly index: number
   nextPgno: number
-  /** Chunks that may be sent before the reader grants more. */
+  /** The number of chunks that may be sent before the client grants more. */
   credit: number
 }
 
@@ -61,7 +64,7 @@ export class DatabaseExports {
     this.#sendChunk(running)
   }
 
-  /** The reader accepts `count` more chunks. */
+  /** Allows an export to send `count` more chunks. */
   grantCredit(requestId: number, count: number): void {
     const running = this.#running.get(requestId)
     if (!running) return
@@ -119,7 +122,10 @@ export class DatabaseExports {
   }
 }
 
-/** Pages without content are zeros. The file is in rollback-journal mode, so that it can be opened on a read-only medium. */
+/**
+ * Copies pages for the exported file, after verifying them. Pages without content are zeros. The
+ * file is set to rollback-journal mode, so that it can be opened on a read-only medium.
+ */
 function readPages(pin: PinnedVersion, first: number, count: number): Uint8Array {
   const { corrupt } = pin.verify(first, count)
   if (corrupt.length > 0) {

@@ -8,11 +8,14 @@ import {
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** What `readerAttached` reports. */
+/** What a thread needs to read the pages of the SQL worker, as `readerAttached` reports it. */
 export interface AttachedReader {
   readonly sharing: EngineSharing
   readonly reader: number
-  /** For a worker thread: the directory of the blocks. Without it, the engine reads only pages in memory. */
+  /**
+   * The directory of the blocks, from which a worker thread reads pages on disk. Without it, the
+   * engine reads only pages in memory.
+   */
   readonly blocks?: string | undefined
 }
 

@@ -9,7 +9,7 @@ import { LRUCache } from 'lru-cache'
 import type { VersionHistory } from '../execution/version-history.ts'
 import { PointReader, type PointRows } from './point-reader.ts'
 
-/** Databases with an open connection. */
+/** The maximum number of databases for which a connection is kept open. */
 const READERS_MAX = 32
 
 interface CachedReader {

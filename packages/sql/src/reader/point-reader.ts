@@ -18,19 +18,25 @@ export interface PointRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
   /** The rows reflect exactly the commits up to this log index. */
   readonly index: number
   readonly columns: readonly string[]
-  /** If the statement asks for them. */
+  /** The declared types of the columns, if the statement asks for them. */
   readonly columnTypes?: readonly string[]
 }
 
 /** Limits of a read in a thread that must not be blocked. */
 export interface PointReadLimits {
-  /** Instructions of SQLite's virtual machine: at most some hundred microseconds. */
+  /**
+   * The limit on the instructions of SQLite's virtual machine, which take at most a few hundred
+   * microseconds.
+   */
   readonly stepsMax: number
-  /** A read of a longer text, blob, or row fails. */
+  /** The size limit of a text, blob or row. A read of a larger one fails. */
   readonly valueBytesMax: number
   readonly rowsMax: number
   readonly bytesMax: number
-  /** After `slowRunsMax` runs in a row that took longer or missed a page, the text is not run here for a while. */
+  /**
+   * If `slowRunsMax` runs of a query in a row take longer than this or miss a page, the query is
+   * left to the SQL worker for a while.
+   */
   readonly timeMaxMs: number
   readonly slowRunsMax: number
 }
@@ -44,16 +50,16 @@ export const POINT_READ: PointReadLimits = {
   slowRunsMax: 3,
 }
 
-/** Texts whose plans are remembered. */
+/** The number of SQL texts for which a reader remembers whether they are point reads. */
 const PLANS_MAX = 256
 export const TEXT_UNITS_MAX: number = 4 * 1024
-/** A text that is not a point read is checked again after so many queries. */
+/** A text that is not a point read is examined again after it was skipped this many times. */
 const SKIPS = 1_000
 
 interface Plan {
   readonly isPointRead: boolean
   skipsLeft: number
-  /** Consecutive runs that were too slow, up to the last one. */
+  /** How many of the latest runs in a row were too slow. */
   slowRuns: number
 }
 
@@ -68,12 +74,18 @@ export class PointReader {
   readonly #nowMs: () => number
   #connection: Connection
   readonly #plans = new LRUCache<string, Plan>({ max: PLANS_MAX })
-  /** The schema for which the plans were made, and a version of the database that has it. */
+  /**
+   * The schema version for which the plans were made. `#version` is a version of the database with
+   * that schema.
+   */
   #schemaCookie: unknown
   #version = -1
   #skipsSinceStop = 0
 
-  /** `store`: of an engine with a step limit. @throws ClosedError, PageStoreError */
+  /**
+   * `store` must belong to an engine with a step limit.
+   * @throws ClosedError, PageStoreError
+   */
   constructor(store: ReaderStore, storeId: number, versions: VersionHistory, nowMs: () => number) {
     this.#store = store
     this.#storeId = storeId
@@ -82,14 +94,18 @@ export class PointReader {
     this.#connection = this.#connect()
   }
 
-  /** @throws ClosedError if the engine has failed */
+  /**
+   * Returns all rows of a point read, or undefined if the SQL worker has to run the query.
+   * @throws ClosedError if the engine has failed
+   */
   query(text: StatementText): PointRows | undefined {
     const { sql } = text
     if (sql.length > TEXT_UNITS_MAX || text.describe) return undefined
     const plan = this.#plans.get(sql)
     if (plan && !plan.isPointRead && plan.skipsLeft-- > 0) return undefined
     if (this.#connection.closed) {
-      // A statement had to be stopped. The pause keeps a series of them from adding up.
+      // The connection was closed because a statement had to be stopped. It is reopened only after
+      // `SKIPS` queries, so that a series of such statements cannot block this thread for long.
       if (++this.#skipsSinceStop % SKIPS !== 0) return undefined
       this.#connection = this.#connect()
     }
@@ -100,8 +116,9 @@ export class PointReader {
       return this.#run(statement, text)
     } catch (error) {
       if (error instanceof ParameterError) return undefined
-      // This thread does not read the disk. The SQL worker loads the page for the next time. If most
-      // pages are missing, the attempts would cost more than the queries.
+      // A page is not in memory, and this thread does not read the disk. The SQL worker loads the
+      // page for the next time. The miss counts as a slow run, because if most pages are missing,
+      // the attempts would cost more than the queries.
       if (isUnreadable(error)) this.#noteTime(sql, Infinity)
       else if (error instanceof SqliteError) this.#skip(sql)
       else throw error
@@ -139,7 +156,10 @@ export class PointReader {
     return { index, columns, rowCount, cells }
   }
 
-  /** Ignores single slow runs, which other threads may have caused. */
+  /**
+   * Stops running a query here after several slow runs in a row. Single slow runs are ignored,
+   * because other threads may have caused them.
+   */
   #noteTime(sql: string, tookMs: number): void {
     const plan = this.#plans.get(sql)
     if (!plan) return
@@ -189,7 +209,7 @@ function hasBoundedSteps(connection: Connection, statement: Statement): boolean 
   }
 }
 
-/** Control flow, cursors, and values. */
+/** The opcodes whose time is bounded: those for control flow, cursors and values. */
 const BOUNDED_OPCODES: ReadonlySet<string> = new Set(
   `Init Transaction Goto Halt Noop Explain Once Gosub Return BeginSubrtn InitCoroutine Yield EndCoroutine ResultRow
   If IfNot IfPos IfNotZero IfNullRow IsNull NotNull IsType IsTrue DecrJumpZero OffsetLimit MustBeInt Jump

@@ -30,7 +30,9 @@ export class QueryRunner {
     this.#services = services
   }
 
-  /** `credit`: chunks of rows that may be sent before `grantCredit`. */
+  /**
+   * Starts a query. `credit` is the number of chunks of rows that may be sent before `grantCredit`.
+   */
   start(
     requestId: number,
     owner: RequestOwner,
@@ -103,7 +105,7 @@ export class QueryRunner {
     }
   }
 
-  /** The reader accepts `count` more chunks. */
+  /** Allows a query to send `count` more chunks. */
   grantCredit(requestId: number, count: number): void {
     const query = this.#running.get(requestId)
     if (!query) return
@@ -215,7 +217,8 @@ export class QueryRunner {
     { rowCount, cells, done: last }: CellBatch,
     hasTypes: boolean,
   ): void {
-    // Read after stepping: SQLite compiles the statement again if the schema has changed.
+    // The columns are read after stepping, because SQLite compiles the statement again if the
+    // schema has changed.
     const { columns } = statement
     const columnTypes = hasTypes ? statement.columnTypes : undefined
     if (!areNamesShort(columns, columnTypes)) throw namesTooLong()
@@ -237,15 +240,15 @@ export class QueryRunner {
 }
 
 /**
- * The integrity check of an FTS5 index uses the cache of its connection, and reports corruption if
- * another connection has written since (a bug of SQLite, seen in 3.53.2). It needs a new
- * connection.
+ * Matches integrity checks, which get a new connection. The check of an FTS5 index uses the cache
+ * of its connection, and reports corruption if another connection has written since (a bug of
+ * SQLite, seen in 3.53.2).
  */
 const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 
 interface SteppedQuery {
   readonly requestId: number
-  /** The log index of its snapshot. */
+  /** The log index of the query's snapshot. */
   readonly index: number
   readonly owner: RequestOwner
   readonly statement: Statement
@@ -257,7 +260,10 @@ interface RunningQuery extends SteppedQuery, OpenSnapshot {
   readonly pool: ConnectionSource
   readonly connection: Connection
   readonly sql: string
-  /** Chunks that may still be sent. Negative after a large row, which is sent as a whole. */
+  /**
+   * The number of chunks that may still be sent. It is negative after a large row, which is sent as
+   * a whole.
+   */
   credit: number
 }
 

@@ -29,10 +29,13 @@ export function beginReadTransaction(
   }
 }
 
-/** Blocks no other request, so the age of its snapshot is its only time limit. */
+/**
+ * A read-only transaction. It blocks no other request, so the age of its snapshot is its only time
+ * limit.
+ */
 class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly transaction: number
-  /** The log index of its snapshot. */
+  /** The log index of the transaction's snapshot. */
   readonly index: number
   readonly openedAtMs: number
   readonly ageLimit = 'snapshotAgeMaxMs'
@@ -98,7 +101,10 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     }
   }
 
-  /** Reported as a rollback: no result has to be recorded. */
+  /**
+   * Ends the transaction. It is reported as a rollback, because no result has to be recorded in the
+   * log.
+   */
   commit(requestId: number): void {
     this.rollback()
     this.#services.report({ kind: 'rolledBack', requestId })

@@ -1,6 +1,9 @@
-/** The page store has room for so many readers. */
+/** The maximum number of readers that the page store supports. */
 const READERS_MAX = 32
-/** Enough for the page cache of a connection, which any scan fills. */
+/**
+ * The least memory that is guaranteed to a thread. It is enough for the page cache of a connection,
+ * which any scan fills.
+ */
 const GUARANTEED_BYTES_MIN = 20 << 20
 const GUARANTEED_RATIO = 1 / 8
 
@@ -11,7 +14,7 @@ const GUARANTEED_RATIO = 1 / 8
 export class ReaderMemory {
   readonly buffer: SharedArrayBuffer
   readonly #bytesMax: number
-  /** By the number of the reader. */
+  /** The growth of each thread's memory, indexed by reader number. */
   readonly #bytes: Uint32Array
 
   constructor(
@@ -28,7 +31,10 @@ export class ReaderMemory {
     return Atomics.load(this.#bytes, reader) > guaranteed
   }
 
-  /** Called by the thread itself. It counts before it checks, so that two threads cannot both take the rest. */
+  /**
+   * Returns whether the memory of the calling thread may grow. The bytes are added before the total
+   * is checked, so that two threads cannot both take the rest.
+   */
   tryGrow(reader: number, bytes: number): boolean {
     const before = Atomics.add(this.#bytes, reader, bytes)
     let total = 0

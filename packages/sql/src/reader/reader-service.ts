@@ -53,8 +53,8 @@ export class ReaderService {
     const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
       running.end()
       running.reportTimes()
-      // Ends the thread after its reports were sent: the read that caused the trap must get its
-      // final error.
+      // If the engine has failed, the thread ends, but only after its reports were sent: the read
+      // that caused the trap must get its final error.
       if (!engine.closed) return
       scheduler.stop()
       clock.setImmediate(() => rethrow(new Error('its engine has failed')))
@@ -133,7 +133,8 @@ export class ReaderService {
     const known = this.#stores.get(address.id)
     if (known) return known.pool
     const store = this.#engine.open(address)
-    // Only the SQL worker can measure the pages that snapshots keep. It evicts them by their pins.
+    // This thread reports no held pages. Only the SQL worker can measure the pages that snapshots
+    // keep, and it evicts those snapshots through their pins.
     const readable: ReadableStore = {
       handle: store.handle,
       address,

@@ -34,13 +34,16 @@ export interface ReaderSetup {
   /** The buffer of the `ReaderMemory` of all threads. */
   readonly memory: SharedArrayBuffer
   readonly functions?: FunctionModule | undefined
-  /** The directory of the blocks. */
+  /** The directory of the blocks, from which the thread reads pages on disk. */
   readonly blocks?: string | undefined
 }
 
 /** Other reads avoid a thread whose statement has run for this time. */
 const BLOCKED_MS = 500
-/** A thread keeps its number until it has ended, and the page store has few to spare. */
+/**
+ * At most this many threads are being ended at a time to free memory. A thread keeps its reader
+ * number until it has exited, and the page store has few numbers to spare.
+ */
 const ENDING_THREADS_MAX = 2
 const LONG_QUERIES_MAX = 512
 const LONG_QUERY_UNITS_MAX = 8 * 1024
@@ -56,16 +59,19 @@ export interface StartedThread<Command, Report> {
   terminate(): void
 }
 
-/** What a read needs. */
+/** The stores that a read uses: that of its database, and those that it attaches. */
 export interface ReadStores {
   readonly store: PageStore
   readonly attached: readonly Attached<PageStore>[]
 }
 
 export interface ReaderThreadsOptions {
-  /** For one client stream in one database. */
+  /** The number of threads that one client stream may use in one database. */
   readonly threadsMax: number
-  /** Each wider scope of `placeRead` may use this many more. */
+  /**
+   * Each wider scope, such as a principal or the whole node, may use this many more threads: see
+   * thread-placement.ts.
+   */
   readonly reserve: number
   readonly start: (setup: ReaderSetup) => StartedReader
 }
@@ -85,7 +91,7 @@ export class ReaderThreads {
   /** The texts of queries that took long when they ran last. */
   readonly #longQueries = new LRUCache<string, true>({ max: LONG_QUERIES_MAX })
 
-  /** `engine`: with shared memory. */
+  /** `engine` must have shared memory. */
   constructor(engine: Engine, services: ThreadServices, options: ReaderThreadsOptions) {
     this.#engine = engine
     this.#services = services
@@ -150,7 +156,7 @@ export class ReaderThreads {
     return false
   }
 
-  /** A thread runs a query or a transaction on this store. */
+  /** Whether any thread runs a query or a transaction on this store. */
   isReading(store: PageStore): boolean {
     for (const thread of this.#threads) if (thread.isReading(store)) return true
     return false
@@ -174,7 +180,10 @@ export class ReaderThreads {
     return thread
   }
 
-  /** The memory of WebAssembly never shrinks, so an idle thread that has much of it is ended. */
+  /**
+   * Ends idle threads that have more than their guaranteed memory. That is the only way to free it,
+   * because WebAssembly memory never shrinks.
+   */
   #freeMemoryFor(chosen: ReaderThread): void {
     for (const thread of this.#threads) {
       if (this.#ending.size >= ENDING_THREADS_MAX) return
@@ -220,7 +229,7 @@ class ReaderThread implements ThreadLoad {
   readonly reader: number
   readonly #report: SendReaderReport
   readonly #started: StartedReader
-  /** Of the SQL worker. */
+  /** The `RunningRequest` of the SQL worker, not that of the reader thread. */
   readonly #running: RunningRequest
   readonly #clock: Clock
   readonly #reads = new Map<number, Read>()
@@ -355,7 +364,7 @@ class ReaderThread implements ThreadLoad {
       return
     }
     const read = this.#reads.get(report.requestId)
-    // The request was cancelled, or its store closed, which has been reported.
+    // The request was cancelled or its store was closed, and it has already been refused.
     if (!read) return
     if (report.kind === 'refused' && read.begins !== undefined) {
       this.#transactions.delete(read.begins)
@@ -385,7 +394,10 @@ function addressesOf({ store, attached }: ReadStores): Pick<ReaderBegin, 'store'
   return { store: store.address, attached: others }
 }
 
-/** An owner is usually a whole command, whose statement must not be cloned. */
+/**
+ * Copies only the fields of an owner. The object is usually a whole command, whose statement must
+ * not be cloned for the thread.
+ */
 function copyOf({ database, principal }: RequestOwner): RequestOwner {
   return { database, principal }
 }

@@ -25,14 +25,20 @@ export interface ReadServices {
   readonly transactions: OpenTransactions
   readonly versions: VersionHistory
   readonly report: SendReaderReport
-  /** For the next statements of a reader thread. The SQL worker keeps its own limit. */
+  /**
+   * Sets the time limit for the next statements of a reader thread. Absent in the SQL worker, which
+   * keeps its own limit.
+   */
   readonly setTimeLimit?: (limit: TimeLimit) => void
 }
 
 /** The part of a page store that reads use. The store may belong to another thread. */
 export interface ReadableStore extends AttachableStore {
   readonly address: StoreAddress
-  /** For a store of another thread: the version that the last read has pinned. */
+  /**
+   * The committed version. For a store of another thread, this is the version that the last read
+   * has pinned.
+   */
   readonly committedVersion: number
   connect(options: ConnectOptions): Connection
   info(): Pick<StoreInfo, 'heldPages'>
@@ -42,26 +48,31 @@ export interface ReadableStore extends AttachableStore {
 export interface OpenSnapshot {
   readonly openedAtMs: number
   readonly ageLimit: 'snapshotAgeMaxMs' | 'exportAgeMaxMs'
-  /** Replaces `ageLimit` if it is longer. */
+  /** A time limit that replaces `ageLimit` if it is longer. */
   readonly time?: TransactionTime | undefined
   readonly stores: readonly ReadableStore[]
   /** Closes the snapshot, and reports `why` to its owner. */
   evict(why: QuorumliteError): void
 }
 
-/** Readers in other threads: their snapshots are only visible as pinned versions. */
+/**
+ * Access to the readers in other threads, whose snapshots this thread sees only as pinned versions.
+ */
 export interface RemoteReaders {
   stores(): Iterable<PageStore>
   /** Frees what readers have released. */
   collect(): void
 }
 
-/** The snapshots of all databases. Closes those that are too old or keep too much memory, oldest first. */
+/**
+ * The snapshots of all databases. Closes those that are too old or keep too much memory, oldest
+ * first.
+ */
 export class SnapshotRegistry {
   readonly #scheduler: Scheduler
   readonly #limits: NodeLimits
   readonly #remote: RemoteReaders | undefined
-  /** In the order in which they were opened. */
+  /** The open snapshots of this thread, oldest first. */
   readonly #open = new Set<OpenSnapshot>()
   readonly #remotePins = new Map<PageStore, RemotePin>()
   readonly #remoteKeptUntilMs = new WeakMap<PageStore, number>()
@@ -73,7 +84,10 @@ export class SnapshotRegistry {
     this.#remote = remote
   }
 
-  /** Readers in other threads do not report their pins, which keep pages once a version follows. */
+  /**
+   * Schedules a sweep on each command. Readers in other threads do not report their pins, and any
+   * command may publish a version that makes those pins keep old pages.
+   */
   onCommand(): void {
     if (this.#remote) this.#scheduleSweep()
   }
@@ -83,7 +97,10 @@ export class SnapshotRegistry {
     this.#scheduleSweep()
   }
 
-  /** A read in another thread may keep its snapshot for so long. That thread closes it. */
+  /**
+   * Lets reads in other threads keep their snapshots of this store for `durationMs`, beyond the
+   * usual age limit. The reading thread enforces that limit itself.
+   */
   allowRemote(store: PageStore, durationMs: number): void {
     if (durationMs <= this.#limits.snapshotAgeMaxMs) return
     const untilMs = this.#scheduler.clock.nowMs() + durationMs + this.#limits.snapshotSweepMs
@@ -94,7 +111,10 @@ export class SnapshotRegistry {
     this.#open.delete(snapshot)
   }
 
-  /** Returns false if there is none. */
+  /**
+   * Closes the oldest snapshot of this thread or, if there is none, all those of other threads.
+   * Returns false if there is no snapshot at all.
+   */
   evictOldest(why: QuorumliteError): boolean {
     const [oldest] = this.#open
     if (!oldest) return this.#evictRemote()
@@ -148,7 +168,10 @@ export class SnapshotRegistry {
     }
   }
 
-  /** The age of a remote snapshot is counted from the first sweep that found it. */
+  /**
+   * Evicts the snapshots of other threads that are too old. Their age is counted from the first
+   * sweep that found them.
+   */
   #evictAgedRemote(): void {
     const nowMs = this.#scheduler.clock.nowMs()
     const pinned = new Set<PageStore>()
@@ -167,7 +190,7 @@ export class SnapshotRegistry {
     }
   }
 
-  /** Returns whether there were any. */
+  /** Evicts the snapshots of other threads. Returns whether there were any. */
   #evictRemote(): boolean {
     let found = false
     for (const store of this.#remote?.stores() ?? []) {
@@ -178,7 +201,10 @@ export class SnapshotRegistry {
     return found
   }
 
-  /** Counts databases with open snapshots only: pages that a checkpoint keeps are no reason to close a snapshot. */
+  /**
+   * Returns the memory of old pages that snapshots keep. Only databases with open snapshots count,
+   * because pages that a checkpoint keeps are no reason to close a snapshot.
+   */
   #heldBytes(): number {
     const stores = new Set<ReadableStore>([...this.#open].flatMap((each) => each.stores))
     for (const store of this.#remotePins.keys()) stores.add(store)

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads'
 import { systemClock, createThreadPort, workerEntry } from '@quorumlite/runtime'
 import type { ReaderSetup, StartedReader, StartedThread } from './reader-threads.ts'
 
-/** SQLite recurses on deeply nested SQL, which must not overflow the stack. */
+/** Threads get a large stack, because SQLite recurses on deeply nested SQL. */
 const RESOURCE_LIMITS = { stackSizeMb: 32 }
 
 export function startReaderThread(setup: ReaderSetup): StartedReader {

@@ -1,6 +1,9 @@
-// A running statement cannot be paused, so only the operating system can share the time between
-// long reads: they need different threads. Each scope may use more threads than those within it. So
-// no stream, database or principal can occupy all threads that the others may use.
+// Chooses the reader thread for a read. A running statement cannot be paused, so only the operating
+// system can share the time between long reads, and they need different threads.
+//
+// Each scope (a stream, a database, a principal, the whole node) may use more threads than the
+// scopes within it. So no stream, database or principal can occupy all threads that the others may
+// use.
 
 import type { FromStream, RequestOwner } from '../protocol/request-messages.ts'
 
@@ -8,9 +11,9 @@ import type { FromStream, RequestOwner } from '../protocol/request-messages.ts'
 export type ReadOwner = RequestOwner & FromStream
 
 export interface ThreadLoad {
-  /** Its reads and open transactions. */
+  /** The number of reads and open transactions in the thread. */
   readonly load: number
-  /** Set while one statement has been running for long. */
+  /** The owner of the thread's current statement, if that has been running for a long time. */
   readonly blockedBy: ReadOwner | undefined
   hasOwner(matches: (owner: ReadOwner) => boolean): boolean
 }
@@ -19,7 +22,10 @@ type Scope = (a: ReadOwner, b: ReadOwner) => boolean
 
 const isSamePrincipal: Scope = (a, b) => (a.principal ?? 0) === (b.principal ?? 0)
 
-/** From the widest to the narrowest, with how often each gets the reserve. */
+/**
+ * The scopes from the widest to the narrowest. Each may use the base number of threads, plus
+ * `reserves` times the reserve.
+ */
 const SCOPES: readonly (readonly [Scope, reserves: number])[] = [
   [() => true, 3],
   [isSamePrincipal, 2],
@@ -28,7 +34,10 @@ const SCOPES: readonly (readonly [Scope, reserves: number])[] = [
   [(a, b) => a.stream === b.stream && a.database === b.database, 0],
 ]
 
-/** Returns the thread for a new read, or undefined if another one is to be started. `base`: the threads of the narrowest scope. */
+/**
+ * Returns the thread for a new read, or undefined if a new thread should be started. `base` is the
+ * number of threads that the narrowest scope may use.
+ */
 export function placeRead<Thread extends ThreadLoad>(
   threads: readonly Thread[],
   owner: ReadOwner,
@@ -42,7 +51,8 @@ export function placeRead<Thread extends ThreadLoad>(
     const occupied = threads.filter((thread) => isOccupied(thread, (other) => isSame(owner, other)))
     if (occupied.length < threadsMax) continue
     const both = occupied.filter((thread) => allowed.includes(thread))
-    // A stream may have all its threads for another database.
+    // The two sets may have no thread in common, if a stream uses all its threads for another
+    // database. The narrower scope then decides.
     allowed = (both.length > 0 ? both : occupied).slice(0, threadsMax)
     mayStart = false
   }
@@ -51,7 +61,11 @@ export function placeRead<Thread extends ThreadLoad>(
   return mayStart && best?.load !== 0 ? undefined : best
 }
 
-/** Reads that wait behind the statement of another owner do not count: further ones would have to wait there, too. */
+/**
+ * Whether a scope occupies the thread. A blocked thread counts only for the owner of the long
+ * statement, and not for the reads that wait behind it. Otherwise their owners' further reads would
+ * have to wait there, too.
+ */
 function isOccupied(thread: ThreadLoad, matches: (owner: ReadOwner) => boolean): boolean {
   const { blockedBy } = thread
   return blockedBy ? matches(blockedBy) : thread.hasOwner(matches)

@@ -13,7 +13,10 @@ import { beginReadTransaction } from '../reader/read-transaction.ts'
 import type { ReaderThreads, ReadStores } from '../reader/reader-threads.ts'
 import type { ReadServices } from '../reader/snapshot-registry.ts'
 
-/** Sending a faster query to another thread would save this one little. */
+/**
+ * Queries that are faster than this are not charged to their principal, because sending them to
+ * another thread would save the SQL worker little time.
+ */
 const HANDOFF_MS = 0.2
 
 type Read = QueryCommand | BeginCommand
@@ -25,7 +28,10 @@ export class ReadRouter {
   readonly #databases: Databases
   readonly #queries: QueryRunner
   readonly #threads: ReaderThreads | undefined
-  /** Queries with a deficit go to reader threads. They have their own, which holds back no write. */
+  /**
+   * The deficits of queries. A query whose account has a deficit goes to a reader thread. Writes
+   * have separate deficits, so these hold back no write.
+   */
   readonly #deficits: Deficits
 
   /** Without `threads` all reads run in this thread. */
@@ -45,9 +51,10 @@ export class ReadRouter {
   }
 
   /**
-   * Runs a short query at once: sending it to another thread would take longer. A query that turns
-   * out to be long starts again in a reader thread. Both see all commits published before the
-   * command. One that attaches databases has to read their schemas, and is not tried here.
+   * Tries a query in the SQL worker first, because for a short one, sending it to another thread
+   * would take longer. A query that turns out to be long starts again in a reader thread. Either
+   * way it sees all commits that were published before the command. A query that attaches databases
+   * has to read their schemas, and is not tried here.
    */
   query(command: QueryCommand, { readers, store }: Database): void {
     const { requestId, statement: encoded, credit = Infinity, time } = command
@@ -81,7 +88,10 @@ export class ReadRouter {
     this.#threads.begin(command, command, { store, attached })
   }
 
-  /** Refuses the read, and returns undefined, if one is missing: a snapshot may be replacing them. */
+  /**
+   * Looks up the databases that a read attaches. If one is missing, for example while a snapshot
+   * replaces the databases, refuses the read and returns undefined.
+   */
   #findAttached({ requestId, attach = [] }: Read): Attached<PageStore>[] | undefined {
     const attached = []
     for (const { alias, database } of attach) {
@@ -121,7 +131,7 @@ export class ReadRouter {
     running.addTime(database, principal ?? 0, tookMs)
     if (engine.traps > traps) deficits.charge('slow queries', Infinity)
     else if (!isAnswered && tookMs > limits.sliceMs) deficits.charge('slow queries', tookMs)
-    // Answered queries count, too: a client can send thousands at once.
+    // Queries that were answered here are charged too, because a client can send thousands at once.
     if (principal && tookMs > HANDOFF_MS) deficits.charge(`principal ${principal}`, tookMs)
     return isAnswered
   }

@@ -10,9 +10,12 @@ import type { WriteThreadsOptions } from '../writer/write-threads.ts'
 
 /** The options of a node that concern its SQL worker. */
 export interface SqlOptions {
-  /** Scratch files are created there. */
+  /** The data directory of the node, in which scratch files are created. */
   readonly dataDir: string
-  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  /**
+   * Whether writes may run on top of commits that are not published yet. If false, each commit is
+   * published before the next request runs, which is slow and serves as a reference in tests.
+   */
   readonly pipeline: boolean
   /** Threads for long queries. 0: they run in the SQL worker, in time slices. */
   readonly readerThreads: number
@@ -22,23 +25,34 @@ export interface SqlOptions {
 
 export interface SqlServiceOptions {
   readonly port: Port<SqlReport, SqlCommand>
-  /** The service closes it. */
+  /** The SQLite engine. The service disposes it when it closes. */
   readonly engine: Engine
-  /** Given if `storeListener` shares it with another thread. */
+  /**
+   * The version history to use. It is passed in if `storeListener` shares it with another thread.
+   */
   readonly versions?: VersionHistory
   readonly clock: Clock
   readonly limits: NodeLimits
-  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  /**
+   * Whether writes may run on top of commits that are not published yet. If false, each commit is
+   * published before the next request runs, which is slow and serves as a reference in tests.
+   */
   readonly pipeline?: boolean
-  /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */
+  /**
+   * Runs long reads in threads. Needs an engine with shared memory. Default: they run in time
+   * slices.
+   */
   readonly readerThreads?: ReaderThreadsOptions | undefined
   readonly startWriteThread: WriteThreadsOptions['start']
-  /** Reads the databases in the host thread. */
+  /** Receives the store of each database, for reads in the host thread. */
   readonly storeListener?: StoreListener | undefined
-  /** See `Started`. */
+  /** The progress counter of the SQL worker: see `Started.steps`. */
   readonly steps?: Int32Array | undefined
   /** Why an earlier service has lost its databases. Commands are refused until `resetDatabases`. */
   readonly corruption?: Failure | undefined
-  /** The engine has failed, and this service has stopped. Another one has to continue on the port. */
+  /**
+   * Called when the engine has failed and this service has stopped. Another service has to take
+   * over the port.
+   */
   readonly onEngineFailed?: (why: Failure) => void
 }

@@ -69,7 +69,10 @@ export class SqlService {
   readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
-  /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
+  /**
+   * Set after corruption was found. All databases were discarded, and commands are refused until
+   * `resetDatabases`.
+   */
   #corruption: Failure | undefined
   #verifiedTraps = 0
 
@@ -171,7 +174,7 @@ export class SqlService {
     scheduler.run(() => this.#start(limits, steps))
   }
 
-  /** Another thread uses the database. */
+  /** Notes that another thread uses the database, so that its pages are loaded if they fit. */
   loadDatabase(database: number): void {
     this.#scheduler.run(() => this.#handle({ kind: 'loadDatabase', database }))
   }
@@ -203,7 +206,10 @@ export class SqlService {
     this.#writeThreads.close()
   }
 
-  /** Corruption costs the databases, a trap the engine, any other error the node: its consequences are unknown. */
+  /**
+   * Handles an error that no request has caught. Corruption discards the databases, and a trap
+   * replaces the engine. Any other error fails the node, because its consequences are unknown.
+   */
   #onError(error: unknown): void {
     this.#running.end()
     try {
@@ -227,7 +233,7 @@ export class SqlService {
 
   #onCorruption(error: Error): void {
     const isOnDisk = isUnreadable(error)
-    // Reports the page while its store exists.
+    // `maintain` reports the damaged page, which is only possible while its store still exists.
     if (isOnDisk) this.#memory.maintain()
     const pages = findCorruptPages(this.#databases.entries())
     const why = toCorruptionFailure(error)
@@ -240,7 +246,7 @@ export class SqlService {
     })
   }
 
-  /** No request may read pages that are corrupt, or may be. */
+  /** Drops all databases, so that no request reads pages that are corrupt, or may be. */
   #discardDatabases(why: Failure): void {
     this.#corruption = why
     this.#unsentResults.releaseAll()
@@ -259,7 +265,7 @@ export class SqlService {
     else this.#handle(command)
   }
 
-  /** After corruption only `resetDatabases` runs. */
+  /** Handles a command after corruption: runs `resetDatabases`, and refuses all requests. */
   #refuse(command: SqlCommand, why: Failure): void {
     if (command.kind === 'resetDatabases') {
       this.#corruption = undefined
@@ -450,7 +456,9 @@ export class SqlService {
     for (const { writer } of this.#databases.all()) writer.run()
   }
 
-  /** The transaction may still wait in a queue. */
+  /**
+   * Rolls a transaction back. If it still waits in the queue of a writer, it is removed from there.
+   */
   #rollback(requestId: number, transaction: number): void {
     const why = failure('ABORTED', 'the transaction was rolled back before it began')
     for (const { writer } of this.#databases.all()) {

@@ -46,7 +46,10 @@ await startSqlService({
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })
 
-/** Undefined if the system has no address space for it: then all reads run in this thread. */
+/**
+ * Creates the memory that other threads can read. Returns undefined if the system has no address
+ * space for it; all reads then run in this thread.
+ */
 function sharedMemory(): WebAssemblyMemory | undefined {
   try {
     return createMemory({ shared: true })

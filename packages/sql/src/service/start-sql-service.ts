@@ -25,7 +25,7 @@ export type { StoreListener, StoreState } from '../databases/page-addresses.ts'
 export { SqlService } from './sql-service.ts'
 
 export interface StartSqlOptions {
-  /** To the replica. */
+  /** The port to the replica. */
   readonly port: Port<SqlReport, SqlCommand>
   readonly options: SqlOptions
   /** The exports of `options.functions`. */
@@ -36,18 +36,27 @@ export interface StartSqlOptions {
   readonly random: Random
   /** Creates shared memory, from which other threads can read pages. */
   readonly createMemory?: () => WebAssemblyMemory | undefined
-  /** Needs shared memory. */
+  /** Starts a reader thread. It is used only if the engine has shared memory. */
   readonly startReader?: (setup: ReaderSetup) => StartedReader
-  /** Needs shared memory. Without it, write threads run in the calling thread. */
+  /**
+   * Starts a write thread. Without this function or without shared memory, long writes run in the
+   * calling thread.
+   */
   readonly startWriter?: (setup: WriteThreadSetup & AttachedReader) => StartedWriteThread
-  /** For write threads that run in the calling thread. Default: the data directory. */
+  /**
+   * Where scratch files are created if long writes run in the calling thread. Default: the data
+   * directory.
+   */
   readonly scratchDisk?: ScratchDisk | undefined
   readonly portDelayMs?: PortDelay | undefined
-  /** To the host thread, if it is another one. */
+  /** The port to the host thread, if that is not the calling thread. */
   readonly hostPort?: Port<AddressReport, AddressCommand>
-  /** Reads databases in the calling thread. */
+  /** Receives the store of each database, for reads in the calling thread. */
   readonly storeListener?: StoreListener
-  /** Shows a replica in another thread that this one works: see `Started`. */
+  /**
+   * A counter that shows a replica in another thread that this one makes progress: see
+   * `Started.steps`.
+   */
   readonly steps?: Int32Array
 }
 
@@ -66,10 +75,12 @@ export function createNodeEngine(
 ): Promise<Engine> {
   return createEngine({
     ...(memory && { memory }),
-    // Only the SQL worker has `steps`, and it needs shared memory for real write threads.
+    // Local readers stand in for write threads, unless real ones can be used. That needs shared
+    // memory and a real SQL worker, which is the only caller that passes `steps`.
     localReaders: !(memory && steps),
     now: () => clock.wallMs(),
-    // SQLite reads this clock for as long as a statement runs, and ends the statement at its limit.
+    // SQLite reads this clock for as long as a statement runs, so counting the reads shows
+    // progress. It cannot hide a stall for long, because the statement ends at its time limit.
     monotonicMs: () => {
       if (steps) Atomics.add(steps, 0, 1)
       return clock.nowMs()
@@ -153,7 +164,10 @@ export class SqlSupervisor {
   }
 }
 
-/** A port whose listeners can be replaced. Messages that arrive between `pause` and `resume` are kept for the new listener. */
+/**
+ * A port whose listeners can be replaced. Messages that arrive between `pause` and `resume` are
+ * kept for the new listener.
+ */
 class ReusablePort<Out, In> implements Port<Out, In> {
   isClosed = false
   readonly #port: Port<Out, In>

@@ -5,9 +5,9 @@ import type { SqlOptions } from './sql-options.ts'
 /** The data that the SQL worker is started with. */
 export interface SqlWorkerData {
   readonly options: SqlOptions
-  /** To the replica. */
+  /** The port to the replica. */
   readonly port: MessagePort
-  /** To the host thread. */
+  /** The port to the host thread. */
   readonly localPort: MessagePort
 }
 

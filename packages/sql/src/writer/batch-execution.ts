@@ -1,3 +1,6 @@
+// Runs one write request (a batch, a script or a migration) as one transaction. The SQL worker and
+// the write threads both use this code.
+
 import type { Connection, OverlayChanges } from '@quorumlite/sqlite'
 import {
   errorToFailure,
@@ -30,7 +33,10 @@ import { StatementRunner } from '../execution/statement-runner.ts'
 import { checkMigration } from './migration-check.ts'
 
 const SQLITE_NOMEM = 7
-/** The write may succeed later, or on another node, which has the page that is damaged here. */
+/**
+ * The error codes for which a write is refused instead of recorded as failed. It may succeed later,
+ * or on another node that has the page which is damaged here.
+ */
 const REFUSALS: ReadonlySet<string> = new Set([
   'TOO_MANY_REQUESTS',
   'UNAVAILABLE',
@@ -40,20 +46,26 @@ const REFUSALS: ReadonlySet<string> = new Set([
 export interface WriteOutcome {
   /** An encoded RecordedResult. */
   readonly result: Uint8Array
-  /** The request has changed nothing. */
+  /** True if the request has failed, and so has changed nothing. */
   readonly failed: boolean
-  /** It failed because memory is low, and may succeed later. */
+  /** True if the write failed because memory is low, and may succeed later. */
   readonly lackedMemory?: boolean
-  /** See `needsThread`. */
+  /** True if the write should start again in a write thread: see the function `needsThread`. */
   readonly needsThread?: boolean
   readonly hasCrashed?: boolean
-  /** Its pages are too many for a commit in memory, and stay in its write thread. */
+  /**
+   * Set if the write has changed too many pages for a commit in memory. They stay in its write
+   * thread.
+   */
   readonly draft?: OverlayChanges
-  /** Set if a write thread has run it, and the connection of the writer does not know them. */
+  /**
+   * The written tables, if the write ran in a write thread. The writer's own connection does not
+   * know them then.
+   */
   readonly written?: { readonly tables: TableList }
   /**
-   * Set if it is refused instead of answered, so that the log does not record the failure. If it was
-   * cancelled, the replica knows whether it may be sent again.
+   * Set if the request is refused instead of answered, so that the log does not record the failure.
+   * For a cancelled request, the replica knows whether it may be sent again.
    */
   readonly refusal?: Failure | undefined
 }
@@ -72,7 +84,7 @@ export function failedOutcome(failure: Failure): WriteOutcome {
   }
 }
 
-/** The request has exceeded the time or the memory that it gets in the SQL worker. */
+/** Whether the request has exceeded the time or the memory that it gets in the SQL worker. */
 export function needsThread({ code, sqliteCode }: Failure): boolean {
   return code === 'INTERRUPTED' || code === 'TRANSACTION_TOO_LARGE' || sqliteCode === SQLITE_NOMEM
 }
@@ -86,7 +98,10 @@ export function isMaintenance({ migration, statements }: StatementBatch): boolea
   return verb === 'vacuum' || verb === 'reindex' || verb === 'analyze'
 }
 
-/** Further statements would make it fail: VACUUM cannot run in a transaction. */
+/**
+ * Whether the request is a VACUUM. Only the first statement is examined, because a batch with
+ * further statements fails anyway: VACUUM cannot run in a transaction.
+ */
 export function isVacuum({ statements }: StatementBatch): boolean {
   return firstWord(statements[0]?.sql ?? '') === 'vacuum'
 }
@@ -99,7 +114,10 @@ export interface WriteRules {
   readonly connectReader: () => Connection
   readonly running: RunningRequest
   readonly capacity: CapacityErrors
-  /** The connection writes to an overlay, whose transactions become one commit. */
+  /**
+   * True in a write thread. The connection then writes to an overlay, whose transactions together
+   * become one commit.
+   */
   readonly isInThread?: boolean
 }
 
@@ -157,8 +175,9 @@ function runAll(
   const prepared = only && prepareOrdinary(writer, only)
   const capture = ChangeCapture.of(writer)
   if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
-    // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
-    // clause FAIL it would otherwise commit the rows changed before the error.
+    // A single statement that changes no rows runs without BEGIN, because VACUUM cannot run in a
+    // transaction. A statement that changes rows needs one: with the conflict clause FAIL, it would
+    // otherwise commit the rows changed before the error.
     const run = (): Uint8Array => {
       if (settingsOn) runner.turnOn(settingsOn)
       return encodeOk([runWithoutRows(writer, prepared, only)], rules.budget)
@@ -168,7 +187,8 @@ function runAll(
   }
   writer.begin()
   capture.begin()
-  // Not earlier, because SQLite turns `defer_foreign_keys` off at the end of each transaction.
+  // The settings are applied after BEGIN, because SQLite turns `defer_foreign_keys` off at the end
+  // of each transaction.
   if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
@@ -177,11 +197,15 @@ function runAll(
   return encoded
 }
 
-/** VACUUM renumbers rows without a hook. Their reload is a second transaction, which only a write thread can join to it. */
+/**
+ * Runs VACUUM on a database with a change feed. VACUUM renumbers rows without calling a hook, so
+ * the affected tables need a `reload` record. That takes a second transaction, and only a write
+ * thread can join both into one commit.
+ */
 function vacuumWithFeed(writer: Connection, rules: WriteRules, run: () => Uint8Array): Uint8Array {
   const renumbered = findLooseRowids(writer)
   if (renumbered.length === 0) return run()
-  // The SQL worker moves a write that is interrupted.
+  // The code INTERRUPTED makes the SQL worker start the write again in a write thread.
   if (!rules.isInThread) throw new QuorumliteError('INTERRUPTED', 'VACUUM needs a write thread')
   const result = run()
   const capture = ChangeCapture.of(writer)
@@ -208,7 +232,7 @@ function runMigration(
   writer.set('defer_foreign_keys', true)
   const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
-  // SQLite forgets the violations that it has counted.
+  // Turning the setting off makes SQLite forget the violations that it has counted.
   writer.set('defer_foreign_keys', false)
   checkMigration(writer, rules.connectReader, rules.timer)
   const encoded = encodeOk(results, rules.budget)
@@ -233,7 +257,7 @@ function runEach(
     timer.check()
     return results.length < statements.length
   }
-  // A text without parameters may be a script.
+  // `repeat` is only for single statements, and a text without parameters may be a script.
   const isSeries = statements.length > 1 && statements.every((it) => it.parameters.cells.length > 0)
   if (isSeries) writer.repeat(statements, runNext)
   else while (results.length < statements.length) runNext()

@@ -16,7 +16,7 @@ import type { BeginTask, ResumeTask, WriterTask } from './writer-queue.ts'
 export interface ConcurrentHost extends TransactionHost {
   enqueue(task: WriterTask): void
   withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean
-  /** The transaction holds the writer from now on. */
+  /** Tells the host that the transaction holds the writer from now on. */
   onResumed(transaction: WriteTransaction): void
 }
 
@@ -28,10 +28,11 @@ interface Holding {
 }
 
 /**
- * The session of a transaction that yields the writer between its statements. It is rolled back
- * when another request wants the writer, and its statements run again before its next one. If each
- * has the same outcome as before, the client cannot tell them from their first run. The run that
- * commits is serial, so committed transactions are strictly serializable.
+ * The session of a concurrent transaction, which gives up the writer between its statements. The
+ * transaction is rolled back when another request wants the writer, and its earlier statements run
+ * again before its next one. If each has the same outcome as before, the client cannot tell this
+ * from their first run. The run that commits has the writer to itself, so committed transactions
+ * are strictly serializable.
  */
 export class ConcurrentSession implements TransactionSession {
   readonly transaction: WriteTransaction
@@ -39,7 +40,7 @@ export class ConcurrentSession implements TransactionSession {
   readonly #owner: FromStream
   readonly #log: StatementLog
   #holding: Holding | undefined
-  /** Its request that waits for the writer. */
+  /** The request of this transaction that waits for the writer, if any. */
   #waiting: ResumeTask | undefined
   #isEnded = false
 
@@ -54,7 +55,7 @@ export class ConcurrentSession implements TransactionSession {
     return this.#log.canRepeat
   }
 
-  /** Rolls back and returns true, unless the statements cannot run again. */
+  /** Gives up the writer: rolls back and returns true, unless the statements cannot run again. */
   yield(): boolean {
     if (!this.canYield) return false
     this.#holding?.session.rollback()
@@ -77,7 +78,8 @@ export class ConcurrentSession implements TransactionSession {
     const fail = ({ failure: why }: { failure: Failure }): void => {
       this.rollback()
       const outcome = failedOutcome(why)
-      // A conflict needs no log entry: the transaction is not open any more, so no copy of the request can run.
+      // A conflict needs no log entry: the transaction is not open any more, so no copy of the
+      // request can run.
       done(why.code === 'TRANSACTION_CONFLICT' ? { ...outcome, refusal: why } : outcome)
     }
     this.#whenHolding(requestId, fail, ({ session }) => session.commit(requestId, done))
@@ -121,12 +123,16 @@ export class ConcurrentSession implements TransactionSession {
     this.#host.enqueue(this.#waiting)
   }
 
-  /** Ends the transaction, because its client cannot know which of its requests have run. */
+  /**
+   * Refuses a request, and ends the transaction, because its client cannot know which of its
+   * requests have run.
+   */
   #refuse(requestId: number, why: Failure): void {
     const { transactions, scheduler, report } = this.#host.services
     const lost = failure('TRANSACTION_LOST', why.message)
     if (!this.#isEnded) transactions.end(this.transaction, lost)
-    // After the end was reported, so that the node knows its reason.
+    // The refusal is reported after the end of the transaction, so that the node already knows why
+    // it ended.
     scheduler.atSliceEnd(() => report({ kind: 'refused', requestId, failure: why }))
   }
 }

@@ -51,16 +51,25 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   #epoch = 0
   holder: WriteTransaction | undefined
   readonly #concurrent = new Map<WriteTransaction, ConcurrentSession>()
-  /** Holds the writer from its start until its pages are in the store, or its draft has ended. */
+  /**
+   * The current long write, if any. It holds the writer from its start until its pages are in the
+   * store, or its draft has ended.
+   */
   long: LongWrite | undefined
-  /** The queue pauses: the writer is being reset, or the next time slice is scheduled. */
+  /**
+   * True while the queue is paused, because the writer is being reset or waits for the next time
+   * slice.
+   */
   #held = false
   #closed = false
-  /** A queued task is running. */
+  /** True while a queued task is running. */
   #isRunning = false
-  /** A fragmented commit of another node is incomplete. */
+  /** True while a fragmented commit of another node is incomplete. */
   #isStaging = false
-  /** The queue runs at the end of the time slice: writes that arrive together are shared. */
+  /**
+   * True if the queue is scheduled to run at the end of the time slice. Waiting until then lets
+   * writes that arrive together share a transaction.
+   */
   #isDue = false
 
   constructor(
@@ -81,7 +90,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.growth = new GrowthLimits(services, store, database.id, database.name)
   }
 
-  /** There are commits that are not published. */
+  /** True if there are commits that are not published yet. */
   get isSpeculative(): boolean {
     return !this.#speculation.isEmpty
   }
@@ -90,7 +99,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     return this.#speculation.lastNumber
   }
 
-  /** Requests run or wait. */
+  /** True if any request runs or waits. */
   get isBusy(): boolean {
     return this.#isRunning || Boolean(this.holder ?? this.long) || !this.#queue.isEmpty
   }
@@ -99,7 +108,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     return this.#queue.contention
   }
 
-  /** No request and no commit is incomplete. */
+  /** True if no request runs or waits, and no commit is unpublished or partly staged. */
   get isIdle(): boolean {
     return !this.isBusy && !this.isSpeculative && !this.#isStaging
   }
@@ -135,7 +144,10 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.services.report({ kind: 'begun', requestId, transaction })
   }
 
-  /** Lets a first statement run right after its BEGIN. Returns false if that does not wait here. */
+  /**
+   * Lets a first statement run right after its BEGIN. Returns false if that BEGIN does not wait in
+   * this writer's queue, or cannot take a statement.
+   */
   attach(step: StepCommand): boolean {
     const task = step.begin && this.#queue.find(step.begin.requestId)
     if (task?.kind !== 'begin' || task.first || task.long) return false
@@ -169,7 +181,10 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     return this.withdraw((task) => task.requestId === requestId, why)
   }
 
-  /** The caller of a request has stopped waiting. */
+  /**
+   * Called when the caller of a request has stopped waiting. Refuses the request if it is held up
+   * by a long write, the check of a file or a deficit.
+   */
   withdrawBlocked(requestId: number): void {
     this.importChecks.withdrawBlocked(requestId)
     this.long?.withdrawBlocked(requestId)
@@ -188,7 +203,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
-      // After the awaited checkpoint the queue runs again.
+      // The write has to wait for a checkpoint. The queue runs again after that.
       if (!this.growth.apply(task.kind === 'execute')) return
       const { traps } = this.services.engine
       this.#isRunning = true
@@ -251,11 +266,13 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#epoch = epoch
     this.#queue.resumeAll()
     const why = failure('TRANSACTION_LOST', 'an earlier commit was aborted')
-    // Within a term, the next run of a concurrent transaction shows whether it has depended on them.
+    // While the node stays leader, a concurrent transaction only gives up the writer. Its next run
+    // shows whether it depended on the aborted commits.
     if (this.services.leadership.term === 0) this.#endConcurrent(why)
     else this.#yield()
     if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
-    // One that has no base yet runs in the new epoch.
+    // A long write that has not started is kept: it has no base version yet, and runs in the new
+    // epoch.
     if (this.long?.isStarted !== false) this.interrupt(why)
     this.store.abort()
     this.#speculation.reset()
@@ -263,7 +280,10 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.#runAtSliceEnd()
   }
 
-  /** As `withdraw`, for all tasks that `matches`, by default all. */
+  /**
+   * Refuses all tasks that match, whether they are queued or run in a write thread. By default all
+   * match.
+   */
   failQueue(why: Failure, matches: (task: WriterTask) => boolean = () => true): void {
     this.long?.withdraw(matches, why)
     this.importChecks.withdraw(matches, why)
@@ -273,7 +293,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     }
   }
 
-  /** Does not close the store. */
+  /** Refuses all requests, and closes the connection. The store stays open. */
   close(why: Failure): void {
     this.#closed = true
     this.interrupt(why)
@@ -357,7 +377,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
 
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
-    // Only a concurrent transaction may show rows that can still be aborted.
+    // Only plain writes and concurrent transactions may run on top of speculative commits. Any
+    // other transaction would show its client rows that can still be aborted.
     const speculates = task.kind === 'execute' || task.kind === 'resume'
     return (speculates && this.services.pipeline) || this.#speculation.isEmpty
   }
@@ -391,7 +412,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     assert(task, 'a task waits')
     this.#queue.shift()
     const { scheduler, running } = this.services
-    // The command that cancels it may still be on its way.
+    // Cancellation is checked in shared memory, because the `cancel` command may still be on its
+    // way.
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
     if (task.kind === 'resume') return task.run(this.#writer.connection)
@@ -439,7 +461,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
 
   conclude(task: WriterTask, outcome: WriteOutcome): void {
     if (outcome.lackedMemory && !task.runsAgain && this.services.memory.reclaim()) {
-      // Frees its cache.
+      // Closing the connection frees its cache.
       this.#writer.close()
       task.runsAgain = true
       this.#queue.putBack(task)

@@ -12,11 +12,19 @@ import type { CapacityErrors } from '../execution/errors.ts'
 import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
 import type { WriterServices } from './writer-services.ts'
 
-/** With less room, the caches of SQLite can exhaust the memory before a transaction reaches its limit. */
+/**
+ * Memory counts as low if a transaction has room for fewer pages than this, because SQLite's caches
+ * can then exhaust the memory before the transaction reaches its limit.
+ */
 const CACHE_PAGES = 6_144
-/** Of the page memory. A larger commit would keep other databases waiting for a checkpoint. */
+/**
+ * A commit in memory may take this share of the page memory. A larger one would keep other
+ * databases waiting for a checkpoint.
+ */
 const COMMIT_RATIO = 1 / 4
-/** One part of a draft is as large. */
+/**
+ * A commit in memory may always have this many pages, since one part of a draft is just as large.
+ */
 const COMMIT_PAGES_MIN = ENTRY_PAGES_BYTES_MAX / PAGE_BYTES
 
 /**
@@ -31,7 +39,7 @@ export class GrowthLimits implements CapacityErrors {
   /** The limits that the store has at the moment. */
   #pagesMax = 0
   #transactionPagesMax = 0
-  /** The limit of the running transaction, if memory were free. */
+  /** The number of pages that the running transaction could write if there were enough memory. */
   #commitPagesMax = 0
   /** Pages that fit into the memory, and whether memory is low, as of the last refresh. */
   #growthPages = Infinity
@@ -44,7 +52,10 @@ export class GrowthLimits implements CapacityErrors {
     this.#name = name
   }
 
-  /** Sets the limits before a write, which `canMove` to a thread. Returns false if it has to wait for a checkpoint. */
+  /**
+   * Sets the limits of the store before a write. `canMove` tells whether the write can move to a
+   * write thread if it is too large. Returns false if the write has to wait for a checkpoint.
+   */
   apply(canMove: boolean): boolean {
     const { limits, sizeLimits, memory } = this.#services
     if (memory.isAwaitingCheckpoint) return false
@@ -59,7 +70,9 @@ export class GrowthLimits implements CapacityErrors {
     return true
   }
 
-  /** Measures the memory again, which earlier statements of a transaction have used. */
+  /**
+   * Measures the free memory again, since earlier statements of a transaction may have used some.
+   */
   refresh(): HeapCapacity {
     const capacity = heapCapacity(this.#services.engine)
     this.#growthPages = capacity.growthPages
@@ -76,7 +89,10 @@ export class GrowthLimits implements CapacityErrors {
     return isMemory ? this.#memoryLow() : transactionTooLarge(this.#commitPagesMax)
   }
 
-  /** SQLite reports low memory and deeply nested SQL by the same code. */
+  /**
+   * Returns an error only if memory is really low, because SQLite also reports deeply nested SQL as
+   * SQLITE_NOMEM.
+   */
   noMemoryError(): QuorumliteError | undefined {
     return this.#isLow ? this.#memoryLow() : undefined
   }
@@ -87,7 +103,9 @@ export class GrowthLimits implements CapacityErrors {
     return pages > this.refresh().transactionPages ? this.#memoryLow() : undefined
   }
 
-  /** The largest commit in memory, for a write that can become a draft instead. */
+  /**
+   * The maximum number of pages of a commit in memory, for a write that can become a draft instead.
+   */
   get #pagesWithoutDraft(): number {
     const { limits, leadership, memory } = this.#services
     if (!leadership.allowsDrafts) return limits.transactionPagesMax
@@ -95,7 +113,9 @@ export class GrowthLimits implements CapacityErrors {
     return Math.min(limits.transactionPagesMax, Math.max(share, COMMIT_PAGES_MIN))
   }
 
-  /** A database that is already above its limit keeps its size. */
+  /**
+   * Sets the size limit of the store. A database that is already above its limit may keep its size.
+   */
   #setPagesMax(limit: number): void {
     if (this.#pagesMax === limit) return
     const pages = this.#store.info().speculativePageCount

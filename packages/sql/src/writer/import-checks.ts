@@ -5,8 +5,9 @@ import type { ThreadUser } from './write-threads.ts'
 import type { ImportTask, WriterTask } from './writer-queue.ts'
 
 /**
- * Checks the files for one database in write threads, before they enter the queue of its writer, so
- * that no write waits for a check. A check leaves its thread: the holder of the writer may need it.
+ * Checks the files that are loaded into one database. The check runs in a write thread before the
+ * load enters the writer's queue, so that no write waits for it. The thread is released after the
+ * check, because the request that holds the writer may need it.
  */
 export class ImportChecks {
   readonly #host: LongWriteHost
@@ -50,7 +51,7 @@ export class ImportChecks {
     return tasks.length > 0
   }
 
-  /** The caller of a request has stopped waiting. */
+  /** Refuses an import whose caller has stopped waiting, if its file is still being checked. */
   withdrawBlocked(requestId: number): void {
     this.withdraw((task) => task.requestId === requestId, NOT_CHECKED)
   }

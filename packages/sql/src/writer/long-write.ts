@@ -21,26 +21,35 @@ import type { ThreadUser, WriteThread } from './write-threads.ts'
 /** The database writer that a long write holds. */
 export interface LongWriteHost extends TransactionHost {
   readonly name: string
-  /** The number of its last speculative commit or draft. */
+  /** The number of the database's last speculative commit or draft. */
   readonly speculation: number
-  /** The transaction of the write has begun in its thread. */
+  /** Called when an interactive transaction has begun in its write thread. */
   onBegun(task: BeginTask, session: TransactionSession): void
-  /** The outcome is a speculative commit of the store by now, or a draft. */
+  /**
+   * Reports the outcome of a write. Its pages, if any, are by now a speculative commit of the
+   * store, or a draft.
+   */
   conclude(task: WriterTask, outcome: WriteOutcome): void
   /** Ends the open transaction and the long write. */
   interrupt(why: Failure): void
   onLongWriteEnd(): void
 }
 
-/** A client ends its write when its time is over. The node does so this much later, for clients that are gone. */
+/**
+ * A client ends its write when its timeout expires. The node ends the write this much later, in
+ * case the client is gone.
+ */
 const CALLER_GRACE_MS = 1_000
-/** Stands for no limit. Timers cannot be set for much more. */
+/** The time limit of a write that has none. Timers cannot be set for much longer. */
 const WEEK_MS = 7 * 24 * 3_600_000
-/** Removing a page costs each node about this part of what writing one does. */
+/** The cost for each node of removing a page, as a fraction of the cost of writing one. */
 const REMOVAL_COST = 1 / 16
 const ENDED = failure('TRANSACTION_LOST', 'the transaction has ended')
 
-/** Maintenance of a larger database is not tried in the SQL worker. */
+/**
+ * Maintenance (see `isMaintenance`) of a database with more pages starts in a write thread at once,
+ * without a try in the SQL worker.
+ */
 const SMALL_DATABASE_PAGES = 2048
 
 export function startsInThread(host: LongWriteHost, task: WriteTask): boolean {
@@ -68,7 +77,10 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
   }
 }
 
-/** The replica ends an import that makes no progress. */
+/**
+ * Returns the time limit of a long write: its client's timeout, capped by `tokenMs` for clients
+ * with a token. An import has no such timeout, because the replica ends one that makes no progress.
+ */
 function timeLimitOf(task: WriterTask, tokenMs: number): TimeLimit {
   const askedMs =
     task.kind === 'begin' ? task.time?.durationMs : task.kind === 'execute' && task.timeoutMs
@@ -76,7 +88,10 @@ function timeLimitOf(task: WriterTask, tokenMs: number): TimeLimit {
   return task.principal && tokenMs < ms ? { ms: tokenMs, name: 'longWriteTimeLimitMs' } : { ms }
 }
 
-/** `long`: that of the database, which may be a later write than the command means. */
+/**
+ * Handles a command for a draft. `long` is the current long write of the database, which may be a
+ * later one than the command refers to.
+ */
 export function handleDraftCommand(
   command: EncodeDraftPartCommand | EndDraftCommand,
   long: LongWrite | undefined,
@@ -105,7 +120,10 @@ export class LongWrite implements ThreadUser, TransactionSession {
   #isEnded = false
   #draft: OverlayChanges | undefined
   #draftFailure: Failure | undefined
-  /** The pages from here on were compared with their hashes, if a draft removes them. */
+  /**
+   * The pages from this number on, which the draft removes, were already compared with their
+   * hashes.
+   */
   #verifiedFrom = Infinity
 
   constructor(host: LongWriteHost, task: WriteTask) {
@@ -116,14 +134,17 @@ export class LongWrite implements ThreadUser, TransactionSession {
     host.services.report({ kind: 'writeMoved', request: task.requestId })
   }
 
-  /** Stops it if its task `matches` and has no answer yet. Returns whether it did. */
+  /** Stops the write if its task `matches` and has no answer yet. Returns whether it did. */
   withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean {
     const isWithdrawn = this.#pending.has(this.task.requestId) && matches(this.task)
     if (isWithdrawn) this.stop(why)
     return isWithdrawn
   }
 
-  /** The caller of a request has stopped waiting. Refuses it if it is this write, or waits for it. */
+  /**
+   * Called when the caller of a request has stopped waiting. Refuses the request if it is this
+   * write, or waits for it.
+   */
   withdrawBlocked(requestId: number): void {
     const why =
       requestId !== this.task.requestId
@@ -134,7 +155,7 @@ export class LongWrite implements ThreadUser, TransactionSession {
     this.#host.cancel(requestId, failure('NOT_EXECUTED', why))
   }
 
-  /** Called when all earlier commits of the database are published. */
+  /** Asks for a write thread. Called when all earlier commits of the database are published. */
   start(): void {
     if (this.isStarted) return
     this.isStarted = true
@@ -188,12 +209,12 @@ export class LongWrite implements ThreadUser, TransactionSession {
     this.stop(ENDED)
   }
 
-  /** Its outcome was reported as a draft with this number. */
+  /** Whether the outcome of this write was reported as a draft with this number. */
   hasDraft(speculation: number): boolean {
     return this.#draft !== undefined && this.#host.speculation === speculation
   }
 
-  /** Reports the next part of its draft. */
+  /** Reports the next part of this write's draft. */
   encodeDraftPart(requestId: number): void {
     const { report } = this.#host.services
     const { replaces, pageCount } = this.#draft!
@@ -217,7 +238,11 @@ export class LongWrite implements ThreadUser, TransactionSession {
     this.#host.onLongWriteEnd()
   }
 
-  /** The writer stays held: the replica may have all parts, and a later write must not get the base of the draft. */
+  /**
+   * Refuses all further parts of the draft, and releases the thread. The writer stays held, because
+   * the replica may already have all parts, and a later write must not be based on the same version
+   * as the draft.
+   */
   #failDraft(why: Failure): void {
     this.#draftFailure = why
     this.#refusePending(why)
@@ -228,7 +253,8 @@ export class LongWrite implements ThreadUser, TransactionSession {
     const { running, scheduler, report } = this.#host.services
     for (const requestId of this.#pending) {
       running.signals.cancel(requestId)
-      // After the end of a transaction was reported, so that the node knows its reason.
+      // The refusal is reported after the end of the transaction, so that the node already knows
+      // why it ended.
       scheduler.atSliceEnd(() => report({ kind: 'refused', requestId, failure: why }))
     }
     this.#pending.clear()
@@ -259,7 +285,10 @@ export class LongWrite implements ThreadUser, TransactionSession {
     else this.#stage(requestId, (why) => finish(why ? failedOutcome(why) : answer.outcome))
   }
 
-  /** One part at a time, so that other databases are served in between. */
+  /**
+   * Fetches the written pages from the thread, and makes them a speculative commit. They come one
+   * part at a time, so that other databases are served in between.
+   */
   #stage(requestId: number, done: (failure?: Failure) => void): void {
     const { store, services } = this.#host
     const joined = new JoinedCommits()
@@ -284,8 +313,9 @@ export class LongWrite implements ThreadUser, TransactionSession {
   }
 
   /**
-   * The thread computes deltas and checksums from the pages that it has read. If one of them is
-   * corrupt, every node would find that the committed part does not apply.
+   * Verifies the pages of the store that a part of the draft changes or removes. The thread
+   * computes deltas and checksums from the pages that it has read. If one of them were corrupt,
+   * every node would find that the committed part does not apply.
    */
   #verifyBase(part: Uint8Array, removedFrom: number): void {
     const { store, database } = this.#host

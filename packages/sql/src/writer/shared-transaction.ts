@@ -1,3 +1,6 @@
+// Runs many small writes of different requests in one SQLite transaction (group commit). Each
+// request still gets its own result.
+
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
   encodeResultList,
@@ -13,26 +16,37 @@ import { changesRows, prepareOrNot, runPrepared } from '../execution/statement-e
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { ExecuteTask } from './writer-queue.ts'
 
-/** Requests in one transaction. The first one waits for the last one. */
+/**
+ * The maximum number of requests in one transaction. It is limited because the first one waits for
+ * the last one.
+ */
 export const SHARED_REQUESTS_MAX = 512
-/** Their results together, which go into one log entry. */
+/**
+ * The limit on the total size of the results of one transaction, which all go into one log entry.
+ */
 const SHARED_RESULT_BYTES_MAX = 64 * 1024
-/** Their parameters together. A large request would delay the others by the time of its commit. */
+/**
+ * The limit on the total size of the parameters of one transaction. A large request would delay the
+ * others by the time of its commit.
+ */
 const SHARED_PARAMETER_BYTES_MAX = 256 * 1024
 
 export interface SharedOutcome {
   /** The encoded RecordedResults of the requests that were committed. */
   readonly results: readonly Uint8Array[]
-  /** Nothing was committed. The request at this index has to run alone. */
+  /** Set if nothing was committed: the index of the request that has to run alone. */
   readonly failedAt?: number
-  /** It needs a write thread. */
+  /** True if the request at `failedAt` has used up its time, and needs a write thread. */
   readonly isLong?: boolean
-  /** The `count` requests from `failedAt` on must not run again: they have failed with this. */
+  /**
+   * Set if the `count` requests from `failedAt` on have failed for good with `failure`, and must
+   * not run again.
+   */
   readonly stopped?: { readonly count: number; readonly failure: Failure }
 }
 
 export interface SharedRules {
-  /** The time slice is over. */
+  /** Returns true when the time slice is over. */
   readonly isOver: () => boolean
   /** Called before each request, in order. Returns false if that one must not run. */
   readonly beginNext: () => boolean
@@ -42,12 +56,14 @@ export interface SharedRules {
 
 /**
  * Runs the first of these requests in one transaction: as many as consist of one statement that
- * changes rows. Undefined stands for any other request. Each request sees the changes of those
- * before it.
+ * changes rows. An undefined element stands for any other request. Each request sees the changes of
+ * those before it.
+ *
+ * Sharing pays off because most of the cost of a small write is its commit. Pages that several
+ * requests change are hashed, sent, and applied once.
+ *
  * The conflict clauses FAIL and ROLLBACK can leave a statement half done, or undo others. So a
  * request that fails rolls back the whole transaction, and has to run again alone.
- * Most of the cost of a small write is its commit. Pages that several requests change are hashed,
- * sent, and applied once.
  */
 export function executeShared(
   writer: Connection,
@@ -75,7 +91,8 @@ export function executeShared(
       resultBytes -= encoded.length
       results.push(encoded)
       parameterBytes += text.parameters.cells.length
-      // Stops before a request exceeds the limit: its error would roll back the others.
+      // The transaction ends well before a result could exceed the limit, because that error would
+      // roll back the other requests.
       const isFull =
         parameterBytes > SHARED_PARAMETER_BYTES_MAX || resultBytes < SHARED_RESULT_BYTES_MAX / 2
       next = isFull || isOver() ? undefined : prepareNext()
@@ -87,7 +104,7 @@ export function executeShared(
     return { results }
   } catch (error) {
     protect()
-    // Throws errors that no statement can cause.
+    // `toStatementFailure` throws the error again if no statement can have caused it.
     const failure = toStatementFailure(error, { statementIndex: 0 })
     writer.rollback()
     if (failure.code === 'INTERRUPTED' && !isComplete)
@@ -101,7 +118,10 @@ export function executeShared(
   }
 }
 
-/** The rule `beginNext` for the writes of these tasks. A cancelled write ends the transaction before it. */
+/**
+ * Builds `SharedRules.beginNext` for the writes of these tasks. The transaction ends before a write
+ * that was cancelled.
+ */
 export function beginInTurn(
   tasks: readonly ExecuteTask[],
   database: number,
@@ -132,7 +152,10 @@ export function soleStatement({
   return statements.length === 1 && !hasOptions ? statements[0] : undefined
 }
 
-/** The answers to the first tasks, whose writes have these results. */
+/**
+ * Groups the results of writes by task, and returns one answer for each of the first tasks that the
+ * results cover.
+ */
 export function answersOf(
   tasks: readonly ExecuteTask[],
   results: readonly Uint8Array[],
@@ -153,7 +176,10 @@ interface SharedStatement {
   readonly text: StatementText
 }
 
-/** Undefined if the request cannot share a transaction. The error of a text that does not compile is reported when it runs alone. */
+/**
+ * Compiles a request, or returns undefined if it cannot share a transaction. The error of a text
+ * that does not compile is reported when it runs alone.
+ */
 function sharedStatement(
   writer: Connection,
   text: StatementText | undefined,
@@ -163,7 +189,7 @@ function sharedStatement(
   return statement && mayShare(statement) ? { statement, text } : undefined
 }
 
-/** By prepared statement, so that its text is parsed once. */
+/** Caches the result of `mayShare` for each prepared statement, so that its text is parsed once. */
 const shareable = new WeakMap<Statement, boolean>()
 
 function mayShare(statement: Statement): boolean {
@@ -175,11 +201,16 @@ function mayShare(statement: Statement): boolean {
   return may
 }
 
-/** changes() would count the rows that FTS5 writes when the next statement begins. */
+/**
+ * Matches SQL that may call changes(). It cannot share a transaction, because changes() would count
+ * the rows that FTS5 writes when the next statement begins.
+ */
 const CHANGES = /\bchanges\b/i
 /**
- * SQLite counts violations of deferred constraints for the whole transaction. If there were
- * violations before, with foreign keys off, one request could make up for the violation of another.
+ * Matches schema text with which requests could affect each other in a shared transaction: calls of
+ * changes(), and deferred constraints. SQLite counts violations of those for the whole transaction.
+ * If there were violations before, made with foreign keys off, one request could cancel out the
+ * violation of another.
  */
 const TELLS_REQUESTS_APART = new RegExp(`\\bdeferred\\b|${CHANGES.source}`, 'i')
 
@@ -189,11 +220,15 @@ interface KnownSchema {
 }
 
 /**
- * By connection, because a schema version can occur again after a rollback of speculative commits.
+ * Caches the result of `schemaMayShare`. The cache is per connection, because a schema version can
+ * occur again after speculative commits were aborted.
  */
 const schemas = new WeakMap<Connection, KnownSchema>()
 
-/** Also triggers and defaults can call changes(). */
+/**
+ * Whether the schema allows shared transactions. It has to be examined because triggers and
+ * defaults can also call changes().
+ */
 function schemaMayShare(writer: Connection): boolean {
   try {
     const version = writer.cached('PRAGMA schema_version').get()?.[0]

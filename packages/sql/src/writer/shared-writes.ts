@@ -48,7 +48,7 @@ export class SharedWrites {
       }),
     )
     running.end()
-    // A slow write ends the time slice, so it is the last one that ran.
+    // The time is charged to the write that ran last, because a slow write ends the time slice.
     const last = queue.taskOf(failedAt ?? results.length - 1)
     if (last) this.#host.services.deficits.chargeWrite(last.task, startedMs)
     if (stopped) {
@@ -59,7 +59,8 @@ export class SharedWrites {
     const next = queue.taskOf(failedAt ?? results.length)
     if (next && (next.position > 0 || failedAt !== undefined)) this.split(next.task)
     const [first, ...others] = answersOf(queue.shareable(SHARED_REQUESTS_MAX), results)
-    // Otherwise a write that fails would undo the writes before it in each time slice.
+    // A write that failed is marked to run alone. Otherwise it would undo the writes before it
+    // again in each time slice.
     const failed = failedAt === undefined ? undefined : queue.taskOf(failedAt)!.task
     if (failed?.kind === 'execute') Object.assign(failed, { runsAlone: true, needsThread: isLong })
     if (first) {
@@ -70,7 +71,10 @@ export class SharedWrites {
     return first !== undefined || failed !== undefined
   }
 
-  /** `write` is counted from the head of the queue. */
+  /**
+   * Removes one write from the queue, and reports its failure. `write` is its position, counted
+   * from the head of the queue.
+   */
   #failWrite(write: number, why: Failure): void {
     this.split(this.#queue.taskOf(write)!.task)
     const { task } = this.#queue.taskOf(write)!
@@ -78,7 +82,10 @@ export class SharedWrites {
     this.#host.conclude(task, failedOutcome(why))
   }
 
-  /** The writes of this task cannot share one transaction. */
+  /**
+   * Replaces a task of coalesced writes by one task for each, when they cannot share one
+   * transaction.
+   */
   split(task: WriterTask | undefined): void {
     if (task?.kind !== 'execute' || task.writes.length === 1) return
     this.#queue.split(task)

@@ -31,7 +31,10 @@ export class ShortSession implements TransactionSession {
     done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer)))
   }
 
-  /** Runs statements on behalf of a request: within its time limit, cancellable, and charged to its owner. */
+  /**
+   * Runs statements on behalf of a request: within its time limit, cancellable, and charged to its
+   * owner.
+   */
   run<T extends StepOutcome | undefined>(requestId: number, work: (timer: RequestTimer) => T): T {
     const { services, database, growth } = this.#host
     const { scheduler, running, limits, deficits } = services

@@ -2,12 +2,16 @@ import type { Clock } from '@quorumlite/runtime'
 import type { Engine } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
 
-/** For so long after requests for different databases, the SQL worker counts as shared. */
+/**
+ * The SQL worker counts as shared for this long after it has received requests for different
+ * databases.
+ */
 const SHARED_MS = 10_000
 
 /**
- * The time that a write gets in the SQL worker, before it starts again in a write thread. That
- * time is lost, so it is longer while no other database would wait for it.
+ * Determines how long a write may run in the SQL worker before it starts again in a write thread.
+ * The work done until then is lost, so the limit is longer while no other database would have to
+ * wait.
  */
 export class ShortWriteTime {
   readonly #engine: Engine
@@ -28,7 +32,7 @@ export class ShortWriteTime {
     this.#lastDatabase = database
   }
 
-  /** Interrupts the statements of `run` at that time, which it is given. */
+  /** Calls `run` under the time and step limits of a short write, and passes it the time limit. */
   limit<T>(startedMs: number, run: (ms: number) => T): T {
     const engine = this.#engine
     const limits = this.#limits

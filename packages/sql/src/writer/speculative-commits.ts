@@ -30,14 +30,14 @@ export class SpeculativeCommits {
     return this.#inFlight.length === 0
   }
 
-  /** Their encoded size. */
+  /** The total encoded size of the waiting commits. */
   get bytes(): number {
     return this.#bytes
   }
 
   /**
-   * Encodes the last commit of the writer. Undefined if it changed no page. A commit above
-   * `bytesMax`, or without memory for the whole, is fragmented.
+   * Encodes the last commit of the writer. Returns undefined if it changed no page. A commit is
+   * fragmented if it is larger than `bytesMax`, or if there is no memory to encode it whole.
    */
   take(
     bytesMax: number,
@@ -53,7 +53,7 @@ export class SpeculativeCommits {
     return { speculation, commit }
   }
 
-  /** A number for a draft, which is no commit of the store. */
+  /** Takes the next number for a draft, which is not a commit of the store. */
   reserve(): number {
     return ++this.#lastNumber
   }
@@ -73,7 +73,7 @@ export class SpeculativeCommits {
     this.#store.publish(1)
   }
 
-  /** All speculative commits were aborted. */
+  /** Forgets all speculative commits, after they were aborted. */
   reset(): void {
     this.#inFlight = []
     this.#bytes = 0

@@ -1,3 +1,7 @@
+// Records the statements of a concurrent transaction, so that they can run again on a newer version
+// of the database after the transaction has given up the writer. If a statement then has another
+// outcome than its client has seen, the transaction has a conflict.
+
 import type { Connection, StatementInputs } from '@quorumlite/sqlite'
 import {
   decodeParameters,
@@ -17,39 +21,57 @@ import { prepareOrNot } from '../execution/statement-execution.ts'
 import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
 import type { WriterServices } from './writer-services.ts'
 
-// Each statement runs again for each later one, so the work grows with their square. Above one of
-// these figures, a transaction keeps the writer.
+// All recorded statements run again before each later one, so the work grows with the square of
+// their number. A transaction that exceeds one of these four limits keeps the writer instead.
 const STATEMENTS_MAX = 32
-/** Of SQL, parameters and results. */
+/** The limit on the total size of the recorded SQL, parameters and results. */
 const BYTES_MAX = 128 * 1024
-/** Of SQLite's virtual machine: a few milliseconds. */
+/**
+ * Running the recorded statements again may take this many steps of SQLite's virtual machine, which
+ * is a few milliseconds.
+ */
 const STEPS_MAX = 100_000
-/** For steps that are slow. A busy machine must not reach it. */
+/**
+ * A time limit as well, for statements whose steps are slow. It is generous, so that a busy machine
+ * does not reach it.
+ */
 const TIME_MS_MAX = 100
 
-/** The driver must not run the transaction again after these. */
+/**
+ * Error codes that are not reported as a conflict, because the driver must not run the transaction
+ * again after them.
+ */
 const FINAL_CODES = new Set(['CANCELLED', 'ENGINE_FAILED'])
 const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
 const LISTED_INTEGER = /(?<=[(,\s])-?\d+(?=\s*[,)])/g
-/** Hidden columns are those of virtual tables, whose key is the rowid. */
+/**
+ * A query that tells whether a table's key is its rowid: it has an INTEGER PRIMARY KEY, or it is a
+ * virtual table, which is recognized by its hidden columns.
+ */
 const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from temp.pragma_table_xinfo(?)`
 
 interface LoggedStatement {
   readonly statement: Statement
   readonly inputs: StatementInputs
   readonly hidesRowid: boolean
-  /** As its client has seen it. */
+  /** The encoded result or the failure of the statement, as its client has seen it. */
   readonly outcome: Uint8Array | Failure
 }
 
-/** The statements of a concurrent transaction with their outcomes, by which they can run again on a later version. */
+/**
+ * The statements of a concurrent transaction with their outcomes, by which they can run again on a
+ * later version.
+ */
 export class StatementLog {
   readonly #services: WriterServices
-  /** Undefined once a statement would not repeat, or would cost too much. */
+  /**
+   * The recorded statements. Undefined once a statement cannot be repeated, or repeating them would
+   * cost too much.
+   */
   #logged: LoggedStatement[] | undefined = []
   #bytes = 0
-  /** Of the last run of all statements. */
+  /** The steps (and, in `#timeMs`, the time) that the last run of all statements took. */
   #steps = 0
   #timeMs = 0
 
@@ -83,7 +105,8 @@ export class StatementLog {
       }),
     )
     const seen = 'result' in outcome ? outcome.result : outcome.failure
-    // Other errors than SQLite's depend on the state of the node.
+    // An error that does not come from SQLite depends on the state of the node, so it cannot be
+    // repeated.
     if (!repeats || ('code' in seen && seen.sqliteCode === undefined)) this.#logged = undefined
     else this.#keep({ statement, inputs, hidesRowid, outcome: seen })
     return outcome
@@ -109,7 +132,10 @@ export class StatementLog {
     return undefined
   }
 
-  /** Keeps copies: a statement is a view of a request of any size, and the buffer of a result may move to another thread. */
+  /**
+   * Records a statement, unless the log is full. Its bytes are copied, because a statement is a
+   * view of a request of any size, and the buffer of a result may move to another thread.
+   */
   #keep(logged: LoggedStatement): void {
     const { statement, outcome } = logged
     const { cells, names } = statement.parameters
@@ -146,7 +172,10 @@ function isSame(first: Uint8Array | Failure, again: StepOutcome): boolean {
   )
 }
 
-/** False for changes of the schema, for scripts, and for functions in JavaScript, which may have effects of their own. */
+/**
+ * Whether a statement may run again. That is false for changes of the schema, for scripts, and for
+ * calls of functions in JavaScript, which may have side effects.
+ */
 function isRepeatable(writer: Connection, { sql, describe }: Statement): boolean {
   const verb = firstWord(sql)
   if (describe) return true
@@ -164,11 +193,15 @@ function isOnlyControl(sql: string): boolean {
   return true
 }
 
-/** The rowid of such a table is no value of the row. If it were reported, any two inserts would conflict. */
+/**
+ * Whether the statement inserts into a table without an INTEGER PRIMARY KEY. The rowid is then not
+ * a value of the row, and is hidden from the client. If it were reported, any two inserts would
+ * conflict.
+ */
 function insertsWithoutIntegerKey(writer: Connection, sql: string): boolean {
   const verb = firstWord(sql)
   if (verb !== 'insert' && verb !== 'replace') return false
-  // INSERT OR IGNORE INTO main . name
+  // Seven tokens cover the longest form: INSERT OR IGNORE INTO main . name
   const tokens = firstTokens(sql, 7)
   const into = tokens.findIndex((token) => token.text.toLowerCase() === 'into')
   const name = tokens[tokens[into + 2]?.text === '.' ? into + 3 : into + 1]
@@ -185,7 +218,10 @@ function visiblePart(result: StatementResult, hidesRowid: boolean): StatementRes
   return hidesRowid ? { ...result, lastInsertRowid: EMPTY_RESULT.lastInsertRowid } : result
 }
 
-/** An id that the statement or its parameters contain counts as chosen by the client. If it was not, the transaction may conflict. */
+/**
+ * Whether SQLite has chosen the rowid of an insert. An id that occurs in the SQL or its parameters
+ * counts as chosen by the client. If that guess is wrong, the transaction may get a conflict.
+ */
 function hasGeneratedId(
   { sql, parameters }: Statement,
   { lastInsertRowid }: StatementResult,
@@ -194,12 +230,13 @@ function hasGeneratedId(
   if (sql.length + parameters.cells.length > BYTES_MAX) return true
   const id = String(decodeRows(lastInsertRowid, 1, ['rowid'], 'mixed')[0]![0] as number | bigint)
   for (const [literal] of sql.matchAll(LISTED_INTEGER)) if (literal === id) return false
-  // Adapters bind numbers as REAL.
+  // Values are compared as text, because adapters bind numbers as REAL.
   const isId = (value: SqlValue): boolean => typeof value !== 'object' && String(value) === id
   try {
     return !decodeParameters(parameters.cells).some(isId)
   } catch {
-    // The statement has run, so it must not fail for cells that only SQLite accepts.
+    // The statement has already run, so it must not fail because of parameters that only SQLite can
+    // decode.
     return true
   }
 }

@@ -25,24 +25,33 @@ import { StatementRunner } from '../execution/statement-runner.ts'
 import type { WriteOutcome, WriteRules } from './batch-execution.ts'
 
 export type StepOutcome =
-  /** An encoded StatementResult. */
+  /** `result` is an encoded StatementResult. */
   { readonly result: Uint8Array } | { readonly failure: Failure; readonly endsTransaction: boolean }
 
-/** Calls `run` once. Its errors count as those of the statement. */
+/**
+ * A wrapper around the run of a statement. It calls `run` once, and its own errors count as those
+ * of the statement.
+ */
 export type AroundStatement = (run: () => StatementResult) => StatementResult
 
-/** The errors of `ResultBudget`. */
+/** The codes of the errors that `ResultBudget` throws. */
 const RESULT_REFUSALS: ReadonlySet<string> = new Set(['RESULT_TOO_LARGE', 'TOO_MANY_REQUESTS'])
 const DISK_FAULTS: ReadonlySet<string> = new Set(['DISK_LOW', 'STORAGE_DAMAGED'])
 
-/** Runs the statements of an interactive transaction on a connection, in the SQL worker or in a write thread. */
+/**
+ * Runs the statements of an interactive transaction on a connection, in the SQL worker or in a
+ * write thread.
+ */
 export class TransactionStatements {
   readonly #writer: Connection
   readonly #running: RunningRequest
   readonly #capacity: CapacityErrors
   readonly #runner: StatementRunner
   readonly #capture: ChangeCapture
-  /** Capture begins with the first statement, whose request can report a failure of it. */
+  /**
+   * Whether change capture has begun. That happens with the first statement, so that there is a
+   * request to report a failure to.
+   */
   #isCapturing = false
 
   /** Begins the transaction. */
@@ -60,7 +69,10 @@ export class TransactionStatements {
     writer.allowTemporaryObjects(temporaryBytesMax)
   }
 
-  /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
+  /**
+   * Runs one request of the transaction. As in SQLite, a failed statement leaves the transaction
+   * open, unless the error has ended it.
+   */
   step(
     statement: Statement,
     budget: ResultBudget,
@@ -91,7 +103,7 @@ export class TransactionStatements {
       else this.#writer.commit()
       return { result, failed: false }
     } catch (error) {
-      // For example a deferred constraint is violated.
+      // A commit can fail, for example if a deferred constraint is violated.
       this.#writer.rollback()
       const why = toStatementFailure(error, { capacity: this.#capacity })
       const isLost = why.code === 'STORAGE_DAMAGED'
@@ -102,7 +114,10 @@ export class TransactionStatements {
     }
   }
 
-  /** If a writing statement returns too many rows, SQLite keeps its changes until a rollback. */
+  /**
+   * Whether the statement only reads. If a writing statement returns too many rows, SQLite keeps
+   * its changes until a rollback, so the transaction has to end.
+   */
   #readsOnly(sql: string): boolean {
     return prepareOrNot(this.#writer, sql)?.readonly ?? false
   }

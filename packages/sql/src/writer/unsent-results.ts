@@ -24,7 +24,11 @@ export class UnsentResults {
     this.#limits = limits
   }
 
-  /** `first` is the first statement of the request. Below the limits its result may have any size, so that none is refused forever. */
+  /**
+   * Returns the size budget for the result of a request, whose first statement is `first`. While
+   * the owner's unsent results are below their limits, the new one does not have to fit into the
+   * rest, so that no result is refused forever.
+   */
   budgetFor(owner: FromStream, first: Statement | undefined): ResultBudget {
     return new ResultBudget(
       this.#limits.resultBytesMax,

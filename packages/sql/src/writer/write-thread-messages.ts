@@ -13,25 +13,33 @@ import type { StepOutcome } from './transaction-statements.ts'
 /** What a write thread needs to know of a write. */
 export interface LongWriteSetup {
   readonly store: StoreAddress
-  /** Of the database. */
+  /** The name of the database. */
   readonly name: string
   readonly owner: RequestOwner
-  /** The size to which the database may grow. */
+  /** The number of pages to which the database may grow. */
   readonly pagesMax: number
-  /** Its present size, which is larger if the limit was lowered. */
+  /**
+   * The present size of the database in pages. It may exceed `pagesMax` if the limit was lowered.
+   */
   readonly pageCount: number
-  /** Pages that may be written. */
+  /** The number of pages that the write may change. */
   readonly writtenMax: number
   readonly timeLimit: TimeLimit
 }
 
 interface Request {
   readonly requestId: number
-  /** See `UnsentResults.refusalFor`. */
+  /**
+   * If set, the error for a result that is too large to be kept now: see
+   * `UnsentResults.refusalFor`.
+   */
   readonly refusal?: Failure | undefined
 }
 
-/** Commands of the SQL worker to a write thread. One with a `setup` starts a write, and `end` follows it. */
+/**
+ * Commands of the SQL worker to a write thread. A command with a `setup` starts a write, and `end`
+ * finishes it.
+ */
 export type WriteThreadCommand =
   | (Request & { kind: 'execute'; setup: LongWriteSetup; batch: StatementBatch })
   | (Request & { kind: 'check'; setup: LongWriteSetup; file: UploadedFile })
@@ -42,7 +50,10 @@ export type WriteThreadCommand =
   | (Request & { kind: 'encode'; onBlank: boolean })
   | { kind: 'end' }
 
-/** The written pages stay in the thread. `changes` is undefined if there are none. */
+/**
+ * The outcome of a write in a write thread. The written pages stay in the thread until `encode`;
+ * `changes` is undefined if there are none.
+ */
 export interface Concluded {
   readonly outcome: WriteOutcome
   readonly changes?: OverlayChanges | undefined
@@ -52,14 +63,17 @@ export interface Concluded {
 export interface WriteThreadAnswers {
   readonly execute: Concluded
   readonly check: { readonly failure?: Failure }
-  /** Of a file that has passed its check. */
+  /** The outcome of loading a file that has passed its check. */
   readonly import: Concluded
   readonly begin: { readonly failure?: Failure }
   readonly step: StepOutcome
   readonly commit: Concluded
-  /** See `Overlay.encodeNext`. */
+  /** The next written pages as an encoded commit: see `Overlay.encodeNext`. */
   readonly encode: { readonly pages?: Uint8Array | undefined; readonly failure?: Failure }
-  /** After a trap, or with much memory, the thread has to be ended. */
+  /**
+   * `isReusable` is false after a trap, or if the thread has much memory. The thread then has to be
+   * ended.
+   */
   readonly end: { readonly isReusable: boolean }
 }
 

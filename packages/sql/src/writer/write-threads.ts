@@ -34,24 +34,30 @@ export interface WriteThreadsOptions {
 
 /** A write that needs a thread. */
 export interface ThreadUser {
-  /** 0 for the cluster secret. */
+  /** The principal of the write, or 0 for the cluster secret. */
   readonly principal: number
   onThread(thread: WriteThread): void
   onThreadEnded(cause: Error): void
 }
 
-/** A thread that has not left its write by then is in a function in JavaScript, or rolls back. */
+/**
+ * A thread that has not ended its write within this time is terminated. It is then stuck in a
+ * function in JavaScript, or in a long rollback.
+ */
 const END_WAIT_MS = 1_000
 const IDLE_MS = 30_000
 
 /**
- * Gives threads to long writes, in the order of their arrival. A principal with a token gets one
- * at a time, and all of them together leave one for the holders of the secret. Threads are started
- * when they are needed, and ended when they are idle.
+ * Assigns threads to long writes, in the order of their arrival. A principal with a token gets one
+ * thread at a time, and all such principals together leave one for the holders of the cluster
+ * secret. Threads are started when they are needed, and ended when they are idle.
  */
 export class WriteThreads {
   readonly #options: WriteThreadsOptions
-  /** Until they have exited, because each has a number of the engine. */
+  /**
+   * All threads that have not exited yet. Terminated ones still count, because each holds a reader
+   * number of the engine.
+   */
   readonly #threads = new Set<WriteThread>()
   readonly #waiting = new Set<ThreadUser>()
 
@@ -74,7 +80,10 @@ export class WriteThreads {
     this.#serve()
   }
 
-  /** Also while it waits. Answers that it has not got are dropped. */
+  /**
+   * Takes the thread from a write, or removes the write from the waiting list. Answers that it has
+   * not received yet are dropped.
+   */
   release(user: ThreadUser): void {
     if (this.#waiting.delete(user)) return
     const thread = [...this.#threads].find((each) => each.user === user)
@@ -129,7 +138,7 @@ export class WriteThread {
   user: ThreadUser | undefined
   readonly #options: WriteThreadsOptions
   readonly #started: StartedWriteThread
-  /** One for each command without an answer. */
+  /** The listeners for the commands that have no answer yet, in the order of the commands. */
   #listeners: (((answer: never) => void) | undefined)[] = []
   #timer: Timer | undefined
   #isTerminated = false

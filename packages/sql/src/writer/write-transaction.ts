@@ -20,23 +20,29 @@ export interface TransactionHost {
   readonly contention: Contention
   /** The transaction that holds the writer. */
   readonly holder: WriteTransaction | undefined
-  /** Refuses a request that waits for the writer. Returns false if it does not. */
+  /** Refuses a request that waits for the writer. Returns false if there is no such request. */
   cancel(requestId: number, why: Failure): boolean
-  /** If the transaction has held the writer, the next request may use it. */
+  /** Called when a transaction has ended. If it held the writer, the next request may use it. */
   onTransactionEnd(transaction: WriteTransaction): void
   reportExecuted(requestId: number, outcome: WriteOutcome): void
 }
 
-/** Where the statements of a transaction run. After `rollback`, it calls `done` no more. */
+/**
+ * Runs the statements of a transaction, in the SQL worker or in a write thread. After `rollback`,
+ * it no longer calls `done`.
+ */
 export interface TransactionSession {
-  /** It gives the writer up for other requests. Default: no. */
+  /** True if the session gives up the writer for other requests. Default: false. */
   readonly canYield?: boolean
   step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
   commit(requestId: number, done: (outcome: WriteOutcome) => void): void
   rollback(): void
 }
 
-/** An interactive transaction. Unless it is concurrent, it holds the writer of its database until it ends. */
+/**
+ * An interactive transaction. Unless it is concurrent, it holds the writer of its database until it
+ * ends.
+ */
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
@@ -75,7 +81,8 @@ export class WriteTransaction implements OpenTransaction {
         return report({ kind: 'stepped', requestId, result, ...yields }, transferable(result))
       }
       if (outcome.endsTransaction) this.#endRolledBack(outcome.failure)
-      // After the end, so that the node knows its reason when the next request arrives.
+      // The refusal is reported after the end of the transaction, so that the node knows why it
+      // ended when the next request arrives.
       report({ kind: 'refused', requestId, failure: outcome.failure })
     })
   }
@@ -108,7 +115,8 @@ export class WriteTransaction implements OpenTransaction {
     const { transactions } = this.#host.services
     if (cause.code === 'TRANSACTION_CONFLICT') return transactions.end(this, cause)
     const message = `a statement that failed has rolled the transaction back: ${cause.message}`
-    // With the first code, the driver may run the transaction again.
+    // The driver may run the transaction again after TRANSACTION_LOST, but not after
+    // TRANSACTION_ROLLED_BACK.
     const mayRunAgain = cause.code === 'TOO_MANY_REQUESTS' || cause.code === 'STORAGE_DAMAGED'
     const code = mayRunAgain ? 'TRANSACTION_LOST' : 'TRANSACTION_ROLLED_BACK'
     transactions.end(this, failure(code, message))

@@ -3,7 +3,10 @@ import type { Connection, PageStore } from '@quorumlite/sqlite'
 import { TABLE_LIST_UNITS_MAX, type TableList } from '@quorumlite/wire'
 import type { WriteOutcome } from './batch-execution.ts'
 
-/** Compiled statements that are kept. An application has some hundred, of a few kilobytes each. */
+/**
+ * The number of compiled statements that are kept. An application has a few hundred, of a few
+ * kilobytes each.
+ */
 const CACHED_STATEMENTS = 256
 
 /**
@@ -18,7 +21,10 @@ export class WriterConnection {
     this.#store = store
   }
 
-  /** Without settings or temporary state of earlier requests. */
+  /**
+   * The connection, which is opened if necessary. It has no settings or temporary state of earlier
+   * requests.
+   */
   get connection(): Connection {
     if (this.#connection && !this.#connection.closed) return this.#connection
     this.#connection = this.#store.connect({
@@ -39,7 +45,10 @@ export class WriterConnection {
     assert(connection.autocommit, 'no transaction outlives its request')
   }
 
-  /** The tables of the commit with this outcome. A connection that was closed since then knows none. */
+  /**
+   * Returns the tables that the commit with this outcome may have written. The result is undefined
+   * (any table) if the connection was closed since the commit, or the list is too long.
+   */
   takeTables({ written }: WriteOutcome): TableList {
     const own = this.#connection?.takeWrittenTables()
     const tables = written ? written.tables : own

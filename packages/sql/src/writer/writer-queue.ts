@@ -14,13 +14,13 @@ import type {
 export type WriterTask = (
   | {
       readonly kind: 'execute'
-      /** The id of the first write. Those of the others follow. */
+      /** The request id of the first write. Further coalesced writes have the following ids. */
       readonly requestId: number
-      /** One, unless they are coalesced. */
+      /** One write, or several coalesced ones. */
       readonly writes: readonly StatementBatch[]
-      /** It failed in a shared transaction. */
+      /** True if the write failed in a shared transaction, and has to run in one of its own. */
       runsAlone?: boolean
-      /** It has used up its time in the SQL worker. */
+      /** True if the write has used up its time in the SQL worker. */
       needsThread?: boolean
       readonly timeoutMs?: number | undefined
     }
@@ -28,11 +28,11 @@ export type WriterTask = (
       readonly kind: 'import'
       readonly requestId: number
       readonly file: UploadedFile
-      /** The file did not pass its check. The task only records that. */
+      /** Set if the file did not pass its check. The task then only records that failure. */
       readonly failure?: Failure | undefined
     }
   | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'> & {
-      /** Its first statement, if that has arrived. */
+      /** The first statement of the transaction, if it has already arrived. */
       first?: StepCommand
     })
   | {
@@ -44,20 +44,25 @@ export type WriterTask = (
     }
 ) &
   FromStream & {
-    /** It failed because memory was low, and runs once more. */
+    /** True if the task failed because memory was low, and is getting its one further attempt. */
     runsAgain?: boolean
   }
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
 export type ImportTask = Extract<WriterTask, { kind: 'import' }>
 export type ResumeTask = Extract<WriterTask, { kind: 'resume' }>
-/** A request that begins and ends its use of the writer. */
+/**
+ * A task that starts a new write or transaction, as opposed to resuming a concurrent transaction.
+ */
 export type WriteTask = Exclude<WriterTask, ResumeTask>
 export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024
 
-/** A write with more bytes of parameters takes long to replicate. */
+/**
+ * A write with more bytes of parameters than this counts as large, because it takes long to
+ * replicate.
+ */
 const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 
 /**
@@ -71,18 +76,24 @@ export class WriterQueue {
   readonly #onRunnable: () => void
   #tasks: WriterTask[] = []
   #head = 0
-  /** The tasks of `#suspended` and `#inDeficit`. */
+  /**
+   * The tasks that are held back, because their stream is in `#suspended` or their account is in
+   * `#inDeficit`.
+   */
   readonly #held: WriterTask[] = []
-  /** Streams whose client has to read a large result first. */
+  /** The streams whose client has to read a large result before their next task runs. */
   readonly #suspended = new Set<number | undefined>()
   readonly #inDeficit = new Set<Account>()
-  /** A deficit has ended, and no task has left the queue since. */
+  /** True if a deficit has ended, and no task has left the queue since. */
   #hasWaited = false
-  /** Of the task that ran last. */
+  /** The stream of the task that ran last. The next two fields describe the same task. */
   #lastStream: number | undefined
   #lastPrincipal = 0
   #wasLastLong = false
-  /** Undefined unless the task that ran last was a large write, and others have waited for it. */
+  /**
+   * When the last task started, if it was a large write and others have waited for it. Otherwise
+   * undefined.
+   */
   #largeStartedAtMs: number | undefined
   #isTurnOver = false
 
@@ -123,7 +134,10 @@ export class WriterQueue {
     }
   }
 
-  /** The task with this write, counted from the first task, and the position of the write in the task. */
+  /**
+   * Finds the write at position `write`, counted over all writes from the head of the queue.
+   * Returns its task, and its position within that task.
+   */
   taskOf(write: number): { readonly task: WriterTask; readonly position: number } | undefined {
     let position = write
     for (let at = this.#head; at < this.#tasks.length; at++) {
@@ -174,17 +188,21 @@ export class WriterQueue {
     tasks.push(task)
   }
 
-  /** The writer pauses because of the task that ran last. */
+  /** Ends the current turn. Called when the writer pauses because of the task that ran last. */
   endTurn(): void {
     this.#isTurnOver = true
   }
 
-  /** Called before each task, while the writer is free. */
+  /**
+   * Decides which task is next: reorders the queue if a turn has ended, and holds back accounts
+   * with a deficit. Called before each task, while the writer is free.
+   */
   startTurn(): void {
     if (this.#isTurnOver) this.#rotate()
     if (this.#isTurnOver || !this.first) this.#largeStartedAtMs = undefined
     this.#isTurnOver = false
-    // Otherwise the writes of an account to another database could renew its deficit forever.
+    // After waiting for a deficit, one task runs before deficits are checked again. Otherwise the
+    // writes of an account to another database could renew its deficit forever.
     if (this.first && !this.#hasWaited) this.#deficits.forEach(this.#waitFor)
   }
 
@@ -240,8 +258,9 @@ export class WriterQueue {
   }
 
   /**
-   * The principal and the stream whose turn has ended go behind the others. Long tasks do so all
-   * together, so a short one waits for only one of them. Later tasks queue behind: none starves.
+   * Moves the tasks of the principal and the stream whose turn has ended behind the others. After a
+   * long task, all long tasks move back together, so a short one waits for only one of them. New
+   * tasks still join at the end, so no task starves.
    */
   #rotate(): void {
     const tasks = this.#tasks.slice(this.#head)
@@ -289,7 +308,10 @@ function isLong(task: WriterTask): boolean {
   return task.kind !== 'execute' || isLarge(task)
 }
 
-/** Coalesced writes are small together. */
+/**
+ * Whether the task is a write with large parameters. Only the first write is examined, because
+ * coalesced writes are small even together.
+ */
 function isLarge(task: WriterTask): boolean {
   if (task.kind !== 'execute') return false
   let bytes = 0

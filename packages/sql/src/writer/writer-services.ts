@@ -24,9 +24,15 @@ export interface WriterServices {
   readonly threads: WriteThreads
   readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
-  /** The term in which this node leads; 0: it does not lead, and writer queues pause. */
+  /**
+   * `term` is the term in which this node leads. It is 0 if the node does not lead, and writer
+   * queues then pause.
+   */
   readonly leadership: { readonly term: number; readonly allowsDrafts: boolean }
-  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  /**
+   * Whether writes may run on top of commits that are not published yet. If false, each commit is
+   * published before the next request runs, which is slow and serves as a reference in tests.
+   */
   readonly pipeline: boolean
   readonly report: SendReport
 }

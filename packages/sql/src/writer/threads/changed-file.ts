@@ -2,8 +2,8 @@ import type { ScratchFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
 
 /**
- * An uploaded file with changed pages, which are in a scratch file: the upload has to stay as it is,
- * since its load may run again. No read or write spans two pages.
+ * Returns a copy-on-write view of an uploaded file. Changed pages go to a scratch file, because the
+ * upload has to stay as it is in case its load runs again. No read or write may span two pages.
  */
 export function openChangedFile(read: ScratchFile['read'], create: () => ScratchFile): ScratchFile {
   const written = new Set<number>()

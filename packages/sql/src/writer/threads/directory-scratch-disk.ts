@@ -14,7 +14,7 @@ export function directoryScratchDisk(directory: string, thread: number | 'upload
   return {
     create: () => createFile(nextPath()),
     createUpload: () => createUpload(directory, nextPath()),
-    // The threads of a process share its file descriptors.
+    // The id of an upload is its file descriptor, which all threads of the process share.
     readUpload: (fd, into, offset) => transfer(readSync, fd, into, offset),
     freeBytes: () => {
       const { bavail, bsize } = statfsSync(directory)

@@ -5,9 +5,14 @@ import { QuorumliteError } from '@quorumlite/wire'
 export interface ScratchDisk {
   create(): ScratchFile
   freeBytes(): number
-  /** For the replica, which must not wait for the disk. */
+  /**
+   * Creates the file for an upload. It is asynchronous because the replica, which writes it, must
+   * not wait for the disk.
+   */
   createUpload(): Promise<UploadFile>
-  /** For write threads. After the file was closed, it throws or reads other bytes. */
+  /**
+   * Reads an upload in a write thread. After the file was closed, it throws or reads other bytes.
+   */
   readUpload(id: number, into: Uint8Array, offset: number): void
 }
 
@@ -15,7 +20,7 @@ export interface ScratchDisk {
 export interface UploadFile {
   readonly id: number
   write(bytes: Uint8Array, offset: number): Promise<void>
-  /** Of its disk. */
+  /** Returns the free space on the disk that holds the file. */
   freeBytes(): Promise<number>
   close(): Promise<void>
 }

@@ -1,6 +1,6 @@
 // Counts the scratch files of the write that runs in a write thread: its changed pages, journals,
-// sorts and temporary tables. A database has one such write at a time, so this bounds what one tenant
-// can take of the leader's disk (docs/limits.md#scratch-space).
+// sorts and temporary tables. A database has one such write at a time, so this bounds what one
+// tenant can take of the leader's disk (docs/limits.md#scratch-space).
 
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { limitExceeded, PAGE_BYTES, sizeOf, type NodeLimits } from '@quorumlite/wire'
@@ -8,13 +8,17 @@ import type { LongWriteSetup } from '../write-thread-messages.ts'
 import { DISK_HINT, type ScratchDisk } from './scratch-files.ts'
 
 /**
- * A write may have this many times the size limit of its database in scratch files. The rebuild of a
- * table needs the most: new pages, a journal, the journal of a savepoint, a temporary copy and a sort.
+ * The scratch files of a write may take this many times the size limit of its database. The rebuild
+ * of a table needs the most: new pages, a journal, the journal of a savepoint, a temporary copy and
+ * a sort.
  */
 const SIZE_LIMIT_FACTOR = 8
 /** The free space is read again after this many written pages. */
 const CHECK_PAGES = 256
-/** Left above the reserve, because each thread writes `CHECK_PAGES` between two checks. */
+/**
+ * The space that is kept free above the disk reserve, because each thread may write `CHECK_PAGES`
+ * between two checks.
+ */
 const MARGIN_BYTES = 8 * CHECK_PAGES * PAGE_BYTES
 
 type ScratchOwner = Pick<LongWriteSetup, 'name' | 'owner' | 'pagesMax' | 'pageCount'>
@@ -23,7 +27,9 @@ export class ScratchSpace {
   readonly disk: ScratchDisk
   readonly #limits: NodeLimits
   #write!: ScratchOwner
-  /** What the open files take on disk. The gaps of a sparse file take nothing. */
+  /**
+   * The number of pages that the open files take on disk. The gaps of a sparse file take nothing.
+   */
   #usedPages = 0
   #pagesUntilCheck = 0
 
@@ -32,12 +38,18 @@ export class ScratchSpace {
     this.#limits = limits
   }
 
-  /** Called before each write, when the files of the one before are closed. */
+  /**
+   * Sets the write whose limits apply. Called before each long write, when the files of the
+   * previous one are closed.
+   */
   begin(write: ScratchOwner): void {
     this.#write = write
   }
 
-  /** Writing to the file throws QuorumliteError DATABASE_FULL or DISK_LOW if it may not grow. */
+  /**
+   * Creates a scratch file. Writing to it throws QuorumliteError DATABASE_FULL or DISK_LOW if it
+   * may not grow.
+   */
   create(): ScratchFile {
     const file = this.disk.create()
     const written = new PageSet()
@@ -82,8 +94,9 @@ export class ScratchSpace {
   }
 
   /**
-   * Below the reserve, the leader would refuse the writes of all databases. A client with a token
-   * also leaves as much above the reserve as it takes, so that the other databases can still grow.
+   * Keeps the scratch files out of the disk reserve, below which the leader would refuse the writes
+   * of all databases. A client with a token also has to leave as much free above the reserve as it
+   * takes, so that the other databases can still grow.
    */
   #checkDisk(): void {
     const { diskReserveBytes } = this.#limits
@@ -107,7 +120,7 @@ class PageSet {
     return ((this.#bits[Math.floor(page / 8)] ?? 0) & (1 << (page % 8))) !== 0
   }
 
-  /** For a page that it does not have. */
+  /** Adds a page, which must not be in the set yet. */
   add(page: number): void {
     const index = Math.floor(page / 8)
     if (index >= this.#bits.length) {

@@ -10,7 +10,7 @@ import { WriteThreadService } from './write-thread-service.ts'
 import type { StartedWriteThread, WriteThreadSetup } from '../write-threads.ts'
 
 export interface WriteThreadData extends WriteThreadSetup, AttachedReader {
-  /** For scratch files. */
+  /** The directory in which scratch files are created. */
   readonly dataDir: string
   readonly functions: FunctionModule | undefined
 }
@@ -27,7 +27,10 @@ export interface InlineThreadOptions {
   readonly functions?: readonly FunctionDefinition[] | undefined
 }
 
-/** A write thread in the calling thread, which its statements block. `engine` needs `localReaders`. */
+/**
+ * Runs the code of a write thread in the calling thread, which its statements then block. `engine`
+ * needs the option `localReaders`.
+ */
 export function startInlineWriteThread(
   engine: Engine,
   { reader, limits, signals }: WriteThreadSetup,

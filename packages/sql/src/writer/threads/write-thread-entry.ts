@@ -1,4 +1,5 @@
-// A write thread: runs long writes on top of the pages of the SQL worker. Started by start-write-thread.ts.
+// A write thread: runs long writes on top of the pages of the SQL worker. Started by
+// start-write-thread.ts.
 
 import assert from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'

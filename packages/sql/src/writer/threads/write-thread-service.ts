@@ -45,7 +45,7 @@ import type {
 
 export interface WriteThreadServiceOptions {
   readonly port: Port<WriteThreadReport, WriteThreadCommand>
-  /** It creates its scratch files in `scratch`. */
+  /** The engine of this thread, which must create its scratch files through `scratch`. */
   readonly engine: ReaderEngine
   readonly scratch: ScratchSpace
   readonly clock: Clock
@@ -56,19 +56,30 @@ export interface WriteThreadServiceOptions {
   readonly signals: SharedArrayBuffer
 }
 
-/** Temporary tables are in scratch files, so `ScratchSpace` limits them. */
+/**
+ * In effect no limit: temporary tables are in scratch files here, so `ScratchSpace` limits them.
+ */
 const TEMPORARY_BYTES_MAX = 2 ** 31 * PAGE_BYTES
-/** Enough for the caches and sorts of any maintenance. A thread with more is not used again: its memory never shrinks. */
+/**
+ * This much memory is enough for the caches and sorts of any maintenance. A thread that has grown
+ * beyond it is not used again, because its memory never shrinks.
+ */
 const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
 
-/** Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its database. */
+/**
+ * Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its
+ * database.
+ */
 export class WriteThreadService implements CapacityErrors {
   readonly #options: WriteThreadServiceOptions
   readonly #running: RunningRequest
   #setup: LongWriteSetup | undefined
   #store: ReaderStore | undefined
   #overlay: Overlay | undefined
-  /** Unset when a statement has ended the transaction: commands that were sent meanwhile must not run. */
+  /**
+   * The open interactive transaction. It is unset when a statement has ended it, so that commands
+   * that were sent meanwhile do not run.
+   */
   #transaction: TransactionStatements | undefined
 
   constructor(options: WriteThreadServiceOptions) {
@@ -131,7 +142,8 @@ export class WriteThreadService implements CapacityErrors {
     switch (command.kind) {
       case 'execute': {
         const { batch } = command
-        // VACUUM is not rolled back in parts, and its journal would be as large as the database.
+        // VACUUM runs without a journal. It is never rolled back in parts, and its journal would be
+        // as large as the database.
         const failure = this.#attempt(() => this.#open(command.setup, !isVacuum(batch)))
         if (failure) return { outcome: failedOutcome(failure) }
         const outcome = executeBatch(this.#overlay!.connection, batch, {
@@ -224,12 +236,15 @@ export class WriteThreadService implements CapacityErrors {
     try {
       checkContent(engine, overlay.connection, clock, setup.timeLimit, limits.importCompileMs)
     } catch (error) {
-      // The file is not to blame for the disk.
+      // If the disk has failed, that is reported, instead of blaming the uploaded file.
       throw overlay.scratchFailure === undefined ? error : scratchError(overlay.scratchFailure)
     }
   }
 
-  /** For work that runs no statement of the client. The database may have been dropped meanwhile. */
+  /**
+   * Runs work that is not a statement of the client, and returns its failure, if any. One possible
+   * cause is that the database was dropped meanwhile.
+   */
   #attempt(work: () => unknown): Failure | undefined {
     try {
       work()
@@ -245,7 +260,7 @@ export class WriteThreadService implements CapacityErrors {
   #conclude(outcome: WriteOutcome, isLoad: boolean = false): Concluded {
     if (outcome.failed) return { outcome }
     const { changes, scratchFailure, exceeded } = this.#overlay!
-    // SQLite ignores some errors of files.
+    // The overlay is checked even after a success, because SQLite ignores some file errors.
     if (scratchFailure !== undefined || exceeded)
       return { outcome: failedOutcome(errorToFailure(this.fullError())) }
     const written = { tables: isLoad ? undefined : this.#overlay!.connection.takeWrittenTables() }
