@@ -6,7 +6,10 @@ import { endsClient, HttpError } from './http-error.ts'
 import type { GatewayLimits } from './options.ts'
 import type { TokenClients } from './token-clients.ts'
 
-/** Gives a request the client of its token. No byte of the body is read before that. */
+/**
+ * Creates the middleware that authenticates a request and attaches the cluster client of its token.
+ * No byte of the body is read before that.
+ */
 export function createAuthentication(
   clients: TokenClients,
   limits: GatewayLimits,
@@ -21,7 +24,7 @@ export function createAuthentication(
     if (caller.verification) await caller.verification
     if (caller.endedBy) throw caller.endedBy
     exchange.logIn(caller.principal)
-    // Refuses the request if its principal has no room.
+    // Holding 0 bytes refuses the request if its principal has used up its memory.
     exchange.hold(0)
     c.set('client', caller.clientFor(exchange.address))
     c.set('caller', caller)
@@ -39,7 +42,8 @@ function parseAuthorization(header = ''): { user: string; token: string } {
   if (scheme === 'bearer') return { user: '', token: value }
   if (scheme === 'basic') {
     const pair = Buffer.from(value, 'base64').toString()
-    // The driver ignores white space around a token, and each spelling would get limits of its own.
+    // The token is trimmed, because the driver ignores white space around it. Otherwise each
+    // spelling of one token would get limits of its own.
     const colon = pair.indexOf(':')
     return { user: pair.slice(0, Math.max(colon, 0)), token: pair.slice(colon + 1).trim() }
   }

@@ -12,16 +12,24 @@ import { parseJson } from './json/parse-json.ts'
 import { validate, validateInSteps } from './json/validate.ts'
 import type { GatewayLimits } from './options.ts'
 
-/** A body is in memory as its values, and twice more while the driver encodes and sends them. */
+/**
+ * A body is in memory three times: once as parsed values, and twice more while the driver encodes
+ * and sends them.
+ */
 const BODY_COPIES = 3
-/** Up to this size, `JSON.parse` takes less than a turn, and at most `SMALL_BODY_COPIES` times the memory. */
+/**
+ * A body up to this size is parsed with `JSON.parse`, which then takes less than one turn of the
+ * thread, and at most `SMALL_BODY_COPIES` times the body's size in memory.
+ */
 const SMALL_BODY_BYTES = 8 * 1024
 const SMALL_BODY_COPIES = 32
 const CHUNKS_JOINED = 64
 const DECODED_BYTES_PER_STEP = 128 * 1024
 
 /**
- * Reads the body of one request within the limits. Its memory counts until the exchange ends.
+ * Reads the body of one request within the limits of size and time. The body's memory is charged to
+ * the exchange until that ends.
+ *
  * All methods throw an HttpError with status 400, 408 or 413, and the errors of `Exchange.hold`.
  */
 export class BodyReader {
@@ -42,7 +50,10 @@ export class BodyReader {
     this.#exchange = exchange
   }
 
-  /** The body as JSON of this shape. The content type is ignored: some clients send none. */
+  /**
+   * Parses the body as JSON and validates it against `schema`. The content type is ignored, because
+   * some clients send none.
+   */
   async json<Schema extends v.GenericSchema>(schema: Schema): Promise<v.InferOutput<Schema>> {
     const exchange = this.#exchange
     const bytes = await this.#collect(this.#open(), this.#declaredBytes())
@@ -61,7 +72,10 @@ export class BodyReader {
     return this.#exchange.run(toText(await this.#collect(Readable.from(chunks), 0)))
   }
 
-  /** A body of any size, for a consumer that keeps little of it. The time limit applies to each chunk. */
+  /**
+   * Yields a body of any size in chunks, for a consumer that keeps little of it in memory. The time
+   * limit applies to each chunk.
+   */
   async *chunks(): AsyncGenerator<Uint8Array, void> {
     const chunks = this.#open().iterator({ destroyOnReturn: false })
     for (;;) {
@@ -80,7 +94,10 @@ export class BodyReader {
     }
   }
 
-  /** Counts the beginning of a file, which the driver keeps in case its upload has to start again. */
+  /**
+   * Passes the chunks of a file on to the driver. The driver keeps the beginning of the file in
+   * case the upload has to start again, so that memory is charged to the exchange.
+   */
   async *toUpload(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     const exchange = this.#exchange
     let [bytes, heldBytes] = [0, 0]
@@ -111,10 +128,14 @@ export class BodyReader {
     return this.#incoming ?? (body ? Readable.fromWeb(body) : Readable.from([]))
   }
 
-  /** With events, because an async iterator takes several times as long for a small body. */
+  /**
+   * Reads the whole body into one buffer. It listens to events, because an async iterator takes
+   * several times as long for a small body.
+   */
   #collect(source: Readable, declaredBytes: number): Promise<Buffer> {
     const exchange = this.#exchange
-    // All at once: otherwise several large bodies could each get a part, and none would complete.
+    // The declared size is reserved at once. Otherwise several large bodies could each get a part
+    // of the memory, and none would complete.
     exchange.hold(declaredBytes * BODY_COPIES)
     exchange.isReceiving = true
     return new Promise((resolve, reject) => {
@@ -139,7 +160,8 @@ export class BodyReader {
         } catch (error) {
           return fail(error as Error)
         }
-        // Each chunk is an object: a body that arrives byte by byte would take a hundred times its size.
+        // Chunks are joined in groups, because each is an object: a body that arrives byte by byte
+        // would take a hundred times its size.
         if (recent.push(chunk) === CHUNKS_JOINED) chunks.push(Buffer.concat(recent.splice(0)))
       }
       const timer = systemClock.setTimer(this.#limits.bodyTimeoutMs, () => fail(this.#tooSlow()))

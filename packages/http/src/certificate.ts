@@ -4,7 +4,10 @@ import { KEY_SOURCE_RULE, type KeySource } from '@quorumlite/transport'
 import { OptionError, type OptionRule, rule } from '@quorumlite/wire'
 import type { GatewayLogger } from './options.ts'
 
-/** Each is PEM as text or bytes, or `{ file }`. Files are read again every second, so a renewal needs no restart. */
+/**
+ * The certificate and private key for HTTPS. Each is PEM as text or bytes, or `{ file }`. Files are
+ * read again every second, so a renewal needs no restart.
+ */
 export interface TlsOptions {
   /** The certificate, followed by its intermediate ones. */
   readonly cert: string | Uint8Array | { readonly file: string }
@@ -21,10 +24,13 @@ interface KeyPair {
   readonly key: string
 }
 
-/** Polling also follows the exchange of a symbolic link, by which Kubernetes and certbot renew. */
+/**
+ * The files are polled at this interval. Polling also notices a replaced symbolic link, which is
+ * how Kubernetes and certbot renew certificates.
+ */
 const RELOAD_MS = 1000
 
-/** A certificate with its key, which follows changes of their files. */
+/** A certificate and its key, which are loaded again when their files change. */
 export class Certificate {
   readonly #options: TlsOptions
   readonly #logger: GatewayLogger | undefined
@@ -32,7 +38,7 @@ export class Certificate {
   #problem = ''
   #timer: NodeJS.Timeout | undefined
 
-  /** @throws OptionError if the two cannot be read, or do not belong together */
+  /** @throws OptionError if certificate or key cannot be read, or if they do not belong together */
   static async load(options: TlsOptions, logger?: GatewayLogger): Promise<Certificate> {
     try {
       const pair = await readPair(options)
@@ -61,7 +67,10 @@ export class Certificate {
     clearInterval(this.#timer)
   }
 
-  /** The two files are not replaced at once. Until they match, the previous pair stays in use. */
+  /**
+   * Reads certificate and key again. Their files are not replaced at the same instant, so the
+   * previous pair stays in use until the new ones match.
+   */
   async #reload(onChange: (pair: KeyPair) => void): Promise<void> {
     try {
       const pair = await readPair(this.#options)

@@ -7,17 +7,26 @@ import { type Budget, type Holding, STRANGERS } from './budget/budget.ts'
 import { type ClientAddress, lastForwarded, toClientAddress } from './budget/client-address.ts'
 import { type Carrier, Exchange, REQUEST_BYTES } from './exchange.ts'
 
-/** Resolves when the whole response has been handed to Node. Never rejects. */
+/**
+ * Answers one request. Resolves when the whole response has been handed to Node, and never rejects.
+ */
 export type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<unknown>
 
-/** The account of the connections of a trusted proxy, each of which carries requests of many principals. */
+/**
+ * The name of the account that pays for the connections of a trusted proxy. No principal pays for
+ * them, because each carries the requests of many principals.
+ */
 const PROXY = '(proxy)'
-/** The gateway's own server stops reading long before that. Other servers parse all that arrives. */
+/**
+ * A connection is closed if more than this many pipelined requests wait. The gateway's own server
+ * stops reading long before that, but other servers parse everything that arrives.
+ */
 const PIPELINED_MAX = 1024
 
 /**
- * A connection with its requests. They are answered one at a time: the next one begins when the
- * client has taken the last response. So pipelining gives a client no more than waiting does.
+ * An HTTP connection and its requests. The requests are answered one at a time: the next one begins
+ * when the client has taken the last response. So pipelining gives a client no larger share of the
+ * gateway.
  */
 export class Connection implements Carrier, Holder {
   readonly holding: Holding
@@ -29,7 +38,10 @@ export class Connection implements Carrier, Holder {
   readonly #socket: Socket
   readonly #address: ClientAddress
   readonly #trustsProxy: boolean
-  /** One for all requests, because creating a signal takes a tenth of the time of a request. */
+  /**
+   * All requests of the connection share this signal, because creating a signal takes a tenth of
+   * the time of a request.
+   */
   readonly #closed = new AbortController()
   readonly #waiting: { request: IncomingMessage; response: ServerResponse }[] = []
   #response: ServerResponse | undefined
@@ -122,12 +134,16 @@ export class Connection implements Carrier, Holder {
     this.#waiting.length = 0
     this.holding.close()
     this.#closed.abort()
-    // A response that waits behind one of another handler gets no event when the connection closes.
+    // A pipelined response that waits behind the response of another handler of the server gets no
+    // 'close' event, so its wait is ended here.
     this.#onResponseEnd?.()
   }
 }
 
-/** Each header is two strings, and a property of an object. */
+/**
+ * Estimates the memory of the URL and the headers. Each header is two strings and a property of an
+ * object.
+ */
 function headerBytesOf({ url = '', rawHeaders }: IncomingMessage): number {
   let bytes = url.length
   for (const text of rawHeaders) bytes += 64 + text.length

@@ -1,4 +1,4 @@
-// What the routes of a gateway share.
+// The types and helpers that all routes of a gateway share.
 
 import type { HttpBindings } from '@hono/node-server'
 import type { Client } from '@quorumlite/client'
@@ -10,13 +10,17 @@ import type { Exchange } from './exchange.ts'
 import type { GatewayLimits, GatewayOptions } from './options.ts'
 import type { TokenClient } from './token-client.ts'
 
-/** The variables are set by `authenticate`. The bindings of Node are missing in `gateway.fetch()`. */
+/**
+ * Hono's environment for a request. `authenticate` sets the variables. Node's bindings (`incoming`,
+ * `outgoing`) are missing if the request came through `gateway.fetch()`.
+ */
 export interface GatewayEnv {
   Bindings: Partial<HttpBindings> & { readonly exchange: Exchange }
   Variables: {
     /**
-     * Has the rights of the request's token, and returns integers as bigints only where a call asks
-     * for it. All requests with that token share it: never change a setting on it.
+     * The cluster client with the rights of the request's token. It returns integers as bigints
+     * only where a call asks for that. All requests with that token share it, so never change a
+     * setting on it.
      */
     client: Client
     /** The user of Basic authentication; otherwise empty. */
@@ -37,13 +41,21 @@ export interface GatewayContext {
   /** Refuses a request without a token that the cluster accepts. */
   readonly authenticate: MiddlewareHandler<GatewayEnv>
   readonly budget: Budget
-  /** Aborted when its server waits for the requests in progress. Responses that have no end must stop then. */
+  /**
+   * Aborted when the server shuts down and waits for the requests in progress. Endless responses,
+   * such as event streams, must stop then.
+   */
   readonly draining: AbortSignal
   /** Aborted when the gateway begins to close. */
   readonly closing: AbortSignal
 }
 
-/** From the path, or else from the user of Basic authentication: some clients discard a path. @throws QuorumliteError INVALID_NAME */
+/**
+ * Returns the name of the request's database: from the path, else from the user name of Basic
+ * authentication (because some clients discard the path), else the default database.
+ *
+ * @throws QuorumliteError INVALID_NAME
+ */
 export function databaseOf(c: RequestContext, { database }: GatewayContext): string {
   const name = c.req.param('database') ?? (c.get('user') || database)
   checkDatabaseName(name)
@@ -51,10 +63,10 @@ export function databaseOf(c: RequestContext, { database }: GatewayContext): str
 }
 
 /**
- * For a route that runs SQL: returns the name of its database, if the token has this role for it.
- * To be called before the body is read.
+ * Checks that the token has `role` for the request's database, and returns the name of that
+ * database. A route that runs SQL calls this before it reads the body.
  *
- * @throws as `databaseOf` and `TokenClient.authorize`
+ * @throws the errors of `databaseOf` and `TokenClient.authorize`
  */
 export async function authorizedDatabase(
   c: RequestContext,

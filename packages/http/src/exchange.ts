@@ -5,22 +5,28 @@ import { type Budget, type Holding, STRANGERS } from './budget/budget.ts'
 import type { ClientAddress } from './budget/client-address.ts'
 import { HttpError, tooLittleMemory } from './http-error.ts'
 
-/** Work that can be interrupted at each `yield`. `Exchange.run` does that when its turn is over. */
+/**
+ * Work that can be paused at each `yield`. `Exchange.run` pauses it when the request's turn on the
+ * thread is over.
+ */
 export type Steps<T> = Generator<void, T, void>
 
-/** What carries an exchange: a connection, or one call of `gateway.fetch()`. */
+/** The way by which a request has arrived: a connection, or one call of `gateway.fetch()`. */
 export interface Carrier {
   /** Aborted when the client has gone. */
   readonly signal: AbortSignal
-  /** Whether the client has not taken all of the response that was produced. */
+  /** Whether some of the response has been produced that the client has not read yet. */
   readonly hasUnread: boolean
-  /** Ends the exchange without an answer, or within it. */
+  /** Cuts the exchange off, before its response or in the middle of it. */
   abort(): void
-  /** The request has shown a token of this principal. */
+  /** Called when the request has shown a valid token of this principal. */
   onLogin?(principal: string): void
 }
 
-/** The objects of a request and its response, with headers of the usual size. */
+/**
+ * The estimated memory of the objects of a request and its response, with headers of the usual
+ * size.
+ */
 export const REQUEST_BYTES: number = 8 * 1024
 const REVOKED_CHECK_MS = 100
 
@@ -33,7 +39,7 @@ export class Exchange implements Holder {
   readonly holding: Holding
   /** Set while the client has to send more of the body. */
   isReceiving = false
-  /** Lets a response that has no end report the revocation. */
+  /** Called when the request loses its rights, so that an endless response can report the cause. */
   onRevoked: ((cause: QuorumliteError) => void) | undefined
   readonly #budget: Budget
   readonly #carrier: Carrier
@@ -53,7 +59,7 @@ export class Exchange implements Holder {
     return this.#carrier.signal
   }
 
-  /** Why its right has ended. */
+  /** The error with which `revoke` was called, if the request has lost its rights. */
   get revocation(): QuorumliteError | undefined {
     return this.#revocation
   }
@@ -62,7 +68,7 @@ export class Exchange implements Holder {
     return this.isReceiving || this.#carrier.hasUnread
   }
 
-  /** Whether the work has to wait for a `turn`. To be asked before each step that takes time. */
+  /** Whether the work has to wait for a `turn`. Check this before each step that takes time. */
   get isDue(): boolean {
     return this.#budget.turns.isDue(this.holding)
   }
@@ -71,7 +77,11 @@ export class Exchange implements Holder {
     return this.#budget.turns.turn(this.holding)
   }
 
-  /** @throws what `steps` throws; QuorumliteError ABORTED */
+  /**
+   * Runs `steps` to their end, and waits for a turn between them whenever that is due.
+   *
+   * @throws what `steps` throws; QuorumliteError ABORTED if the client has gone
+   */
   async run<T>(steps: Steps<T>): Promise<T> {
     for (;;) {
       if (this.isDue) {
@@ -83,16 +93,17 @@ export class Exchange implements Holder {
     }
   }
 
-  /** From now on, the principal pays for this request. */
+  /** Charges this request to `principal` from now on, instead of to the unauthenticated clients. */
   logIn(principal: string): void {
     this.#budget.assign(this.holding, principal, this.address)
     this.#carrier.onLogin?.(principal)
   }
 
   /**
-   * Counts memory before it is taken, until `release` or the end of the exchange.
+   * Reserves memory before it is allocated, until `release` or the end of the exchange.
    *
-   * @throws HttpError 413 if the request alone needs too much, otherwise 429; the cause of `revoke`
+   * @throws HttpError 413 if the request alone needs too much, or 429 if there is no room now; the
+   * error that was passed to `revoke`
    */
   hold(bytes: number): void {
     if (this.#revocation) throw this.#revocation
@@ -118,7 +129,10 @@ export class Exchange implements Holder {
     this.#carrier.abort()
   }
 
-  /** Its right has ended. It may still report that, but it no longer waits for its client. */
+  /**
+   * Called when the request's token has lost its rights. The request may still report `cause`, but
+   * it is cut off as soon as it would have to wait for its client.
+   */
   revoke(cause: QuorumliteError): void {
     if (this.#revocation) return
     this.#revocation = cause
@@ -131,13 +145,13 @@ export class Exchange implements Holder {
     this.onRevoked?.(cause)
   }
 
-  /** Calls `cleanUp` when the exchange ends, however it does. */
+  /** Calls `cleanUp` when the exchange ends for any reason, or at once if it has ended already. */
   onEnd(cleanUp: () => void): void {
     if (this.#cleanUps) this.#cleanUps.push(cleanUp)
     else cleanUp()
   }
 
-  /** Idempotent. */
+  /** Runs the clean-ups, and releases all memory of the exchange. Idempotent. */
   end(): void {
     const cleanUps = this.#cleanUps ?? []
     this.#cleanUps = undefined

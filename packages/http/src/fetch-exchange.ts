@@ -2,7 +2,10 @@ import type { Budget } from './budget/budget.ts'
 import { lastForwarded, toClientAddress } from './budget/client-address.ts'
 import { Exchange, gone } from './exchange.ts'
 
-/** Answers one call of `gateway.fetch()`. Its exchange lasts until the body of the response is read or cancelled. */
+/**
+ * Answers one call of `gateway.fetch()`. Its exchange lasts until the body of the response is read
+ * or cancelled.
+ */
 export async function answerFetch(
   request: Request,
   budget: Budget,

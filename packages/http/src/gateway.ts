@@ -20,11 +20,19 @@ import { respondError } from './respond.ts'
 import { createRqliteRoutes } from './rqlite/routes.ts'
 import { TokenClients } from './token-clients.ts'
 
-/** Answers HTTP requests with the rights of their tokens. It has no data and no rights of its own. */
+/**
+ * Answers HTTP requests with the rights of their tokens. It has no data and no rights of its own.
+ */
 export interface Gateway extends AsyncDisposable {
-  /** For servers that use the classes of `fetch`. The path has to be relative to the gateway. */
+  /**
+   * The handler for servers that use `Request` and `Response` of the Fetch API. The path of the
+   * request has to be relative to the gateway.
+   */
   readonly fetch: (request: Request) => Promise<Response>
-  /** For `node:http`, `node:https` and Express. No middleware may read the body before it. */
+  /**
+   * The handler for `node:http`, `node:https` and Express. It reads request bodies itself, so mount
+   * it before a body parser such as `express.json()`.
+   */
   readonly listener: (request: IncomingMessage, response: ServerResponse) => void
   /** All routes, with `:name` for a variable part of the path. */
   readonly routes: readonly { readonly method: string; readonly path: string }[]
@@ -47,12 +55,15 @@ export function createGateway(options: GatewayOptions): Gateway {
   return gateway
 }
 
-/** For the gateway's own server, which charges its connections to the same budget. */
+/** A gateway that exposes its budget, so that `serveGateway` can charge its connections to it. */
 export interface DrainedGateway extends Gateway {
   readonly budget: Budget
 }
 
-/** As `createGateway`. A server aborts `draining` before it waits for the responses in progress. */
+/**
+ * Like `createGateway`, for a server that shuts down gracefully. The server aborts `draining`
+ * before it waits for the responses in progress, which ends the endless ones.
+ */
 export function createDrainedGateway(
   options: GatewayOptions,
   draining: AbortController,

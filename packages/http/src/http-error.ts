@@ -30,13 +30,16 @@ export function tooLittleMemory(): HttpError {
   return new HttpError(429, 'TOO_MANY_REQUESTS', message, hint)
 }
 
-/** Whether the client that has thrown this error can never connect again. */
+/**
+ * Whether the cluster client that has thrown this error can never connect again, for example
+ * because its token was revoked.
+ */
 export function endsClient(error: unknown): boolean {
   if (!(error instanceof QuorumliteError) || error.retryable) return false
   return ['AUTHENTICATION_FAILED', 'WRONG_CLUSTER', 'WRONG_TIMELINE'].includes(error.code)
 }
 
-/** The body of each response with a status from 400. */
+/** The JSON body of a response with a status of 400 or higher. */
 export interface ErrorBody {
   readonly code: string
   readonly message: string
@@ -78,13 +81,19 @@ export function mayBeCommitted(error: unknown): boolean {
   return code === 'OUTCOME_UNKNOWN' || code === 'RESULT_NOT_KEPT'
 }
 
-/** Clients and proxies repeat a request after 503, so a write that may be committed gets 409. */
+/**
+ * Returns the HTTP status for an error. A write that may be committed gets 409, because clients and
+ * proxies repeat a request after 503.
+ */
 function statusOf(error: QuorumliteError): number {
   if (mayBeCommitted(error)) return 409
   return STATUSES[error.code] ?? (error.retryable ? 503 : 400)
 }
 
-/** Any error but an HttpError or a QuorumliteError is a bug. Its message is not sent. */
+/**
+ * Returns the status and the body of the response for an error. Any error but an HttpError or a
+ * QuorumliteError is a bug, and its message is not sent.
+ */
 export function describeError(error: unknown): { status: number; body: ErrorBody } {
   if (error instanceof HttpError) {
     const { status, code, message, hint } = error

@@ -1,6 +1,6 @@
 // @quorumlite/http: the protocols of libSQL and rqlite, and the console, on top of the driver.
 
-// First, because it defines Symbol.dispose where Node 20 lacks it.
+// This import comes first, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
 export type { GatewayArchive } from './api/gateway-archive.ts'
@@ -14,7 +14,7 @@ export {
   serveGateway,
 } from './serve-gateway.ts'
 
-// For the package quorumlite, which does not export these again.
+// The package quorumlite uses the following exports internally, and does not offer them to users.
 export { limitsOf, SETTINGS_RULES } from './options.ts'
 export { LISTEN_RULES } from './serve-gateway.ts'
 export { tokenOf } from './token-client.ts'

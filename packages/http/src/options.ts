@@ -2,29 +2,53 @@ import { ADDRESS_RULE, type Dialer } from '@quorumlite/transport'
 import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@quorumlite/wire'
 import type { GatewayArchive } from './api/gateway-archive.ts'
 
-/** Sizes are in bytes, times in milliseconds. docs/http.md says what happens beyond each. */
+/**
+ * The limits of a gateway. Sizes are in bytes, times in milliseconds. docs/http.md says what
+ * happens when each is exceeded.
+ */
 export interface GatewayLimits {
-  /** One request body, except the file of a load. Default: 16 MiB. */
+  /** The largest request body. An uploaded database file is exempt. Default: 16 MiB. */
   readonly bodyBytesMax: number
   /**
-   * All that clients make the gateway keep: connections, requests, statements, results, unread
-   * responses and streams. One principal can use three quarters of it, and all clients without a
-   * token one quarter. Default: 192 MiB.
+   * The memory for everything that clients make the gateway keep: connections, requests,
+   * statements, results, unread responses and streams. One principal can use three quarters of it,
+   * and all clients without a token together one quarter. Default: 192 MiB.
    */
   readonly memoryBytesMax: number
-  /** The time in which a body has to arrive; for a loaded file, each chunk. Default: 30 s. */
+  /**
+   * The time within which a request body has to arrive. For an uploaded database file, it applies
+   * to each chunk. Default: 30 s.
+   */
   readonly bodyTimeoutMs: number
-  /** The rows of one response, except that of a cursor. Default: 10 MiB. */
+  /**
+   * The largest size of all rows in one response. Rows that a cursor streams are exempt. Default:
+   * 10 MiB.
+   */
   readonly responseBytesMax: number
-  /** The time limit of a statement or an atomic batch. A transaction asks for as much. Default: 30 s. */
+  /**
+   * The time limit of a statement or an atomic batch. The gateway asks the cluster for the same
+   * limit for a transaction. Default: 30 s.
+   */
   readonly timeoutMs: number
-  /** Tokens with open connections to the cluster. The one that was idle longest is closed. Default: 256. */
+  /**
+   * How many tokens may have open connections to the cluster. Beyond that, the connections of the
+   * token that was idle longest are closed. Default: 256.
+   */
   readonly tokensMax: number
-  /** The time after which a Hrana stream with a transaction or stored SQL expires without a request. Default: 60 s. */
+  /**
+   * A Hrana stream with a transaction or stored SQL expires after this time without a request.
+   * Default: 60 s.
+   */
   readonly streamIdleMs: number
-  /** The time after which a transaction that holds the writer is rolled back without a request. Default: 10 s. */
+  /**
+   * A transaction that holds the writer of its database is rolled back after this time without a
+   * request. Default: 10 s.
+   */
   readonly transactionIdleMs: number
-  /** Open connections to the gateway's own server. Beyond it, the address that has the most loses one. Default: 4,096. */
+  /**
+   * How many connections the gateway's own server keeps open. Beyond that, it closes one of the
+   * address that has the most. Default: 4,096.
+   */
   readonly connectionsMax: number
 }
 
@@ -46,13 +70,18 @@ export interface GatewayLogger {
   error(fields: object, message: string): void
 }
 
-/** What a gateway offers. The same for all ways to start one. */
+/** The settings that are the same for all ways to start a gateway. */
 export interface GatewaySettings {
   /** The database at the root of the gateway. Others are under `/d/NAME/`. Default: `main`. */
   readonly database?: string | undefined
-  /** Whether the console is served at `/console/`. It needs a token like any client. Default: true. */
+  /**
+   * Whether the console is served at `/console/`. It needs a token like any client. Default: true.
+   */
   readonly console?: boolean | undefined
-  /** Origins whose pages may send requests, such as `https://app.example.com`, or `*`. Default: none. */
+  /**
+   * Origins whose pages may send requests, such as `https://app.example.com`, or `*`. Default:
+   * none.
+   */
   readonly cors?: readonly string[] | undefined
   /**
    * The URL at which clients reach this gateway and no other. Clients of libSQL send the rest of a
@@ -70,14 +99,20 @@ export interface GatewaySettings {
    */
   readonly archive?: GatewayArchive | undefined
   readonly limits?: Partial<GatewayLimits> | undefined
-  /** Gets unexpected errors and changes of the certificate; never SQL or tokens. Default: none. */
+  /**
+   * Receives unexpected errors and changes of the certificate, but never SQL or tokens. Default:
+   * none.
+   */
   readonly logger?: GatewayLogger | undefined
 }
 
 export interface GatewayOptions extends GatewaySettings {
   /** Addresses of some nodes, as for `connect`. A function is called for each new token. */
   readonly addresses: readonly string[] | (() => readonly string[])
-  /** Makes the transport of a token's client, which the gateway closes. Default: libp2p with a temporary key. */
+  /**
+   * Creates the transport for the client of each token. The gateway closes it. Default: libp2p with
+   * a temporary key.
+   */
   readonly createTransport?: (() => Promise<Dialer>) | undefined
 }
 

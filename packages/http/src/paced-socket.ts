@@ -3,26 +3,33 @@ import { Duplex } from 'node:stream'
 import type { Turns } from './budget/turns.ts'
 import type { Connection } from './connection.ts'
 
-/** This much input holds at most 230 requests, or 700 chunks of a body. */
+/**
+ * The parser gets its input in pieces of this size. A piece holds at most 230 requests, or 700
+ * chunks of a body.
+ */
 const PIECE_BYTES = 4096
-/** A socket that is paused still completes one read. */
+/** A paused socket still completes one read of up to this size, so that memory is charged too. */
 const READ_AHEAD_BYTES = 64 * 1024
 
 type Done = (error?: Error | null) => void
 
 /**
- * Stands between a socket and Node's HTTP parser. The parser works through all that has arrived, on
- * all connections, before the event loop turns. This stream gives it small pieces, each in a turn
- * of the connection, and none while a pipelined request waits.
+ * A stream between a socket and Node's HTTP parser, which limits how long parsing can block the
+ * thread. The parser would otherwise work through all input of all connections before the event
+ * loop continues. This stream gives it small pieces, each in a turn of the connection, and none
+ * while a pipelined request waits.
  */
 export class PacedSocket extends Duplex {
   readonly connection: Connection
   readonly #socket: Socket
   readonly #turns: Turns
-  /** Received, and not parsed yet. */
+  /** The input that has been received, and not given to the parser yet. */
   #input: Buffer | undefined
   #heldBytes = 0
-  /** The next bytes that are certainly part of a body. They cost the parser little. */
+  /**
+   * How many of the next bytes are certainly part of a body. They cost the parser little, so it
+   * gets them in larger pieces.
+   */
   #bodyBytes = 0
   #isWanted = false
   #isFeeding = false
@@ -50,7 +57,7 @@ export class PacedSocket extends Duplex {
     return 'encrypted' in this.#socket
   }
 
-  /** For a request whose headers were in the last piece. */
+  /** Announces the Content-Length of the request whose headers were in the last piece. */
   expectBody(bytes: number): void {
     this.#bodyBytes = bytes > 2 * PIECE_BYTES ? bytes - 2 * PIECE_BYTES : 0
   }
@@ -125,7 +132,9 @@ export class PacedSocket extends Duplex {
     return this.#input ? input.subarray(0, bytes) : input
   }
 
-  /** While input waits, the socket is not read, and its memory counts. */
+  /**
+   * Pauses the socket and charges the input's memory while input waits, and undoes both afterwards.
+   */
   #holdInput(): void {
     const { holding } = this.connection
     if (this.#input && this.#heldBytes === 0) {

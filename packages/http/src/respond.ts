@@ -1,22 +1,29 @@
+// Sends the responses of the gateway. Large ones are produced only as fast as the client reads
+// them, and the memory of all is charged to the request's exchange.
+
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import type { RequestContext } from './context.ts'
 import { describeError } from './http-error.ts'
 import { PIECE_CHARS } from './json/encode-rows.ts'
 
-/** Without a charset: the clients of libSQL compare the whole header. */
+/** The content type has no charset, because the clients of libSQL compare the whole header. */
 export const JSON_TYPE = 'application/json'
 
-/** A response that is complete with this size is sent at once, with its length. */
+/** A response shorter than this is sent in one piece, with a Content-Length. */
 const WHOLE_CHARS_MAX = 64 * 1024
-/** Hono keeps the first three chunks of a body until its end, and Node the one that is being sent. */
+/**
+ * This many chunks of a body are in memory at once: Hono keeps the first three until the body ends,
+ * and Node keeps the one that is being sent.
+ */
 const CHUNKS_IN_MEMORY = 4
 
 type Chunk = string | Uint8Array
 
 /**
- * Answers with JSON text. A `Response` takes more time than a write does in the driver, so the text
- * goes to the socket directly, unless a page has sent the request and needs the headers of CORS.
+ * Answers with JSON text. Creating a `Response` takes more time than a write does in the driver, so
+ * the text goes to the socket directly. The exception is a request from a web page, which needs the
+ * CORS headers that Hono adds.
  */
 export function respondJson(c: RequestContext, text: string, status: 200 | 409 = 200): Response {
   const { incoming, outgoing, exchange } = c.env
@@ -42,7 +49,7 @@ export function respondPieces(
   return c.body(toBodyStream(c, joined(pieces), head), status, { 'content-type': JSON_TYPE })
 }
 
-/** As `respondPieces`, for pieces that have to be waited for. */
+/** Like `respondPieces`, for text that is produced asynchronously. The body begins with `head`. */
 export async function respondChunks(
   c: RequestContext,
   head: string,
@@ -57,12 +64,15 @@ export async function respondChunks(
   return c.body(toBodyStream(c, chunks, text), 200, { 'content-type': JSON_TYPE })
 }
 
-/** Joins short pieces, each of which would be a chunk of HTTP otherwise. */
+/** Joins short pieces of text, each of which would otherwise become an HTTP chunk of its own. */
 export function* joined(pieces: Iterator<string, void>): Generator<string, void> {
   for (let text; (text = takeText(pieces, PIECE_CHARS));) yield text
 }
 
-/** Shorter than `chars` only at the end of the pieces. */
+/**
+ * Joins pieces until the text has at least `chars` characters. The text is shorter only if the
+ * pieces have ended.
+ */
 function takeText(pieces: Iterator<string, void>, chars: number): string {
   let text = ''
   for (let next; text.length < chars && !(next = pieces.next()).done;) text += next.value
@@ -70,8 +80,9 @@ function takeText(pieces: Iterator<string, void>, chars: number): string {
 }
 
 /**
- * A body whose chunks are produced in turns of the exchange, and count for it. `chunks` is ended
- * with the exchange. If it fails, the connection is closed within the body.
+ * Returns a response body whose chunks are produced in the turns of the exchange, and whose memory
+ * is charged to it. The iterator `chunks` is closed when the exchange ends. If the iterator fails,
+ * the connection is closed in the middle of the body.
  */
 export function toBodyStream(
   c: RequestContext,
@@ -98,7 +109,8 @@ export function toBodyStream(
       else controller.enqueue(toCounted(next.value))
     } catch (error) {
       if (!outgoing) throw error
-      // Hono would print the error. It cancels this stream when the connection has closed.
+      // Hono would print a thrown error, so the connection is closed instead. Hono then cancels
+      // this stream.
       exchange.giveWay()
     }
   }
@@ -112,7 +124,10 @@ export function toBodyStream(
   )
 }
 
-/** A body of bytes that are in memory anyway. A `Response` would make a copy of them. */
+/**
+ * Returns a response body for bytes that stay in memory anyway, such as a static file. Passing them
+ * to a `Response` directly would copy them.
+ */
 export function toSharedBody(c: RequestContext, bytes: Uint8Array): ReadableStream<Uint8Array> {
   function* slices(): Generator<Uint8Array, void> {
     for (let at = 0; at < bytes.length; at += PIECE_CHARS)
@@ -124,10 +139,11 @@ export function toSharedBody(c: RequestContext, bytes: Uint8Array): ReadableStre
 export function respondError(c: RequestContext, error: unknown): Response {
   const { status, body } = describeError(error)
   c.header('content-type', JSON_TYPE)
-  // Not Basic, for which a browser would ask for a password and then send it with every request.
+  // The challenge is not Basic, because a browser would then ask for a password and send it with
+  // every request.
   if (status === 401) c.header('www-authenticate', 'Bearer')
   if (status === 429 || status === 503) c.header('retry-after', '1')
-  // The rest of the body is not read.
+  // The rest of the request body is not read, so the connection cannot be used again.
   if (status === 408 || status === 413) c.header('connection', 'close')
   return c.body(JSON.stringify(body), status as ContentfulStatusCode)
 }

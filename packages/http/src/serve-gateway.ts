@@ -18,9 +18,15 @@ import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
 import { PacedSocket } from './paced-socket.ts'
 
 export interface ListenOptions {
-  /** `host:port`, or `:port` for all interfaces. With port 0 the system chooses one. */
+  /**
+   * The address to listen on: `host:port`, or `:port` for all interfaces. With port 0 the system
+   * chooses a port.
+   */
   readonly listen: string
-  /** Serves HTTPS. Needed on any address but a loopback one, because requests contain tokens. */
+  /**
+   * The certificate and key for HTTPS. Required on any address but a loopback one (unless
+   * `insecure` is set), because requests contain tokens.
+   */
   readonly tls?: TlsOptions | undefined
   /** Allows plain HTTP on any address, for example behind a proxy that ends TLS. Default: false. */
   readonly insecure?: boolean | undefined
@@ -30,7 +36,7 @@ export interface ServeGatewayOptions extends GatewayOptions, ListenOptions {}
 
 /** A gateway with a server of its own. */
 export interface GatewayServer extends AsyncDisposable {
-  /** Such as `http://127.0.0.1:4180`, with the port in use. */
+  /** The URL of the server, with the port that is in use, such as `http://127.0.0.1:4180`. */
   readonly url: string
   /**
    * Stops listening, and waits for requests in progress for up to `drainMs` (default: 5000). Then
@@ -41,15 +47,21 @@ export interface GatewayServer extends AsyncDisposable {
 
 const ADDRESS = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i
 const HEADERS_TIMEOUT_MS = 10_000
-/** Above the 60 s of common load balancers, which must close an idle connection first. */
+/**
+ * An idle connection stays open this long. Common load balancers close theirs after 60 s, and they
+ * must be the first to close.
+ */
 const KEEP_ALIVE_MS = 65_000
-/** For a connection on which nothing moves, for example because its client does not read. */
+/**
+ * A connection is closed if no byte moves on it for this long, for example because its client does
+ * not read.
+ */
 const SOCKET_IDLE_MS = 120_000
 const DRAIN_MS = 5000
 /** The memory of an idle connection, with headers that are still incomplete. */
 const CONNECTION_BYTES = 12 * 1024
 const TLS_CONNECTION_BYTES = 32 * 1024
-/** New connections that the kernel keeps while the thread is busy. Node's default is 511. */
+/** The kernel queues this many new connections while the thread is busy. Node's default is 511. */
 const BACKLOG = 4096
 
 export const LISTEN_RULES: OptionRules<ListenOptions> = {
@@ -66,7 +78,8 @@ export const LISTEN_RULES: OptionRules<ListenOptions> = {
 /**
  * Starts a gateway with its own HTTP or HTTPS server.
  *
- * @throws OptionError for a wrong option, an unusable certificate, or plain HTTP on a public address
+ * @throws OptionError for a wrong option, an unusable certificate, or plain HTTP on a public
+ * address
  * @throws QuorumliteError LISTEN_FAILED
  * @example
  * const server = await serveGateway({ addresses: ['db-1:4100'], listen: '127.0.0.1:4180' })
@@ -122,7 +135,7 @@ function createHttpServer(
   const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
   const settings = {
     headersTimeout,
-    // The body has limits of its own, which let a large file take long.
+    // Node's timeout is off, because `BodyReader` has time limits that let a large file take long.
     requestTimeout: 0,
     keepAliveTimeout: KEEP_ALIVE_MS,
     connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
@@ -142,7 +155,10 @@ function createHttpServer(
   return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
 }
 
-/** Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket` for it. */
+/**
+ * Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket`
+ * for it.
+ */
 function paceConnections(
   server: Server,
   { budget }: DrainedGateway,
@@ -152,7 +168,8 @@ function paceConnections(
   const event = isSecure ? 'secureConnection' : 'connection'
   const [parse] = server.listeners(event) as [(socket: PacedSocket) => void]
   server.off(event, parse)
-  // Node has no public way from a TLS socket to its TCP socket, but both have the same ends.
+  // Node has no public way to get from a TLS socket to its TCP socket, so the two are matched by
+  // their addresses and port.
   const accepted = new Map<string, Connection>()
   const endsOf = (socket: Socket): string =>
     `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
@@ -171,10 +188,10 @@ function paceConnections(
   })
 }
 
-/** Resolves when no request is in progress, or after `drainMs`. */
+/** Stops listening. Resolves when no request is in progress any more, or after `drainMs`. */
 function drain(server: Server, drainMs: number): Promise<void> {
   return new Promise((resolve) => {
-    // Node closes only the connections that are idle at this moment.
+    // Node closes only the connections that are idle at the moment of the call, so it is repeated.
     const closer = setInterval(() => server.closeIdleConnections(), 20)
     const end = (): void => {
       clearInterval(closer)

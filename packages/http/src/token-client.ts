@@ -15,43 +15,49 @@ import type { ClientAddress } from './budget/client-address.ts'
 import type { Exchange } from './exchange.ts'
 import { endsClient, tooLittleMemory } from './http-error.ts'
 
-/** What a route needs before it reads a body. */
+/** A role for a database, which a route requires before it reads a request body. */
 export type Right =
   | { readonly role: 'read' | 'write'; readonly database: string }
   | { readonly role: 'admin'; readonly database: typeof ALL_DATABASES }
 
 /** A request or a stream that depends on a token. */
 export interface TokenUser {
-  /** The token has ended, or has lost the right that this user has needed. */
+  /** Called when the token is no longer valid, or has lost the right that this user needs. */
   revoke(cause: QuorumliteError): void
 }
 
-/** The gateway has no room for a result that has arrived. */
+/** Thrown when a result has arrived from the cluster, but the gateway has no memory for it. */
 export class ResultRefusal extends QuorumliteError {}
 
 /** Requests wait this long at most for the answer whether their token still has its rights. */
 const VERIFICATION_MS = 1000
-/** A result of this size is never refused. The account of its request covers it. */
+/**
+ * A result up to this size is never refused. The memory that is charged for its request covers it.
+ */
 const SMALL_RESULT_BYTES = 4096
-/** Results that the driver is still receiving count for their principal, and for none of its addresses. */
+/**
+ * The address under which results are charged while the driver receives them. It has no networks,
+ * so they count for their principal, and for none of its addresses.
+ */
 const RESULTS: ClientAddress = { ip: '', networks: [] }
 
 const TOKENS = new WeakMap<Client, string>()
 
-/** The token of a client that a gateway has given to its archive. */
+/** Returns the token of a client that the gateway has passed to `GatewayArchive.restoreInto`. */
 export function tokenOf(client: Client): string {
   return TOKENS.get(sharedClientOf(client))!
 }
 
 /**
- * The client of one token, and what the gateway knows of its rights. The nodes check each request
- * themselves. This knowledge only spares the gateway the work for requests that they would refuse.
+ * The cluster client of one token, and what the gateway knows of the token's rights. The nodes
+ * check each request themselves. Knowing the rights only spares the gateway the work for requests
+ * that the nodes would refuse.
  */
 export class TokenClient {
   principal: string = STRANGERS
   /** Set while the nodes are asked whether the token still has its rights. Never rejects. */
   verification: Promise<void> | undefined
-  /** Why the client can never connect again. */
+  /** Set once the client can never connect again, to the error that says why. */
   endedBy: QuorumliteError | undefined
   usedAtMs: number = systemClock.nowMs()
   readonly #budget: Budget
@@ -61,9 +67,15 @@ export class TokenClient {
   #client: Client | undefined
   #grants = new Map<string, AccessRole>()
   readonly #views = new WeakMap<ClientAddress, Client>()
-  /** Of the latest request, unless a connection has closed since. */
+  /**
+   * The IP address of the latest request, which the client reports to the nodes when it connects.
+   * Cleared when a connection to a node closes.
+   */
   #lastIp = ''
-  /** The position in the log from which `#grants` is. A node that is behind it may lack a grant. */
+  /**
+   * The log index at which `#grants` was read. A node that is behind this index may lack a grant,
+   * so its answer is ignored.
+   */
   #grantsIndex = 0
   #isDoubted = false
   #isClosed = false
@@ -103,7 +115,7 @@ export class TokenClient {
     return this.#users.size === 0
   }
 
-  /** A client whose requests tell the nodes this address. */
+  /** Returns a view of the client whose requests tell the nodes that they come from `address`. */
   clientFor(address: ClientAddress): Client {
     this.#lastIp = address.ip
     let view = this.#views.get(address)
@@ -121,8 +133,9 @@ export class TokenClient {
   }
 
   /**
-   * A right that the token is not known to have may be new. So the cluster gets a small request that
-   * needs the same right. It decides, and records a refusal as an audit event.
+   * Checks that the token has `right`. A right that the gateway does not know of may have been
+   * granted recently, so it sends the cluster a small request that needs the same right. The
+   * cluster decides, and records a refusal as an audit event.
    *
    * @throws QuorumliteError PERMISSION_DENIED, and the other errors of that request
    */
@@ -132,7 +145,10 @@ export class TokenClient {
     return undefined
   }
 
-  /** Frees all that the token holds. For an error of which `endsClient` is true. */
+  /**
+   * Revokes all requests and streams of the token, which frees what they hold. Called with an error
+   * for which `endsClient` is true.
+   */
   end(cause: QuorumliteError): void {
     if (this.endedBy) return
     this.endedBy = cause
@@ -171,14 +187,18 @@ export class TokenClient {
     const status = await anyStatus(this.#client!, signal)
     if (status.appliedIndex < this.#grantsIndex) return
     this.#grantsIndex = status.appliedIndex
-    // An older node may not name the principal. Each right is then asked for once.
+    // An older node may not name the principal. `authorize` then asks the cluster once for each
+    // right.
     const { caller = { name: '(unnamed)', grants: [] } } = status
     this.principal = caller.name
     this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
     this.#budget.assign(this.#results, caller.name, RESULTS)
   }
 
-  /** A node closes the connections of a token when it revokes anything, so each closing is a reason to ask. */
+  /**
+   * Reads the token's rights again. Called whenever a connection to a node closes, because a node
+   * closes the connections of a token when it revokes any of its rights.
+   */
   #verify(): void {
     this.#lastIp = ''
     this.#isDoubted = true
@@ -188,7 +208,7 @@ export class TokenClient {
       this.#retry?.cancel()
       if (this.#isClosed || this.endedBy) return
       if (isAnswered && this.#isDoubted) this.#verify()
-      // Requests go on meanwhile, since the nodes check them.
+      // Requests continue until the retry, since the nodes check them anyway.
       else if (!isAnswered)
         this.#retry = systemClock.setTimer(VERIFICATION_MS, () => this.#verify())
     })
@@ -220,7 +240,8 @@ export class TokenClient {
       hold: (bytes, totalBytes) => {
         if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes, 0)
         if (this.#results.tryHold(bytes)) return
-        // Nearly all, because the request itself holds something, too.
+        // The threshold is below the principal's full share, because the request holds some memory
+        // too.
         if (totalBytes > principalBytesMax * 0.9) {
           const message = `the rows take more than ${principalBytesMax} bytes of memory (limit memoryBytesMax)`
           throw new ResultRefusal('RESULT_TOO_LARGE', message)

@@ -10,21 +10,34 @@ import { TokenClient } from './token-client.ts'
 
 /** A client is closed after this time without a request. */
 const IDLE_MS = 600_000
-/** For this long, a client that was removed finishes its streams and transactions. */
+/**
+ * A client that was removed from the cache gets this long to finish its streams and transactions.
+ */
 const DRAIN_MS = 600_000
-/** The calls of a token that has ended get this long to fail with that reason, instead of with CLOSED. */
+/**
+ * When a token is no longer valid, its pending calls get this long to fail with that reason,
+ * instead of with CLOSED.
+ */
 const ENDED_DRAIN_MS = 1000
-/** For the wait until a login begins, and again for the login. */
+/**
+ * The time limit for the wait until a login may begin. The login itself gets the same time again.
+ */
 const LOGIN_TIMEOUT_MS = 10_000
-/** A login costs a key exchange at both ends. So many run at once, and addresses take turns. */
+/**
+ * At most this many logins run at once, because each costs a key exchange at both ends. The
+ * addresses of waiting logins take turns.
+ */
 const LOGINS_MAX = 8
-/** A login that has failed keeps its place for this long, so the nodes see at most 40 in a second. */
+/**
+ * A failed login keeps its place among the `LOGINS_MAX` for this long, so the nodes see at most 40
+ * failed logins in a second.
+ */
 const FAILURE_PAUSE_MS = 200
 const SWEEP_MS = 10_000
 
 /**
- * One client of the cluster for each token, so that the nodes check all rights. Each has its own
- * transport, because the limits of a node for one client are counted by peer id.
+ * Keeps one cluster client for each token, so that the nodes check all rights. Each client has its
+ * own transport, because a node counts its limits for one client by peer id.
  */
 export class TokenClients {
   readonly #options: GatewayOptions
@@ -33,13 +46,16 @@ export class TokenClients {
   readonly #clients = new Map<string, TokenClient>()
   readonly #transports = new WeakMap<TokenClient, Dialer>()
   readonly #logins = new Map<string, Promise<TokenClient>>()
-  /** Tokens that the cluster has refused since the last sweep. A client that repeats one costs no login. */
+  /**
+   * Tokens that the cluster has refused since the last sweep. A client that repeats one costs no
+   * login.
+   */
   readonly #refused = new Map<string, QuorumliteError>()
   readonly #waiting = new FairQueue<() => void>(false)
   #freePlaces = LOGINS_MAX
   /** Clients that were removed, until they are closed. */
   readonly #draining = new Set<Promise<void>>()
-  /** Each ends a login in progress. */
+  /** Each of these functions aborts one login that is in progress. */
   readonly #aborts = new Set<() => void>()
   #isClosed = false
   readonly #sweeper = setInterval(() => this.#sweep(), SWEEP_MS).unref()
@@ -50,12 +66,16 @@ export class TokenClients {
     this.#budget = budget
   }
 
-  /** The client of a token that has one. */
+  /** Returns the client of a token if it is connected already. */
   find(token: string): TokenClient | undefined {
     return this.#clients.get(token)
   }
 
-  /** The client of any token. @throws HttpError 401, 429; the errors of `connect` */
+  /**
+   * Returns the client of a token, and connects it first if necessary.
+   *
+   * @throws HttpError 401 or 429, and the errors of `connect`
+   */
   async login(token: string, exchange: Exchange): Promise<TokenClient> {
     await loadToken(token).catch(() => {
       throw notAToken(token)
@@ -160,7 +180,8 @@ export class TokenClients {
       if (!(error instanceof QuorumliteError)) throw error
       onEnd(error)
       if (error.code === 'AUTHENTICATION_FAILED') throw error
-      // The errors of the driver name the addresses of nodes, and this caller is not known yet.
+      // The driver's error names the addresses of nodes, and the caller is not authenticated yet.
+      // So that error is only logged.
       this.#options.logger?.error({ err: error }, 'the gateway cannot connect to the cluster')
       throw new QuorumliteError('UNAVAILABLE', 'the gateway cannot connect to the cluster')
     } finally {

@@ -1,11 +1,19 @@
+// Asks all members for their status at once, for callers that need an answer from any node.
+
 import type { Client } from '@quorumlite/client'
 import type { NodeStatus } from '@quorumlite/wire'
 import { endsClient } from '../http-error.ts'
 
-/** A member that hangs delays the figures and lists of the others by this time. */
+/**
+ * The gateway waits this long for each member when it collects status, metrics or activity. A
+ * member that hangs delays the response by no more than this.
+ */
 export const MEMBER_TIMEOUT_MS = 1_000
 
-/** The status of the member that answers first. Needs no leader. */
+/**
+ * Returns the status of the member that answers first. Once the members are known, this needs no
+ * leader.
+ */
 export async function anyStatus(client: Client, signal: AbortSignal): Promise<NodeStatus> {
   if (client.members.length === 0) await client.waitForLeader({ signal })
   const answered = new AbortController()

@@ -1,9 +1,13 @@
-// The archive is read with the credentials of the server, so no node checks who reads it. Two rules
-// take the place of that check:
+// The endpoints that list the archive and restore a database from it.
 //
-// - Only `admin` for all databases may use it, as for a backup. A role for one database is not
-//   enough: its name, or the database itself, may have belonged to another tenant before.
-// - Only timelines of the token's cluster are visible. Several clusters may share one URL.
+// The gateway reads the archive with its own credentials, so no node checks the caller's rights.
+// Two rules take the place of that check:
+//
+// - Only a token with `admin` for all databases may use the archive, as for a backup. A role for
+//   one database is not enough: its name, or the database itself, may have belonged to another
+//   tenant before.
+// - Only timelines of the token's cluster are visible, since several clusters may share one archive
+//   URL.
 
 import { checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
@@ -93,7 +97,8 @@ export const ARCHIVE_ENDPOINTS = [
 ]
 
 async function openAsAdministrator({ client, cluster, gateway, signal }: Call<unknown, unknown>) {
-  // This request needs the same role. The leader decides it, so a revocation has taken effect.
+  // Listing the principals needs `admin` for all databases, so it serves as the check of that role.
+  // The leader answers it, so every revocation has taken effect.
   await cluster.access.principals({ signal })
   const { archive } = gateway.options
   if (!archive) {

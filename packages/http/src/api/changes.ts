@@ -45,7 +45,7 @@ export const CHANGES_ENDPOINTS = [
         const lastEventId = header('last-event-id')
         const stream = changes(client.database(param('database')), {
           after: lastEventId || query.after,
-          // It names the last event that the client has got.
+          // Last-Event-ID names the last event that the client has received.
           exactlyOnce: !!lastEventId,
           follow: query.follow !== 'false',
           reloadRows: query.reloadRows !== 'false',
@@ -58,13 +58,13 @@ export const CHANGES_ENDPOINTS = [
   ),
 ]
 
-/** The memory of a batch and its text, as a multiple of the text. */
+/** A batch and its JSON text together take about this many times the size of the text. */
 const BATCH_COPIES = 4
 
 async function* toEvents(stream: ChangeStream): AsyncGenerator<ServerEvent> {
   for await (const batch of stream) {
     const data = batchToJson(batch)
-    // The stream keeps the batch, and the rows of the feed from which it is.
+    // Besides the text, the stream keeps the batch and the feed rows it was decoded from.
     yield { id: batch.cursor, data, heldBytes: BATCH_COPIES * data.length }
   }
   yield { event: 'end', data: '{}' }

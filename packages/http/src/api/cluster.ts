@@ -85,6 +85,7 @@ export const SlowStatementList = v.object({
   ),
 })
 
+/** Rates are computed from two samples of the metrics, taken this far apart. */
 const INTERVAL_MS = 1_000
 
 export const CLUSTER_ENDPOINTS = [
@@ -101,7 +102,7 @@ export const CLUSTER_ENDPOINTS = [
       const status = await cluster
         .status({ signal, timeoutMs: MEMBER_TIMEOUT_MS })
         .catch(async (error: unknown) => {
-          // Throws if the reason is that the token has ended.
+          // If the status failed because the token is no longer valid, this throws that error.
           await anyStatus(client, signal)
           throw error
         })
@@ -178,7 +179,10 @@ export const CLUSTER_ENDPOINTS = [
   ),
 ]
 
-/** Members that do not answer have no metrics. If none answers, that is an error. */
+/**
+ * Collects the metrics of all members. A member that does not answer has an `error` instead. Throws
+ * if no member answers.
+ */
 async function collectMetrics(call: Call<unknown, unknown>): Promise<readonly MemberMetrics[]> {
   const members = await call.cluster.metrics({ signal: call.signal, timeoutMs: MEMBER_TIMEOUT_MS })
   const errors = members.flatMap(({ error }) => error ?? [])
@@ -190,9 +194,10 @@ function toMember(node: NodeReport, leader: NodeStatus | undefined): v.InferOutp
   const { member, role, status, error } = node
   const peer = leader?.peers.find(({ nodeId }) => nodeId === member.nodeId)
   const snapshot = status?.receiving ?? peer?.snapshot
-  // A spare refuses clients with a token.
+  // A spare refuses clients that log in with a token. It counts as healthy if the leader is
+  // connected to it.
   const isQuietSpare = role === 'spare' && error?.code === 'UNAVAILABLE' && peer?.connected
-  // A new leader knows the log of a peer only after its first answer.
+  // A new leader knows how far the log of a peer reaches only after that peer's first answer.
   const hasLag = leader && peer && peer.match > 0 && role !== 'spare'
   return {
     id: member.nodeId,

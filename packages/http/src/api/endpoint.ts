@@ -1,3 +1,6 @@
+// Defines one endpoint of the management API under `/api`, from a description and a handler. The
+// description drives authorization, validation and the OpenAPI document.
+
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
@@ -10,7 +13,10 @@ import { validate } from '../json/validate.ts'
 import { JSON_TYPE, toBodyStream } from '../respond.ts'
 import { type OpenEvents, respondEvents } from './event-stream.ts'
 
-/** Stands for a body that is an SQLite file. */
+/**
+ * The media type of an SQLite file. In a `Description`, it takes the place of a schema for a body
+ * or a result that is such a file.
+ */
 export const FILE = 'application/vnd.sqlite3'
 
 type Schema = v.GenericSchema<unknown, unknown>
@@ -18,23 +24,29 @@ export type QuerySchema = v.ObjectSchema<v.ObjectEntries, undefined>
 
 type AnyResult = Schema | typeof FILE | Events
 
-/** Stands for a stream of server-sent events, with the schema of their data. */
+/**
+ * As the `result` of a `Description`, declares a stream of server-sent events whose data has this
+ * schema.
+ */
 export interface Events {
   readonly events: Schema
 }
 
-/** What OpenAPI says of an endpoint. The same schemas check its requests and type its responses. */
+/**
+ * Describes an endpoint for the OpenAPI document. The same schemas validate its requests and give
+ * its responses their types.
+ */
 export interface Description<Body = Schema, Query = QuerySchema, Result = AnyResult> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
-  /** Below `/api`, with `:name` for a variable segment. */
+  /** The path below `/api`, with `:name` for a variable segment. */
   readonly path: string
   readonly operationId: string
   readonly summary: string
-  /** The role that the token needs. */
+  /** The role that the token needs, as text for the OpenAPI document. */
   readonly needs: string
   /**
-   * Set if `read` for the database in the path is enough. Otherwise a body in JSON is only read for
-   * `admin` of all databases.
+   * Set if the role `read` for the database in the path is enough. Otherwise the gateway reads a
+   * JSON body only if the token has `admin` for all databases.
    */
   readonly isForReaders?: boolean
   readonly query?: Query
@@ -47,10 +59,13 @@ export interface Endpoint extends Description {
 }
 
 export interface Call<Body, Query> {
-  /** Both have the rights of the request's token. */
+  /** `client` and `cluster` both have the rights of the request's token. */
   readonly client: Client
   readonly cluster: Cluster
-  /** For reads, and for work whose end nobody else would learn. It aborts when the caller has gone. */
+  /**
+   * Aborts when the HTTP client has disconnected. Pass it to reads, and to other work whose outcome
+   * nobody would learn after that.
+   */
   readonly signal: AbortSignal
   readonly timeLimit: OperationOptions
   readonly param: (name: string) => string
@@ -102,7 +117,8 @@ export function endpoint<
     if (result instanceof Response) return result
     if (exchange.isDue) await exchange.turn()
     const text = JSON.stringify(result)
-    // A `Response` makes a copy. Only a request without an effect can still be refused.
+    // The text counts twice, because a `Response` copies it. Only GET requests are charged: the
+    // others have had their effect already, and must not be refused now.
     if (description.method === 'GET') exchange.hold(2 * text.length)
     return c.body(text, 200, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
   }
@@ -121,7 +137,10 @@ export function toTime(time: Date | number): string {
   return new Date(time).toISOString()
 }
 
-/** The schema accepts some times that `Date` does not, such as an offset without minutes. */
+/**
+ * Parses a time that has passed the schema `Time`. That schema accepts some times that `Date` does
+ * not, such as an offset without minutes; these get status 400.
+ */
 export function toDate(time: string): Date {
   const date = new Date(time)
   if (Number.isNaN(date.getTime())) throw badRequest('a time is like 2026-11-02T14:05:00Z')

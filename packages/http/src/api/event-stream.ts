@@ -1,4 +1,5 @@
-// Server-sent events: https://html.spec.whatwg.org/multipage/server-sent-events.html
+// Sends a response as server-sent events, for the change feed and for live queries:
+// https://html.spec.whatwg.org/multipage/server-sent-events.html
 
 import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -9,13 +10,13 @@ import { joined, toBodyStream } from '../respond.ts'
 
 export const EVENTS = 'text/event-stream'
 
-/** No field may have a line break. */
+/** One server-sent event. No field may contain a line break. */
 export interface ServerEvent {
-  /** Default: `message`. */
+  /** The type of the event. Default: `message`. */
   readonly event?: string
-  /** A client that connects again sends the last one as `Last-Event-ID`. */
+  /** A client that reconnects sends the id of the last event that it got as `Last-Event-ID`. */
   readonly id?: string
-  /** JSON. Without it, the client only remembers `id`. */
+  /** The payload, as JSON text. An event without data only makes the client remember `id`. */
   readonly data?: string | Pieces
   /** The memory that stays in use until the client has read the event. */
   readonly heldBytes?: number
@@ -27,15 +28,18 @@ export interface ServerEvent {
  */
 export type OpenEvents = (signal: AbortSignal) => Promise<AsyncIterable<ServerEvent>>
 
-/** Below the 60 s after which common proxies close a silent connection. */
+/**
+ * A silent stream sends a comment at this interval, because common proxies close a connection after
+ * 60 s of silence.
+ */
 const KEEP_ALIVE_MS = 15_000
-/** A source that waits, with its subscription and timers. */
+/** The estimated memory of an idle source of events, including its subscription and timers. */
 const SOURCE_BYTES = 16 * 1024
 
 const HEADERS = {
   'content-type': EVENTS,
   'cache-control': 'no-store, no-transform',
-  // Otherwise nginx collects the events.
+  // Without this header, nginx buffers the events instead of passing them on.
   'x-accel-buffering': 'no',
 }
 
@@ -56,7 +60,7 @@ export async function respondEvents(
   const stream = new EventStream(c, gateway)
   try {
     const events = (await open(stream.signal))[Symbol.asyncIterator]()
-    // The headers leave with the first bytes.
+    // The headers are sent only with the first bytes of the body, so the body starts with `retry`.
     return c.body(toBodyStream(c, stream.toChunks(events), 'retry: 1000\n\n'), 200, HEADERS)
   } catch (error) {
     stream.end()
@@ -96,10 +100,14 @@ class EventStream {
     this.#ended.abort()
   }
 
-  /** Not a generator, which would keep each event in memory until the next. */
+  /**
+   * Returns the chunks of the response body. This is not a generator, because a generator would
+   * keep each event in memory until the next one arrives.
+   */
   toChunks(events: AsyncIterator<ServerEvent>): AsyncIterator<string, void> {
     this.#fetch(events)
-    // Within an event, the next one is refused instead.
+    // A revocation ends a stream that waits for an event. If an event is being sent, it is
+    // completed, and `#fetch` then refuses the next one.
     this.#c.env.exchange.onRevoked = (cause) => this.#isFetching && this.#fail(cause)
     return {
       next: () => this.#nextChunk(events),
@@ -130,7 +138,10 @@ class EventStream {
     }
   }
 
-  /** An event counts from its arrival, also if the client is not reading then. */
+  /**
+   * Requests the next event from the source. The event's memory is charged as soon as it arrives,
+   * even if the client is not reading at that time.
+   */
   #fetch(events: AsyncIterator<ServerEvent>): void {
     this.#isFetching = true
     const fetch = async (): Promise<IteratorResult<ServerEvent>> => {
@@ -142,7 +153,7 @@ class EventStream {
       .then((next) => {
         if (next.done || this.signal.aborted) return this.end()
         const { heldBytes = 0 } = next.value
-        // A stream is not ended for a small event, which `SOURCE_BYTES` would cover.
+        // A small event is never refused for lack of memory, since `SOURCE_BYTES` would cover it.
         if (heldBytes > SOURCE_BYTES) this.#c.env.exchange.hold(heldBytes)
         else this.#c.env.exchange.count(heldBytes)
         this.#heldBytes = heldBytes
@@ -175,7 +186,10 @@ function* encodeEvent({ event, id, data }: ServerEvent): Pieces {
   yield '\n'
 }
 
-/** Each slice becomes UTF-8 by itself, so none ends within a surrogate pair. */
+/**
+ * Cuts a text into slices. Each slice is encoded as UTF-8 separately, so no slice may end within a
+ * surrogate pair.
+ */
 function* slices(text: string): Pieces {
   for (let at = 0, end; at < text.length; at = end) {
     end = at + PIECE_CHARS

@@ -4,7 +4,10 @@ interface Moment {
   readonly timeMs: number
 }
 
-/** The part of `Archive` that a gateway uses. It is declared here, so that this package needs no object store. */
+/**
+ * The part of `Archive` that a gateway uses. It is declared here, so that this package needs no
+ * object store.
+ */
 export interface GatewayArchive {
   list(options: { readonly timeline: string; readonly signal: AbortSignal }): Promise<
     readonly {

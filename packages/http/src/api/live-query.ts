@@ -58,7 +58,8 @@ export const LIVE_QUERY_ENDPOINTS = [
           attach,
           integers: 'bigint',
           rowsBytesMax: gateway.limits.responseBytesMax,
-          // The keep-alives of the stream would hide that the gateway is cut off.
+          // Without this limit, the stream's keep-alives would hide that the gateway is cut off
+          // from the cluster.
           maxStalenessMs: Math.max(STALENESS_MIN_MS, gateway.limits.timeoutMs),
           signal,
         } as const
@@ -68,9 +69,13 @@ export const LIVE_QUERY_ENDPOINTS = [
   ),
 ]
 
+/** The lower bound for how long a live query may be unable to confirm its rows before it fails. */
 const STALENESS_MIN_MS = 10_000
 
-/** The rows of a result up to this size become one text. */
+/**
+ * A result up to this size in memory is encoded as one string, which all its streams share. A
+ * larger one is encoded in pieces for each stream.
+ */
 const SHARED_BYTES_MAX = 256 * 1024
 
 const ROW_SYNTAX: RowSyntax = {
@@ -87,10 +92,15 @@ const ROW_SYNTAX: RowSyntax = {
   },
 }
 
-/** Streams that share a run share its text. */
+/**
+ * Caches the event for each result, so that streams that follow the same query share one JSON text.
+ */
 const EVENTS = new WeakMap<object, ServerEvent>()
 
-/** Waits for the first event, so that its error gets a status. Not a generator, which would keep it in memory. */
+/**
+ * Waits for the first event, so that an error of the query becomes the HTTP status. This is not a
+ * generator, because a generator would keep that event in memory.
+ */
 async function begin(source: AsyncIterable<ServerEvent>): Promise<AsyncIterable<ServerEvent>> {
   const events = source[Symbol.asyncIterator]()
   const ahead = [await events.next()]

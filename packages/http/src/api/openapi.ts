@@ -9,7 +9,7 @@ const Failure = v.object({
   hint: v.pipe(v.string(), v.description('What a person can do.')),
 })
 
-/** https://spec.openapis.org/oas/v3.1.0 */
+/** Builds the OpenAPI document of the endpoints: https://spec.openapis.org/oas/v3.1.0 */
 export function toOpenApi(groups: Record<string, readonly Description[]>): object {
   const paths: Record<string, Record<string, object>> = {}
   for (const [tag, endpoints] of Object.entries(groups)) {

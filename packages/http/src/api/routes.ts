@@ -19,7 +19,7 @@ const ENDPOINTS = {
   access: ACCESS_ENDPOINTS,
 }
 
-/** The endpoints under `/api`. Only their description needs no token. */
+/** Creates the routes under `/api`. All of them need a token, except `/openapi.json`. */
 export function createApiRoutes(context: GatewayContext): Hono<GatewayEnv> {
   const routes = new Hono<GatewayEnv>()
   for (const each of Object.values(ENDPOINTS).flat())

@@ -1,15 +1,20 @@
 // The accounts of a gateway's budget form a tree:
 //
-//   gateway -> a principal, or all strangers -> an address -> a holding
+// gateway -> a principal, or all strangers -> an address -> a holding
 //
-// A holding is one thing that a client makes the gateway keep: a connection, a request with its
-// response, or a stream between two requests. Each account has the sums of those below it.
+// Strangers are the clients that have not shown a valid token. The account of a principal, or of
+// all strangers, is called a party. A holding is one thing that a client makes the gateway keep: a
+// connection, a request with its response, or a stream between two requests. Each account has the
+// sums of the accounts below it.
 
-/** What a holding stands for. */
+/** The connection, request or stream whose resources a holding counts. */
 export interface Holder {
-  /** Whether only its client can move it on: it is idle, or waits for the client to send or to read. */
+  /**
+   * Whether the holder can make no progress without its client: it is idle, or waits for the client
+   * to send or to read.
+   */
   readonly isWaiting: boolean
-  /** Ends it, because others need its room. */
+  /** Ends the holder, because other clients need the resources that it takes. */
   giveWay(): void
 }
 
@@ -17,14 +22,17 @@ export class Account {
   bytes = 0
   connections = 0
   readonly bytesMax: number
-  /** In the order of their arrival. A holding is its own key. */
+  /**
+   * The child accounts by name, in the order of their arrival. A holding has no name, and is its
+   * own key.
+   */
   readonly children: Map<string | Account, Account> | undefined
-  /** From the principal or the strangers down to this account. Empty for the gateway. */
+  /** The accounts from the principal (or the strangers) down to this one. Empty for the root. */
   path: readonly Account[] = []
   parent: Account | undefined
-  /** The time that it may still use before the next account of its parent gets a turn. */
+  /** The thread time that this account may still use before one of its siblings gets a turn. */
   creditMs = 0
-  /** Of a principal or the strangers: it gets no turn before this time. */
+  /** The account gets no turn before this time. Set only for a principal or the strangers. */
   restsUntilMs = 0
   readonly #key: string | Account
 
@@ -35,14 +43,17 @@ export class Account {
     this.bytesMax = bytesMax
   }
 
-  /** Creates the child if it is missing. It is removed with its last holding. */
+  /**
+   * Returns the child with this name, and creates it if it is missing. The child is removed again
+   * when its last holding leaves.
+   */
   child(name: string, bytesMax?: number): Account {
     let child = this.children!.get(name)
     if (!child) (child = new Account(name, bytesMax)).moveTo(this)
     return child
   }
 
-  /** Without a parent, the account leaves the tree. */
+  /** Moves the account and its sums below `parent`. With undefined, the account leaves the tree. */
   moveTo(parent: Account | undefined): void {
     const former = this.parent
     if (parent === former) return

@@ -1,8 +1,10 @@
-// The one budget of a gateway: for memory, connections, and the time of its thread.
+// The budget of a gateway, which divides memory, connections and thread time among its clients.
+// account.ts describes the tree of accounts.
 //
 // An account may use whatever is free, so many clients behind one address meet no limit of their
-// own. When something runs out, the account that has the most of it gives way, level by level:
-// first the principal or the strangers, then the address, then the holding.
+// own. When a resource runs out, a holding of the account that uses the most of it is evicted. That
+// holding is found level by level: first the principal or the strangers, then the address, then the
+// holding.
 
 import { systemClock } from '@quorumlite/runtime'
 import type { GatewayLimits } from '../options.ts'
@@ -10,20 +12,29 @@ import { Account, type Holder } from './account.ts'
 import type { ClientAddress } from './client-address.ts'
 import { Turns } from './turns.ts'
 
-/** All clients that have not shown a valid token. No principal can have this name. */
+/**
+ * The name of the account for all clients that have not shown a valid token. No principal can have
+ * this name.
+ */
 export const STRANGERS = '(strangers)'
 
-/** The parts of the memory add up to 1, so that strangers never displace a single principal. */
+/**
+ * The fractions of the memory that all strangers, and one principal, may use. They add up to 1, so
+ * that strangers never displace a principal that is alone on the gateway.
+ */
 const STRANGERS_PART = 1 / 4
 const PRINCIPAL_PART = 3 / 4
-/** When the gateway is full, strangers give way first as long as they have more than this part. */
+/**
+ * When the gateway is full, strangers are evicted first as long as they use more than this
+ * fraction.
+ */
 const STRANGERS_PART_WHEN_FULL = 1 / 8
 
 type Resource = 'bytes' | 'connections'
 
 export class Budget {
   readonly turns: Turns = new Turns(({ path }) => path[0] === this.#strangers)
-  /** The most that one principal can hold. */
+  /** The most memory that one principal can hold. */
   readonly principalBytesMax: number
   readonly #root: Account
   readonly #connectionsMax: number
@@ -34,12 +45,14 @@ export class Budget {
     this.principalBytesMax = memoryBytesMax * PRINCIPAL_PART
   }
 
-  /** What all accounts hold together. */
+  /** The memory that all accounts hold together. */
   get bytes(): number {
     return this.#root.bytes
   }
 
-  /** Without a holder, the holding never gives way. The caller has to close it. */
+  /**
+   * Opens a holding, which the caller has to close. A holding without a `holder` is never evicted.
+   */
   open(principal: string, address: ClientAddress, holder?: Holder): Holding {
     const holding = new Holding(this, holder)
     this.assign(holding, principal, address)
@@ -54,7 +67,10 @@ export class Budget {
     holding.moveTo(account)
   }
 
-  /** Counts a new connection. If there are too many, another one is closed. */
+  /**
+   * Counts a new connection. If there are then too many, another connection is closed, or this one
+   * if there is no other candidate.
+   */
   addConnection(holding: Holding): void {
     holding.add(0, 1)
     if (this.#root.connections <= this.#connectionsMax) return
@@ -62,7 +78,10 @@ export class Budget {
     ;(victim ?? holding).evict()
   }
 
-  /** Whether `holding` can get these bytes, after others have given way. */
+  /**
+   * Evicts other holdings until `holding` can get `bytes` more. Returns false if that is not
+   * possible.
+   */
   makeRoom(holding: Holding, bytes: number): boolean {
     while (!holding.isClosed) {
       const party = holding.path[0]!
@@ -80,7 +99,10 @@ export class Budget {
     return this.#root.children!.get(STRANGERS)
   }
 
-  /** Undefined if the requester itself has to do without. */
+  /**
+   * Chooses the holding to evict below the account that is `full`. Returns undefined if the
+   * requester should be refused instead.
+   */
   #findVictim(
     full: Account,
     resource: Resource,
@@ -93,8 +115,9 @@ export class Budget {
     let address = party
     for (let next; (next = maxBy(address, (it) => (it.children ? weigh(it) : 0)));) address = next
     const isStranger = party === this.#strangers
-    // A principal that asks for too much gets a refusal, which its clients can act on. Its requests
-    // are ended only if one other address, as with a token in a web page, blocks all the rest.
+    // A principal that asks for too much is refused, which its clients can act on. Its own requests
+    // are evicted only if a single other address holds more than half of its memory, as can happen
+    // with a token that is published in a web page.
     const isOwn = resource === 'bytes' && !isStranger && party === requester.path[0]
     const isOther = requester.parent !== address && requester.parent !== party
     if (isOwn && !(isOther && address.bytes > party.bytes / 2)) return undefined
@@ -105,7 +128,8 @@ export class Budget {
       const ageMs = 1 + nowMs - activeAtMs
       if (resource === 'connections')
         return connections * (holder.isWaiting ? ageMs : 1 - 1 / (1 + ageMs))
-      // A stranger that has just come may be about to show its token.
+      // Among strangers, age counts too: one that has just connected may be about to show its
+      // token.
       return isStranger ? bytes * ageMs : bytes
     }) as Holding | undefined
   }
@@ -118,7 +142,7 @@ export class Budget {
   }
 }
 
-/** The first child with the highest weight, if that is above 0. */
+/** Returns the first child with the highest weight, or undefined if no weight is above 0. */
 function maxBy(parent: Account, weigh: (child: Account) => number): Account | undefined {
   let [heaviest, most]: [Account | undefined, number] = [undefined, 0]
   for (const child of parent.children!.values()) {
@@ -131,7 +155,7 @@ function maxBy(parent: Account, weigh: (child: Account) => number): Account | un
 /** The account of one thing that a client makes the gateway keep. */
 export class Holding extends Account {
   readonly holder: Holder | undefined
-  /** When it has begun; for a connection, when its last request has ended. */
+  /** When the holding was opened. For a connection, when its last request ended. */
   activeAtMs: number = systemClock.nowMs()
   isClosed = false
   readonly #budget: Budget
@@ -149,7 +173,10 @@ export class Holding extends Account {
     return true
   }
 
-  /** Counts memory that is taken already. Beyond the budget, the next `tryHold` fails. */
+  /**
+   * Counts memory that is already in use, even beyond the budget. In that case the next `tryHold`
+   * fails.
+   */
   count(bytes: number): void {
     if (!this.tryHold(bytes)) this.add(bytes, 0)
   }
@@ -163,7 +190,7 @@ export class Holding extends Account {
     this.holder?.giveWay()
   }
 
-  /** Releases all that it holds. Idempotent. */
+  /** Releases all memory and connections of this holding. Idempotent. */
   close(): void {
     this.isClosed = true
     this.moveTo(undefined)

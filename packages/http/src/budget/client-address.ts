@@ -2,17 +2,23 @@ import { isIP } from 'node:net'
 
 /** Where a request comes from. */
 export interface ClientAddress {
-  /** For audit events. Empty if it is not known, as in `gateway.fetch()`. */
+  /** The IP address, for audit events. Empty if it is not known, as in `gateway.fetch()`. */
   readonly ip: string
-  /** The names of its accounts, the widest network first. */
+  /**
+   * The networks that contain the address, the widest first. Each is the name of an account in the
+   * budget.
+   */
   readonly networks: readonly string[]
 }
 
 const MAPPED_IPV4 = /^::ffff:(?=\d+\.)/i
-/** Some proxies append a port. */
+/** Matches an entry of `X-Forwarded-For` with an optional port, which some proxies append. */
 const WITH_PORT = /^(?:\[(.*)\]|([\d.]+))(?::\d+)?$/
 
-/** One machine commonly has a /64 of IPv6 addresses, and one site a /48, so each of these is one account. */
+/**
+ * Parses an IP address. An IPv4 address is one account in the budget. IPv6 addresses are grouped by
+ * /48 and by /64, because one site commonly has a whole /48, and one machine a /64.
+ */
 export function toClientAddress(text: string = ''): ClientAddress {
   const ip = text.replace(MAPPED_IPV4, '').split('%')[0]!
   if (isIP(ip) !== 6) return { ip, networks: [ip] }
@@ -23,7 +29,10 @@ export function toClientAddress(text: string = ''): ClientAddress {
   return { ip, networks: [groups.slice(0, 3).join(':'), groups.slice(0, 4).join(':')] }
 }
 
-/** The address that a proxy has appended to `X-Forwarded-For`. Earlier entries are from its client. */
+/**
+ * Returns the last address in `X-Forwarded-For`, which the proxy has appended. Earlier entries come
+ * from the proxy's client, and cannot be trusted.
+ */
 export function lastForwarded(header: string | null | undefined): ClientAddress | undefined {
   if (!header) return undefined
   const entry = header.slice(header.lastIndexOf(',') + 1).trim()

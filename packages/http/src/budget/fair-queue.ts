@@ -1,6 +1,6 @@
 import type { Account } from './account.ts'
 
-/** The time that an account gets in each round. */
+/** The thread time that an account gets in each round of the round robin. */
 export const QUANTUM_MS = 1
 
 interface Level<T> {
@@ -12,8 +12,9 @@ interface Level<T> {
 }
 
 /**
- * Items wait under the path of their account. Principals take turns, and so do the addresses of
- * each, and the holdings of each address. So a flood delays only its own items.
+ * A queue that is fair among accounts. Each item waits under the path of its account. Principals
+ * take turns, as do the addresses of each principal, and the holdings of each address. So a client
+ * that floods the queue delays only its own items.
  */
 export class FairQueue<T> {
   size = 0
@@ -21,8 +22,8 @@ export class FairQueue<T> {
   readonly #usesCredit: boolean
 
   /**
-   * @param usesCredit whether it is a deficit round robin, in which an account keeps the turn until
-   * its `creditMs` is spent. Otherwise each turn is one item
+   * @param usesCredit whether the queue is a deficit round robin, in which an account keeps the
+   * turn until its `creditMs` is spent. Otherwise each turn is one item
    */
   constructor(usesCredit: boolean) {
     this.#usesCredit = usesCredit
@@ -55,7 +56,7 @@ export class FairQueue<T> {
       levels[i - 1]!.below.delete(path[i - 1]!)
   }
 
-  /** The next item, without those of principals that `mayRun` rejects. */
+  /** Removes and returns the next item. Skips the items of principals that `mayRun` rejects. */
   take(mayRun: (party: Account) => boolean = () => true): T | undefined {
     for (const party of this.#top.below.keys())
       if (mayRun(party)) return this.#takeFrom(this.#top, mayRun)
@@ -67,8 +68,8 @@ export class FairQueue<T> {
       this.size--
       return level.items.shift()!
     }
-    // An account keeps its turn until its credit is spent. That includes one whose work is a chain of
-    // short steps, and which has no item between two of them.
+    // An account keeps its turn until its credit is spent. This also holds if its work is a chain
+    // of short steps, between which it has no item in the queue.
     const { last } = level
     const resumed = this.#usesCredit && last && last.creditMs > 0 && level.below.get(last)
     if (resumed && (!mayRun || mayRun(last))) {
@@ -76,7 +77,7 @@ export class FairQueue<T> {
       if (isEmpty(resumed)) level.below.delete(last)
       return item
     }
-    // An iterator also visits the entries that are moved to the end meanwhile.
+    // The iterator of a Map also visits the entries that this loop moves to the end.
     for (const [account, next] of level.below) {
       if (mayRun && !mayRun(account)) continue
       if (this.#usesCredit && account.creditMs <= 0) account.creditMs += QUANTUM_MS

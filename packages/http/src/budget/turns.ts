@@ -1,24 +1,32 @@
-// Divides the time of the gateway's thread.
+// Divides the time of the gateway's thread among its clients.
 //
-// Work for a client asks `isDue` between its steps, and waits for a `turn` if the answer is yes. The
-// time from one such call until the next one, or until no microtask is left, counts for that client.
-// So the event loop turns after about `SLICE_MS`, however many requests have work to do.
+// Code that works for a client calls `isDue` between its steps, and awaits `turn` if that returns
+// true. The time from one such call until the next one, or until no microtask is left, is charged
+// to that client. So the event loop runs again after about `SLICE_MS`, however many requests have
+// work to do.
 
 import { nextTick } from 'node:process'
 import { queueMicrotask, systemClock, type Timer } from '@quorumlite/runtime'
 import type { Account } from './account.ts'
 import { FairQueue, QUANTUM_MS } from './fair-queue.ts'
 
-/** The work for all clients between two turns of the event loop. */
+/** The work for all clients together may take this long in one iteration of the event loop. */
 const SLICE_MS = 5
-/** A debt is limited, since a measurement includes pauses of the garbage collector and of the system. */
+/**
+ * An account's credit falls at most this far below zero, because a measured time can include pauses
+ * of the garbage collector and of the operating system.
+ */
 const DEBT_MS_MAX = 50
 /**
- * Some steps cannot be divided, such as the driver's look at one long statement. After a step of
- * this length, its principal rests for as long again, so that the requests of others complete.
+ * Some steps cannot be divided, such as the driver's inspection of one long statement. After a step
+ * that took longer than this, its principal gets no turn for the duration of that step, so that the
+ * requests of others can complete.
  */
 const LONG_STEP_MS = 30
-/** Strangers get half of the time at most, but this much at once after a quiet period. */
+/**
+ * Clients without a valid token get at most half of the thread's time. After a quiet period, they
+ * may use this much at once.
+ */
 const STRANGERS_BURST_MS = 20
 
 interface Waiter {
@@ -32,7 +40,7 @@ export class Turns {
   /** The account for which the thread works now. */
   #current: Account | undefined
   #startMs = 0
-  /** Since the event loop has turned. */
+  /** The time spent for clients in the current iteration of the event loop. */
   #spentMs = 0
   #isServing = false
   #isEndAwaited = false
@@ -71,7 +79,10 @@ export class Turns {
     queueMicrotask(this.#awaitEnd)
   }
 
-  /** A tick that a microtask asks for comes after all microtasks. */
+  /**
+   * Calls `#onEnd` when no microtask is left: a `nextTick` callback that is queued from a microtask
+   * runs after all microtasks.
+   */
   readonly #awaitEnd = (): void => nextTick(this.#onEnd)
 
   readonly #onEnd = (): void => {
@@ -86,7 +97,7 @@ export class Turns {
     this.#current = undefined
     const ms = nowMs - this.#startMs
     this.#spentMs += ms
-    // Time that nobody else has waited for is free.
+    // A short step costs no credit if no other account was waiting.
     if (this.#queue.size > 0 || ms > QUANTUM_MS)
       for (const each of account.path) each.creditMs = Math.max(each.creditMs - ms, -DEBT_MS_MAX)
     const party = account.path[0]!

@@ -17,7 +17,10 @@ const TYPES: Readonly<Record<string, string>> = {
   '.woff2': 'font/woff2',
 }
 
-/** The page holds a token, and shows what tenants have stored: it can run only its own script, and reach only this gateway. */
+/**
+ * The Content Security Policy of the console. The page holds a token and shows data that tenants
+ * have stored, so it may run only its own script and reach only this gateway.
+ */
 const POLICY = [
   "default-src 'none'",
   ...['script', 'style', 'img', 'font', 'connect'].map((kind) => `${kind}-src 'self'`),
@@ -34,13 +37,17 @@ interface StaticFile {
   readonly compressed: Uint8Array<ArrayBuffer>
 }
 
-/** The files of @quorumlite/console under `/console/`. They are read at the first request, and contain no data. */
+/**
+ * Serves the static files of @quorumlite/console under `/console/`. They are read at the first
+ * request. They need no token, since they contain no data of the cluster.
+ */
 export function createConsoleRoutes(): Hono<GatewayEnv> {
   let loading: Promise<Map<string, StaticFile>> | undefined
   const routes = new Hono<GatewayEnv>()
-  // Relative, so that they also work where a server has mounted the gateway under a prefix.
+  // The redirects are relative, so that they also work if the gateway is mounted under a prefix.
   routes.on('GET', ['/', '/console'], (c) => {
-    // Express passes `/prefix` on as `/`, and a browser would replace that last segment.
+    // Express passes `/prefix` on as `/`. A browser would replace that last segment when it
+    // resolves the redirect, so the redirect repeats it.
     const { originalUrl = '' } = (c.env.incoming ?? {}) as { originalUrl?: string }
     const prefix = c.req.path === '/' && originalUrl.split('?')[0]!.split('/').at(-1)
     return c.redirect(prefix ? `./${prefix}/console/` : 'console/')

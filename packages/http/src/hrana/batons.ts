@@ -1,7 +1,8 @@
-// A baton names a stream between two requests. It is `KIND.SETTINGS[.RANDOM]`:
-// - `idle`: the stream has only settings. Any gateway accepts it, at any time.
-// - `stored`, `transaction`: the stream is in the memory of one gateway. The baton is valid once,
-//   with the same token and database.
+// In Hrana, the protocol of libSQL, a baton is the string by which a client continues its stream
+// (its SQL session) in the next HTTP request. Ours have the form `KIND.SETTINGS[.RANDOM]`:
+// - `idle`: the stream has no state but its settings. Any gateway accepts the baton, at any time.
+// - `stored`, `transaction`: the stream has stored SQL or a transaction, in the memory of one
+//   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
 import { systemClock, type Timer } from '@quorumlite/runtime'
@@ -17,7 +18,7 @@ import { Stream } from './stream.ts'
 
 const BATON = /^(idle|stored|transaction)\.([\da-f])(?:\.[\w-]{24})?$/
 
-/** Whose stream it is. */
+/** The token and the database to which a stream belongs. */
 export interface Owner {
   readonly caller: TokenClient
   readonly database: string
@@ -28,7 +29,10 @@ interface Waiting extends Owner {
   readonly timers: readonly Timer[]
 }
 
-/** The account of a stream that waits, or may do so after its request. */
+/**
+ * The memory that is reserved for a stream that waits for its next request, or may have to after
+ * the current one.
+ */
 interface Reservation extends TokenUser {
   readonly holding: Holding
   /** Set while the stream waits. */
@@ -52,7 +56,11 @@ export class Batons {
     })
   }
 
-  /** The stream of a baton, or a new one. The caller has to `keep` or `close` it. @throws HttpError 400 */
+  /**
+   * Returns the stream of a baton, or a new stream. The caller has to `keep` or `close` it.
+   *
+   * @throws HttpError 400
+   */
   take(
     baton: string | null | undefined,
     { caller, database }: Owner,
@@ -67,13 +75,18 @@ export class Batons {
     if (!bits) throw new HttpError(400, 'BATON_INVALID', 'the baton is not one of this server')
     if (kind === 'stored') throw expired()
     const settings = new SessionSettings(Number.parseInt(bits, 16))
-    // After an error status, Turso's client would send the rest of the transaction on a new
-    // stream, in autocommit mode. So this one continues, and all its statements fail.
+    // The transaction is lost. After an error status, Turso's client would send the rest of it on a
+    // new stream, in autocommit mode. So the request gets a stream in which all statements fail.
     const loss = kind === 'transaction' ? expired() : undefined
     return new Stream(new SqlSession(caller.clientFor(address), database, settings), loss)
   }
 
-  /** Before a request after which the stream may have to wait here, with so much memory. @throws HttpError 429 */
+  /**
+   * Reserves `bytes` of memory for a stream that may have to wait here after its request. Called
+   * before the request runs.
+   *
+   * @throws HttpError 429
+   */
   reserve(stream: Stream, bytes: number, owner: Owner, exchange: Exchange): void {
     const { holding } = this.#reservations.get(stream) ?? this.#open(stream, owner, exchange)
     if (bytes <= holding.bytes) holding.release(holding.bytes - bytes)
@@ -91,7 +104,8 @@ export class Batons {
     }
     const kind = session.isAutocommit ? 'stored' : 'transaction'
     const baton = `${kind}.${bits}.${randomBytes(18).toString('base64url')}`
-    // A stream that only replaces a lost one is not counted, and the next request replaces it again.
+    // A stream that only replaces a lost one has no reservation. It is closed, and the next request
+    // gets another replacement.
     const reservation = this.#reservations.get(stream)
     if (this.#closing.aborted || !reservation || reservation.holding.isClosed) {
       this.close(stream, owner)
@@ -108,7 +122,7 @@ export class Batons {
     return { baton, isLocal: true }
   }
 
-  /** Rolls back its transaction. Idempotent. */
+  /** Closes a stream: rolls back its transaction, and releases its memory. Idempotent. */
   close(stream: Stream, { caller }: Owner): void {
     stream.session.close()
     const reservation = this.#reservations.get(stream)
@@ -118,13 +132,14 @@ export class Batons {
     caller.removeUser(reservation)
   }
 
-  /** For a stream whose baton the client will not get. */
+  /** Closes a waiting stream whose baton will not reach the client. */
   discard(baton: string): void {
     if (this.#waiting.has(baton)) this.#expire(baton)
   }
 
   #open(stream: Stream, { caller, database }: Owner, { address }: Exchange): Reservation {
-    // A stream whose request runs is closed after that, since its holding is closed then.
+    // If a request is running on the stream, `keep` closes the stream afterwards, because it finds
+    // the holding closed.
     const end = (): void => {
       holding.close()
       if (reservation.baton) this.#expire(reservation.baton)
@@ -132,7 +147,7 @@ export class Batons {
     const holding = this.#budget.open(caller.principal, address, { isWaiting: true, giveWay: end })
     const reservation: Reservation = { holding, baton: undefined, revoke: end }
     this.#reservations.set(stream, reservation)
-    // Its client is not closed for being idle.
+    // As a user of the token, the stream keeps the token's client from being closed as idle.
     caller.addUser(reservation, { role: 'read', database })
     return reservation
   }

@@ -7,9 +7,12 @@ import { ROW_OPTIONS, type SqlError, type SqlSession } from '../sql/sql-session.
 import { isProbe, type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.ts'
 
-/** Turso's protocol ends a cursor with it, so that a client can tell the end from a lost connection. */
+/**
+ * The last line of a cursor in Turso's protocol. It lets a client tell the end of the results from
+ * a lost connection.
+ */
 const END = '{"type":"replication_index","replication_index":null}\n'
-/** A chunk of rows has up to 256 KiB. */
+/** A node may send this many chunks of rows ahead of the reader. A chunk has up to 256 KiB. */
 const CHUNKS_AHEAD = 2
 const LINE_SYNTAX: RowSyntax = {
   ...ROW_SYNTAX,
@@ -19,16 +22,16 @@ const LINE_SYNTAX: RowSyntax = {
 }
 
 /**
- * A batch whose results are lines of JSON. The first line has the baton, which depends on the state
- * after the batch. So all steps that can change that state run first. The queries after them are
- * streamed, in bounded memory.
+ * Runs a batch for Hrana's `/v3/cursor`, whose response is lines of JSON. The first line has the
+ * baton, which depends on the session's state after the batch. So all steps that can change that
+ * state run first. The queries after them are streamed, in bounded memory.
  */
 export class Cursor {
   readonly #steps: readonly Step[]
   readonly #session: SqlSession
   readonly #scope: RequestScope
   readonly #runner: StepRunner
-  /** Has ended the batch early. */
+  /** The error that has ended the batch early. */
   #error: SqlError | undefined
   #failure: Outcome
 
@@ -39,7 +42,11 @@ export class Cursor {
     this.#runner = new StepRunner(steps, session, scope)
   }
 
-  /** Runs the steps that are not streamed. @throws QuorumliteError if the token has ended */
+  /**
+   * Runs the steps that are not streamed.
+   *
+   * @throws QuorumliteError if the token is no longer valid
+   */
   async start(): Promise<void> {
     const last = this.#steps.findLastIndex(
       ({ parsed, refusal }) => parsed.kind !== 'read' || refusal,
@@ -52,7 +59,11 @@ export class Cursor {
     }
   }
 
-  /** @throws as `start` */
+  /**
+   * Yields the lines for the steps that have run, and then streams the remaining queries.
+   *
+   * @throws QuorumliteError if the token is no longer valid
+   */
   async *lines(): AsyncGenerator<string, void> {
     const { outcomes } = this.#runner
     const { exchange } = this.#scope
@@ -78,7 +89,7 @@ export class Cursor {
     const holdOnly = (bytes: number): void => {
       exchange.release(heldBytes)
       heldBytes = 0
-      // The driver has a copy of the text, too.
+      // The SQL text is charged too, because the driver keeps a copy of it.
       exchange.hold(bytes + step.parsed.sql.length)
       heldBytes = bytes + step.parsed.sql.length
     }
@@ -97,7 +108,7 @@ export class Cursor {
     } catch (cause) {
       const error = this.#toReported(cause)
       yield* encodeOutcome(index, { error })
-      // Later conditions only ask whether it has failed, so one error stands for all.
+      // Later conditions only ask whether a step has failed, so all failed steps share one outcome.
       return (this.#failure ??= { error })
     } finally {
       exchange.release(heldBytes)

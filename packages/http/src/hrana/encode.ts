@@ -9,7 +9,7 @@ import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
 import type { SqlError } from '../sql/sql-session.ts'
 
-/** https://sqlite.org/rescode.html, as far as statements can cause them. */
+/** The names of the result codes that statements can cause: https://sqlite.org/rescode.html */
 const SQLITE_CODES: Readonly<Record<number, string>> = {
   1: 'ERROR',
   4: 'ABORT',
@@ -55,12 +55,12 @@ export function* encodeResult(result: SqlResult): Pieces {
   const { columns, columnTypes, rows, changes } = result
   yield `{"cols":${encodeColumns(columns, columnTypes)},"rows":[`
   if (rows.length > 0) yield* encodeRows(rows, ROW_SYNTAX)
-  // Some clients demand the statistics. The time is not measured.
+  // Some clients require these statistics. The duration is not measured, and is always 0.
   const statistics = `"rows_read":${rows.length},"rows_written":${changes},"query_duration_ms":0`
   yield `],${encodeChanges(result)},${statistics}}`
 }
 
-/** Two fields, without braces. */
+/** Encodes the fields `affected_row_count` and `last_insert_rowid`, without braces around them. */
 export function encodeChanges({ changes, lastInsertRowid }: SqlResult): string {
   const rowid = lastInsertRowid === undefined ? 'null' : `"${lastInsertRowid}"`
   return `"affected_row_count":${changes},"last_insert_rowid":${rowid}`
@@ -87,7 +87,7 @@ function encodeValue(value: SqlValue): string {
   return `{"type":"blob","base64":"${toBase64(toBuffer(value))}"}`
 }
 
-/** The client for Go refuses padding. */
+/** Encodes base64 without padding, because libSQL's client for Go refuses padding. */
 function toBase64(bytes: Buffer): string {
   return bytes.toString('base64').slice(0, Math.ceil((bytes.length * 4) / 3))
 }

@@ -1,5 +1,5 @@
 // The requests of Hrana 2 and 3 in JSON: docs/HRANA_3_SPEC.md in github.com/tursodatabase/libsql.
-// Unknown fields are ignored, as it demands.
+// Unknown fields are ignored, as that specification demands.
 
 import { real, type SqlParameter } from '@quorumlite/wire'
 import * as v from 'valibot'
@@ -31,10 +31,10 @@ export type StreamRequest =
   | { readonly type: 'close_sql'; readonly sql_id: number }
   | { readonly type: 'close' | 'get_autocommit' }
 
-/** A limit, so that no recursion can exhaust the stack. */
+/** Conditions may be nested this deeply. The limit keeps recursion from exhausting the stack. */
 const CONDITION_DEPTH_MAX = 16
 const INT64 = /^-?\d{1,19}$/
-/** With or without padding. */
+/** Matches base64 with or without padding. */
 const BASE64 = /^[A-Za-z\d+/]*={0,2}$/
 
 const int32 = v.pipe(v.number(), v.integer(), v.minValue(-(2 ** 31)), v.maxValue(2 ** 31 - 1))

@@ -16,19 +16,27 @@ import { encodeColumns, encodeError, encodeResult } from './encode.ts'
 import type { StreamRequest } from './messages.ts'
 import { refusalOf, type Stream } from './stream.ts'
 
-/** A request whose stored texts are looked up. */
+/**
+ * A request of a pipeline, after its SQL is parsed and its references to stored SQL are resolved.
+ */
 type Planned =
   | { readonly type: 'execute' | 'batch' | 'sequence'; readonly steps: Step[] }
   | { readonly type: 'describe'; readonly parsed: ParsedSql }
   | { readonly type: 'store_sql' | 'close_sql' | 'close' | 'get_autocommit' }
   | { readonly type: 'error'; readonly error: SqlError }
 
-/** What a request has answered. A text has the fields of the response after its type. */
+/**
+ * The answer to one request. If `fields` is a string, it is the JSON text that follows `type` in
+ * the response.
+ */
 type Answer =
   | { readonly type: Planned['type']; readonly fields: string | SqlResult | readonly Outcome[] }
   | { readonly error: SqlError }
 
-/** The requests of one body. They run in order, and one that fails does not stop the others. */
+/**
+ * The requests in one body of Hrana's `/pipeline`. They run in order, and one that fails does not
+ * stop the others.
+ */
 export class Pipeline {
   readonly closesStream: boolean
   /** All statements, in order. */
@@ -38,9 +46,10 @@ export class Pipeline {
   readonly #answers: Answer[] = [];
 
   /**
-   * Stores and looks up all texts first, so that a statement can be judged by those after it.
+   * Stores and resolves the SQL texts of all requests before any of them runs. So a statement can
+   * be refused because of what follows it, as `refuseUnusedOff` does.
    *
-   * @throws HttpError 400; as `Exchange.hold`
+   * @throws HttpError 400, and the errors of `Exchange.hold`
    */
   static *plan(
     requests: readonly StreamRequest[],
@@ -57,7 +66,8 @@ export class Pipeline {
       try {
         planned = yield* pipeline.#plan(request, scope)
       } catch (error) {
-        // Nothing has run yet, so a refusal of the budget is that of the whole body.
+        // Nothing has run yet, so a lack of memory fails the whole HTTP request, not only this
+        // entry.
         if (!(error instanceof HttpError) || error.status !== 400) throw error
         planned = { type: 'error', error: scope.keepError(error) }
       }
@@ -74,7 +84,7 @@ export class Pipeline {
     this.closesStream = closesStream
   }
 
-  /** @throws QuorumliteError if the token has ended, or the client has gone */
+  /** @throws QuorumliteError if the token is no longer valid, or the client has gone */
   async run(scope: RequestScope): Promise<void> {
     const { exchange, signal } = scope
     for (const request of this.#requests) {
@@ -89,7 +99,7 @@ export class Pipeline {
     }
   }
 
-  /** The response, after `run`. `head` has its other fields. */
+  /** Encodes the response, after `run`. `head` is the JSON text of the fields before `results`. */
   *encode(head: string): Pieces {
     yield `{${head},"results":[`
     for (const [i, answer] of this.#answers.entries()) {

@@ -14,26 +14,32 @@ import { CURSOR_BODY, PIPELINE_BODY } from './messages.ts'
 import { Pipeline } from './pipeline.ts'
 import type { Stream } from './stream.ts'
 
-/** Hrana, the protocol of libSQL, over HTTP. Version 3 only adds to version 2, so both get all of it. */
+/**
+ * Creates the routes of Hrana, the protocol of libSQL, over HTTP. Version 3 only adds to version 2,
+ * so the pipelines of both versions accept the same requests.
+ */
 export function createHranaRoutes(context: GatewayContext): Hono<GatewayEnv> {
   const { authenticate } = context
   const endpoints = new HranaEndpoints(context)
   return (
     new Hono<GatewayEnv>()
-      // Clients ask these whether a version is supported.
+      // Clients request these paths to learn whether a version is supported.
       .on('GET', ['/v2', '/v3'], (c) => c.body(null, 200))
       .on('POST', ['/v2/pipeline', '/v3/pipeline'], authenticate, (c) => endpoints.pipeline(c))
       .post('/v3/cursor', authenticate, (c) => endpoints.cursor(c))
   )
 }
 
-/** One request on a stream. */
+/** One HTTP request on a Hrana stream. */
 interface Turn {
   readonly stream: Stream
   readonly scope: RequestScope
-  /** Before the statements run. */
+  /** Reserves the memory that the stream may keep after these steps. Call it before they run. */
   prepare(steps: readonly Step[]): void
-  /** After them. Returns the fields `baton` and `base_url`, without braces. */
+  /**
+   * Keeps the stream for its next request, after the steps have run. Returns the JSON fields
+   * `baton` and `base_url`, without braces.
+   */
   keepStream(): string
 }
 
@@ -70,7 +76,10 @@ class HranaEndpoints {
     })
   }
 
-  /** Closes the stream, unless its client gets the next baton. */
+  /**
+   * Calls `work` with the stream of `baton`. Afterwards it closes the stream, unless the client
+   * gets a baton to continue it.
+   */
   async #withStream(
     c: RequestContext,
     database: string,

@@ -9,15 +9,21 @@ import type { SqlSession } from '../sql/sql-session.ts'
 import { type Condition, type Step, toScriptSteps } from '../sql/step-runner.ts'
 import type { Batch, SqlReference, Stmt } from './messages.ts'
 
-/** A session with its timers, or with a transaction of the driver. */
+/** The estimated memory of a session with its timers, or with a transaction of the driver. */
 const STREAM_BYTES = 16 * 1024
 const TEXT_BYTES = 128
 
-/** A session with the SQL texts that its client has stored. All methods throw HttpError. */
+/**
+ * A stream of Hrana: an SQL session, and the SQL texts that its client has stored. All methods
+ * throw HttpError.
+ */
 export class Stream {
   readonly session: SqlSession
   readonly #stored = new Map<number, ParsedSql>()
-  /** Set if it replaces a stream that is lost, with its stored texts. */
+  /**
+   * Set if this stream replaces one that was lost together with its stored texts. Statements then
+   * fail with this error.
+   */
   readonly #loss: HttpError | undefined
   #storedBytes = 0
   #savepointBytes = 0
@@ -32,7 +38,10 @@ export class Stream {
     return this.#stored.size > 0
   }
 
-  /** Returns the most memory that the stream can keep after these steps. */
+  /**
+   * Returns the most memory that the stream can keep after these steps, or 0 if it will have no
+   * state to keep.
+   */
   prepare(steps: readonly Step[]): number {
     if (this.session.isAutocommit) this.#savepointBytes = 0
     let begins = false
@@ -46,7 +55,8 @@ export class Stream {
 
   *store(id: number, sql: string): Steps<void> {
     if (this.#stored.has(id)) throw invalid('SQL_STORE_EXISTS', `SQL text ${id} is stored already`)
-    // Its statement may be a short slice of the text, which keeps all of it in memory.
+    // The parsed statement may be a short slice of `sql`, which would keep the whole text in
+    // memory. In that case a copy is stored.
     const parsed = yield* parseSqlInSteps(sql)
     const own = parsed.sql === sql ? parsed : (structuredClone(parsed) as ParsedSql)
     this.#stored.set(id, own)
@@ -93,7 +103,7 @@ export class Stream {
     const isGiven = typeof sql === 'string' && typeof id !== 'number'
     if (isGiven) return yield* toScriptSteps(sql, scope)
     const stored = yield* this.resolve(reference)
-    // Each use makes its own copies of the statements.
+    // Each use of a stored script makes its own copies of the statements, so it is charged again.
     scope.exchange.hold(stored.sql.length)
     return yield* toScriptSteps(stored.sql, scope)
   }
@@ -112,7 +122,7 @@ function bytesOf({ sql }: ParsedSql): number {
   return TEXT_BYTES + 2 * sql.length
 }
 
-/** For a text that is not one statement. */
+/** Returns the error for an SQL text that is not exactly one statement. */
 export function refusalOf({ kind }: ParsedSql): HttpError | undefined {
   if (kind === 'empty') return invalid('SQL_NO_STATEMENT', 'the SQL text contains no statement')
   if (kind !== 'script') return undefined

@@ -1,5 +1,5 @@
-// Results become JSON in pieces, as fast as the client reads them. So the text is never in memory as
-// a whole, however much larger than the rows it is.
+// Encodes result rows as JSON in pieces, as fast as the client reads them. So the text is never in
+// memory as a whole, even if it is much larger than the rows.
 
 import { DECODED_BYTES, type SqlValue } from '@quorumlite/wire'
 
@@ -7,21 +7,24 @@ export type Row = readonly SqlValue[]
 /** Pieces of a text, each of which is cheap to produce. */
 export type Pieces = Generator<string, void>
 
-/** A piece ends after about so many characters. */
+/** A piece of JSON text ends after about this many characters. */
 export const PIECE_CHARS: number = 16 * 1024
-/** A longer text or blob is encoded in slices. A multiple of 3, so that base64 has no padding within. */
+/**
+ * A text or blob longer than this is encoded in slices of this length. It is a multiple of 3, so
+ * that base64 has no padding between slices.
+ */
 const SLICE_LENGTH = 3 * 1024
 
-/** How a protocol writes rows. */
+/** The JSON syntax in which a protocol writes rows. */
 export interface RowSyntax {
-  /** Before and after the values of a row, and between two rows. */
+  /** `open` and `close` surround the values of a row, and `separator` stands between two rows. */
   readonly open: string
   readonly close: string
   readonly separator: string
-  /** Before the value of each column. */
+  /** For rows that are objects: the text before the value of each column, such as `"name":`. */
   readonly keys?: readonly string[]
   encodeValue(value: SqlValue, column: number): string
-  /** What surrounds a long text, which is a string of JSON. */
+  /** The text before and after the JSON string of a long text value. */
   readonly text: { readonly open: string; readonly close: string }
   readonly blob: {
     readonly open: string
@@ -53,7 +56,10 @@ export function* encodeRows(rows: readonly Row[], syntax: RowSyntax): Pieces {
   yield text
 }
 
-/** A surrogate pair that is cut in two becomes two escapes, which a parser joins again. */
+/**
+ * Encodes a long text or blob in slices. A surrogate pair that is cut in two becomes two escapes,
+ * which a JSON parser joins again.
+ */
 function* encodeLong(value: string | Uint8Array, { text, blob }: RowSyntax): Pieces {
   const isText = typeof value === 'string'
   yield isText ? `${text.open}"` : blob.open
@@ -69,7 +75,10 @@ export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
-/** The size of rows as the nodes count it for `responseBytesMax`, and their memory. */
+/**
+ * Returns the size of the rows as the nodes count it for `responseBytesMax`, and an estimate of the
+ * memory that they take.
+ */
 export function measureRows(rows: readonly Row[]): { encodedBytes: number; memoryBytes: number } {
   let [encodedBytes, memoryBytes] = [0, rows.length * DECODED_BYTES.row]
   for (const row of rows) {

@@ -1,39 +1,54 @@
-// A parser of JSON that works in steps, and pays for each value. `JSON.parse` cannot be interrupted,
-// and 16 MB of `[],` take it seconds and 300 MB.
+// A JSON parser that can be paused, and that charges the memory of each value to the request.
+// `JSON.parse` cannot be interrupted, and for 16 MB of `[],` it needs seconds and 300 MB.
 
 import { PARAMETERS_MAX } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange.ts'
 import { badRequest, type HttpError } from '../http-error.ts'
 
-/** Hrana's conditions need the most: two levels for each of their 16. */
+/**
+ * The deepest nesting of a body. Hrana's conditions need the most: they nest up to 16 deep, with
+ * two levels of JSON for each.
+ */
 const DEPTH_MAX = 64
 const VALUES_PER_STEP = 256
-/** What V8 takes beyond the characters. A shape is a sequence of keys that no earlier object had. */
+/**
+ * The memory that V8 needs for a value, apart from its characters. `shape` is the cost of a hidden
+ * class, which V8 creates for each sequence of keys that no earlier object had.
+ */
 const BYTES = { container: 56, member: 12, scalar: 16, shape: 512 } as const
-/** An array that grows by `push` has room for at least so many values. */
+/**
+ * V8 gives an array that grows by `push` room for at least this many values. Shorter arrays are
+ * copied to release that room.
+ */
 const SHORT_ARRAY = 17
 
 const BLANK = /[ \t\n\r]*/y
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
-/** The repetition is bounded, because each one takes space on the stack. */
+/**
+ * Matches a part of a JSON string. The repetitions are bounded, because each takes stack space in
+ * the regular expression engine.
+ */
 const STRING_PART = /(?:[^"\\]+|\\[^]){1,1024}/y
 
 type Shape = Map<string, Shape>
 
-/** An array or an object that has begun. */
+/** An array or object whose closing bracket has not been read yet. */
 interface Open {
   readonly value: unknown[] | Record<string, unknown>
-  /** Of an object: the keys so far, and the last of them. */
+  /**
+   * For an object, `shape` stands for the sequence of its keys so far, and `key` is the last of
+   * them. An array has no shape.
+   */
   shape: Shape | undefined
   key: string
   keys: number
 }
 
 /**
- * Returns what `JSON.parse` would. The values do not refer to `text`, and are counted until the
- * exchange ends.
+ * Returns what `JSON.parse` would. The values keep no reference to `text`, and their memory is
+ * charged until the exchange ends.
  *
- * @param toNumber gets the text of each number
+ * @param toNumber converts the text of each number
  * @throws HttpError 400, and the errors of `Exchange.hold`
  */
 export function parseJson(
@@ -44,7 +59,10 @@ export function parseJson(
   return new JsonParser(text, exchange, toNumber).parse()
 }
 
-/** The memory that a key adds to an object. For a small index, V8 allocates all elements up to it. */
+/**
+ * Returns the memory that a key adds to an object. If the key is a small array index, V8 allocates
+ * all elements up to that index.
+ */
 export function keyBytes(key: string): number {
   return /^\d{1,10}$/.test(key) ? 160 + 12 * Math.min(Number(key), 1024) : BYTES.member
 }
@@ -89,7 +107,7 @@ class JsonParser {
     }
   }
 
-  /** Returns the container if it is empty, and so complete. */
+  /** Begins an array or object. Returns it if it is empty, and so already complete. */
   #open(bracket: '[' | '{'): object | undefined {
     this.#at++
     this.#unpaidBytes += BYTES.container
@@ -110,7 +128,7 @@ class JsonParser {
 
   #addKey(open: Open, key: string): void {
     if (!this.#skip(':')) throw this.#unexpected()
-    // The largest object of any request has the parameters of a statement.
+    // No valid request has a larger object than the named parameters of a statement.
     if (++open.keys > PARAMETERS_MAX)
       throw badRequest(`an object has more than ${PARAMETERS_MAX} keys`)
     let shape = open.shape!.get(key)
@@ -118,7 +136,7 @@ class JsonParser {
       open.shape!.set(key, (shape = new Map()))
       this.#unpaidBytes += BYTES.shape
     }
-    // Equal keys are one string.
+    // V8 stores equal keys only once, so the charge for the key's string is taken back.
     this.#unpaidBytes += keyBytes(key) - BYTES.scalar
     open.shape = shape
     open.key = key
@@ -147,7 +165,10 @@ class JsonParser {
     return value
   }
 
-  /** Undefined for a string that is long, or may contain a quote. */
+  /**
+   * Reads a string in one step. Returns undefined if the string is long, or may contain an escaped
+   * quote.
+   */
   #shortString(): string | undefined {
     const end = this.#text.indexOf('"', this.#at + 1)
     const isShort = end > 0 && end - this.#at < 1024 && this.#text[end - 1] !== '\\'
@@ -165,7 +186,10 @@ class JsonParser {
     return this.#decodeString(end)
   }
 
-  /** `JSON.parse` also makes a copy. A slice would keep the whole text in memory. */
+  /**
+   * Decodes the string that ends at `end`. `JSON.parse` also copies it, whereas a slice would keep
+   * the whole body in memory.
+   */
   #decodeString(end: number): string {
     try {
       const value = JSON.parse(this.#text.slice(this.#at, end + 1)) as string
@@ -177,7 +201,7 @@ class JsonParser {
     }
   }
 
-  /** The next character that is no white space. */
+  /** Skips white space, and returns the next character without consuming it. */
   #peek(): string | undefined {
     if (this.#text.charCodeAt(this.#at) <= 32) {
       BLANK.lastIndex = this.#at

@@ -10,10 +10,17 @@ interface Deferred {
   readonly schema: v.GenericSchema
 }
 
-/** Set while `validateInSteps` calls Valibot: the lists that it has met. */
+/**
+ * While `validateInSteps` calls Valibot, this collects the lists whose items are to be checked
+ * later.
+ */
 let deferred: Deferred[] | undefined
 
-/** As `v.array`. Use it for each array of a body, and apply no check or transformation to the whole. */
+/**
+ * Like `v.array`, but `validateInSteps` can check the items one by one. Use it for each array of a
+ * body. Apply no check or transformation to the whole array, since its items may not be checked
+ * yet.
+ */
 export function list<Item extends v.GenericSchema>(item: Item): v.ArraySchema<Item, undefined> {
   const array = v.array(item)
   const run: (typeof array)['~run'] = (dataset, config) => {
@@ -24,7 +31,12 @@ export function list<Item extends v.GenericSchema>(item: Item): v.ArraySchema<It
   return { ...array, '~run': run }
 }
 
-/** @param indexes of the lists around `input`, for the message @throws HttpError 400 */
+/**
+ * Checks `input` against `schema`, and returns the schema's output.
+ *
+ * @param indexes the position of `input` in the lists that contain it, for the error message
+ * @throws HttpError 400
+ */
 export function validate<Schema extends v.GenericSchema>(
   schema: Schema,
   input: unknown,
@@ -38,7 +50,10 @@ export function validate<Schema extends v.GenericSchema>(
   throw badRequest(`${place}: ${issue.message}`.slice(0, 500))
 }
 
-/** As `validate`. It replaces the items of the lists in `input`. */
+/**
+ * Like `validate`, but can be paused. It replaces the items of the lists in `input` with their
+ * validated output.
+ */
 export function* validateInSteps<Schema extends v.GenericSchema>(
   schema: Schema,
   input: unknown,

@@ -1,11 +1,12 @@
-// `/status`, `/nodes` and `/readyz`, as far as clients read them. Clients look for the HTTP address
-// of the leader there. Every gateway finds the leader itself, so they get the one that they have used.
+// rqlite's `/status`, `/nodes` and `/readyz`, with the fields that its clients read. Clients look
+// for the HTTP address of the leader there. Every gateway finds the leader itself, so a client gets
+// the address of the gateway that it has asked.
 
 import { clusterOf } from '@quorumlite/cluster'
 import { formatAddress } from '@quorumlite/transport'
 import type { RequestContext } from '../context.ts'
 
-/** The release of rqlite whose API this is. Some clients compare it. */
+/** The release of rqlite whose API the gateway implements. Some clients check it. */
 const API_VERSION = 'v8.0.0'
 const TIMEOUT_MS = 5000
 
@@ -31,7 +32,7 @@ export async function answerNodes(c: RequestContext): Promise<Response> {
     .filter(({ role }) => role === 'voter' || nonvoters !== undefined)
     .map(({ member, role, error }) => ({
       id: String(member.nodeId),
-      // For one node only: a client would repeat a write at each address.
+      // Only one node gets an `api_addr`, because a client would repeat a write at each address.
       ...(member.nodeId === leaderId && { api_addr: new URL(c.req.url).origin }),
       addr: formatAddress(member.addresses[0] ?? ''),
       voter: role === 'voter',
@@ -42,7 +43,10 @@ export async function answerNodes(c: RequestContext): Promise<Response> {
   return c.json(ver === '2' ? { nodes } : Object.fromEntries(nodes.map((node) => [node.id, node])))
 }
 
-/** Without a token, the gateway cannot ask the cluster. */
+/**
+ * Answers `/readyz`. Without a token the gateway cannot ask the cluster, and only reports that it
+ * runs.
+ */
 export async function answerReady(c: RequestContext): Promise<Response> {
   if (!c.get('client')) return c.text('[+]node ok\n')
   await leaderOf(c)

@@ -1,4 +1,5 @@
-// `/db/execute`, `/db/query` and `/db/request`. Each request is one session.
+// rqlite's endpoints for SQL: `/db/execute`, `/db/query` and `/db/request`. Each HTTP request runs
+// in an SQL session of its own.
 
 import type { AttachOptions, ReadOptions } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
@@ -27,13 +28,15 @@ export type Endpoint = 'execute' | 'query' | 'request'
 
 export interface RunOutcome {
   readonly outcomes: Outcome[]
-  /** Of the request as a whole. */
+  /** The error of the request as a whole, as opposed to that of one statement. */
   readonly error: SqlError | undefined
 }
 
 const BEGIN = parseSql('BEGIN')
 const COMMIT = parseSql('COMMIT')
-/** Nothing is weaker than `linearizable` here, except `none`. */
+/**
+ * rqlite's read consistency levels. `none` gives a stale read, and all others a linearizable one.
+ */
 const LEVELS = ['none', 'weak', 'strong', 'linearizable', 'auto']
 const UNITS_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
@@ -67,7 +70,8 @@ export async function answerStatements(
     'queue' in flags ? `,"sequence_number":${c.var.client.position?.index ?? 0}` : '',
   ]
   const json = encodeResponse(steps, outcomes, format, fields.join(''))
-  // A result with an error means to clients that its statement had no effect.
+  // Clients take an error in a response with status 200 to mean that the statement had no effect.
+  // So a write that may be committed gets 409.
   return respondPieces(
     c,
     'pretty' in flags ? indent(json) : json,
@@ -83,10 +87,10 @@ function* toSteps(
   const steps: Step[] = []
   for (const { parsed, params } of statements) {
     if (parsed.kind === 'empty') continue
-    // The driver splits a script, too.
+    // The driver will split the script into statements. Parsing it here charges their memory.
     if (parsed.kind === 'script') yield* scope.parseScript(parsed.sql)
     const problem = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
-    // As in rqlite, the rows of RETURNING are sent, and those of a query are not.
+    // As in rqlite, `/db/execute` sends the rows of RETURNING, but not the rows of a query.
     const wantsRows = endpoint !== 'execute' || parsed.kind !== 'read'
     steps.push({ parsed, params, wantsRows, refusal: problem && scope.keepError(problem) })
     yield
@@ -94,7 +98,7 @@ function* toSteps(
   return steps
 }
 
-/** `fields` follow the results. */
+/** Encodes the body of the response. `fields` is the JSON text of the fields after `results`. */
 function* encodeResponse(
   steps: readonly Step[],
   outcomes: readonly Outcome[],
@@ -114,7 +118,9 @@ function* encodeResponse(
   yield `]${fields}}`
 }
 
-/** Runs steps to the end of their session. A transaction that they leave open is rolled back. */
+/**
+ * Runs the steps and then closes their session. A transaction that they leave open is rolled back.
+ */
 export async function runSteps(
   steps: readonly Step[],
   session: SqlSession,
@@ -139,7 +145,10 @@ export async function runSteps(
   }
 }
 
-/** Errors of the token, the database and the cluster get their HTTP status, if a retry would be harmless. */
+/**
+ * Throws an error that concerns the token, the database or the cluster, so that it gets its own
+ * HTTP status. It does so only if the request has written nothing, so that a retry is harmless.
+ */
 export function throwIfNothingRan(error: SqlError | undefined, scope: RequestScope): void {
   if (!error || scope.hasWritten) return
   if (endsClient(error) || describeError(error).status > 400) throw error
@@ -162,7 +171,10 @@ async function runTransaction(
   return ofCommit ? failLast(outcomes, ofCommit) : { outcomes, error: undefined }
 }
 
-/** Each step runs if the one before it has succeeded. */
+/**
+ * Puts the statements between BEGIN and COMMIT, and lets each step run only if the one before it
+ * has succeeded.
+ */
 function* chain(begin: Step, statements: readonly Step[], commit: Step): Steps<Step[]> {
   const steps = [begin]
   let ending: QuorumliteError | undefined
@@ -183,7 +195,10 @@ function endsTransaction(): QuorumliteError {
   return new QuorumliteError('STATEMENT_REFUSED', message, { hint: '' })
 }
 
-/** Some clients read only the errors of results, and others only that of the request. */
+/**
+ * Reports `error` both as the last result and as the error of the request, because some clients
+ * read only the one, and some only the other.
+ */
 function failLast(outcomes: readonly Outcome[], error: SqlError): RunOutcome {
   return { outcomes: [...outcomes.slice(0, -1), { error }], error }
 }
@@ -218,7 +233,10 @@ function toReadOptions({ level, freshness }: Record<string, string>): ReadOption
   return { consistency: 'stale', readFrom: 'any', ...(maxStalenessMs > 0 && { maxStalenessMs }) }
 }
 
-/** `attach=ALIAS:DATABASE`, once for each database. rqlite has no such parameter. */
+/**
+ * Parses the query parameter `attach=ALIAS:DATABASE`, which is given once for each database. It is
+ * our extension of rqlite's API.
+ */
 function toAttachOptions(values: readonly string[] | undefined, endpoint: Endpoint): AttachOptions {
   if (!values) return {}
   if (endpoint !== 'query') throw badRequest('attach is only for reads', 'Send it to /db/query.')
@@ -233,7 +251,7 @@ function toAttachOptions(values: readonly string[] | undefined, endpoint: Endpoi
   return { attach }
 }
 
-/** A duration of Go, such as `1m30s`. */
+/** Converts a duration in Go's syntax, such as `1m30s`, to milliseconds. */
 function toMs(duration: string): number {
   let ms = 0
   const rest = duration
@@ -246,7 +264,7 @@ function toMs(duration: string): number {
   return Math.min(Math.ceil(ms), 2 ** 31 - 1)
 }
 
-/** Works on the text, because parsing would round large integers. */
+/** Indents JSON for `?pretty`. It works on the text, because parsing would round large integers. */
 function* indent(json: Pieces): Pieces {
   let depth = 0
   let isInString = false
@@ -258,7 +276,7 @@ function* indent(json: Pieces): Pieces {
     depth += '[{'.includes(token) ? 1 : ']}'.includes(token) ? -1 : 0
     return ']}'.includes(token) ? newLine() + token : token + newLine()
   }
-  // No piece ends within an escape.
+  // No piece ends within an escape sequence, so each piece can be scanned separately.
   for (const text of joined(json)) yield text.replaceAll(/\\.|"|\[\]|\{\}|[[\]{},:]/g, replace)
   yield '\n'
 }

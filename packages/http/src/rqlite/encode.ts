@@ -1,4 +1,5 @@
-// The results of rqlite, as JSON text: integers have all their digits, and empty fields are left out.
+// Encodes results in rqlite's format. The JSON text is written directly, so that integers keep all
+// their digits. Empty fields are left out.
 
 import type { SqlValue } from '@quorumlite/wire'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
@@ -8,16 +9,22 @@ import type { SqlResult } from '../sql/request-scope.ts'
 import type { SqlError } from '../sql/sql-session.ts'
 
 export interface ResultFormat {
-  /** Rows as objects. */
+  /** Whether rows are objects instead of arrays. */
   readonly associative: boolean
-  /** Blobs as arrays of bytes instead of base64. */
+  /** Whether blobs are arrays of bytes instead of base64. */
   readonly blobArray: boolean
 }
 
-/** For columns of these types, rqlite returns times in the format of RFC 3339, and its clients expect that. */
+/**
+ * For columns of these types, rqlite returns times in the format of RFC 3339, and its clients
+ * expect that.
+ */
 const TIME_TYPES: ReadonlySet<string> = new Set(['date', 'datetime', 'timestamp'])
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/
-/** As in go-sqlite3, a larger number is in milliseconds. */
+/**
+ * As in go-sqlite3, an integer time up to this value is in seconds, and a larger one in
+ * milliseconds.
+ */
 const SECONDS_MAX = 1e12
 const BASE64 = {
   open: '"',
@@ -66,7 +73,10 @@ export function* encodeResult(result: SqlResult, format: ResultFormat): Pieces {
   yield ']}'
 }
 
-/** rqlite has no field for a code, so the text begins with it, unless it is from SQLite. */
+/**
+ * Returns the text of an error. rqlite has no field for an error code, so the text begins with the
+ * code, unless the error is from SQLite.
+ */
 export function errorText(error: SqlError): string {
   return sqliteCodeOf(error) === undefined ? `${codeOf(error)}: ${messageOf(error)}` : error.message
 }

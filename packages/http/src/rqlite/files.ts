@@ -1,4 +1,4 @@
-// `/db/backup` and `/db/load`. Files are streamed, and may have any size.
+// rqlite's `/db/backup` and `/db/load`. Database files are streamed, and may have any size.
 
 import {
   authorizedDatabase,
@@ -15,7 +15,10 @@ import { runSteps, throwIfNothingRan } from './data.ts'
 import { errorText } from './encode.ts'
 
 const MAGIC = 'SQLite format 3\0'
-/** The two bytes that are 2 in WAL mode, which rqlite's backups have: https://sqlite.org/fileformat.html */
+/**
+ * The offset of the two header bytes that are 2 in a file in WAL mode, such as a backup of rqlite.
+ * A load sets them to 1. See https://sqlite.org/fileformat.html
+ */
 const MODE_OFFSET = 18
 
 export async function answerBackup(c: RequestContext, context: GatewayContext): Promise<Response> {
@@ -28,12 +31,15 @@ export async function answerBackup(c: RequestContext, context: GatewayContext): 
   const file = c.var.client.database(databaseOf(c, context)).export({ signal: exchange.signal })
   exchange.onEnd(() => void file.close())
   const { bytesTotal } = await file.head()
-  // With the length, a client notices a file that ends early.
+  // The Content-Length lets a client notice a file that ends early.
   const headers = { 'content-type': 'application/octet-stream', 'content-length': `${bytesTotal}` }
   return c.body(toBodyStream(c, file[Symbol.asyncIterator]()), 200, headers)
 }
 
-/** An SQLite file replaces the database. Anything else is a script, which runs in it. */
+/**
+ * Answers `/db/load`. If the body is an SQLite file, it replaces the database. Any other body is
+ * run in the database as an SQL script.
+ */
 export async function answerLoad(c: RequestContext, context: GatewayContext): Promise<Response> {
   const { body, client } = c.var
   const { exchange } = c.env

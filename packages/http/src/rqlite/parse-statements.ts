@@ -1,4 +1,4 @@
-// The body of rqlite's data API: https://rqlite.io/docs/api/api/
+// Parses the statements and parameters in a request body of rqlite: https://rqlite.io/docs/api/api/
 
 import { isNumberObject } from 'node:util/types'
 import {
@@ -20,7 +20,7 @@ const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]]
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
 const INTEGER = /^-?\d{1,19}$/
 
-/** @throws HttpError 400; as `Exchange.hold` */
+/** @throws HttpError 400, and the errors of `Exchange.hold` */
 export function* parseStatements(text: string, scope: RequestScope): Steps<Statement[]> {
   const body = yield* parseJson(text, scope.exchange, toNumber)
   if (!Array.isArray(body) || body.length === 0)
@@ -31,7 +31,7 @@ export function* parseStatements(text: string, scope: RequestScope): Steps<State
     const sql = values.shift()
     if (typeof sql !== 'string') throw badRequest(`statement ${index} has no SQL text`, SHAPE)
     const params = toParameters(values, scope.exchange)
-    // In the place of its item, whose memory it takes over.
+    // The statement replaces its item of the body, so the memory charged for the item covers it.
     body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies Statement
     yield
   }
@@ -77,7 +77,10 @@ function toValue(value: unknown): SqlParameter {
   throw badRequest('a parameter is not null, a boolean, a number, a text or an array of bytes')
 }
 
-/** `JSON.parse` would round large integers, and read `2.0` as `2`. */
+/**
+ * Converts a JSON number to a parameter. `JSON.parse` would round large integers, and would read
+ * the real `2.0` as the integer `2`.
+ */
 function toNumber(text: string): SqlParameter {
   const number = Number(text)
   if (!INTEGER.test(text)) return Number.isInteger(number) ? real(number) : number

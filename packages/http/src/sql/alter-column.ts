@@ -1,5 +1,6 @@
-// libSQL's `ALTER TABLE t ALTER COLUMN c TO definition`, which drizzle-kit sends. libSQL changes the
-// text of the schema. SQLite cannot, so the table is rebuilt: https://sqlite.org/lang_altertable.html#otheralter
+// Implements libSQL's `ALTER TABLE t ALTER COLUMN c TO definition`, which drizzle-kit sends. libSQL
+// changes the text of the schema. SQLite has no such statement, so the table is rebuilt:
+// https://sqlite.org/lang_altertable.html#otheralter
 
 import type { Transaction } from '@quorumlite/client'
 import {
@@ -11,9 +12,12 @@ import {
 } from '@quorumlite/wire'
 import { unquote } from './parse-sql.ts'
 
-/** The rows wait here. A rename of the table would also change the texts that refer to it. */
+/**
+ * This table holds the rows while their table is rebuilt. Renaming the old table instead would also
+ * change the schema texts that refer to it.
+ */
 const SCRATCH = 'temp.quorumlite_altered_rows'
-/** All tokens of the statement are in memory at once. */
+/** The length of the statement is limited, because all its tokens are in memory at once. */
 const STATEMENT_CHARS_MAX = 64 * 1024
 const TABLE_CONSTRAINT = /^(constraint|primary|unique|check|foreign)$/i
 
@@ -74,7 +78,7 @@ async function rebuild(
   const rowid = ['rowid', '_rowid_', 'oid'].find(
     (alias) => !names.some((n) => isSameName(n, alias)),
   )
-  // First, so that an INTEGER PRIMARY KEY has the last word.
+  // The rowid comes first, so that the value of an INTEGER PRIMARY KEY column overrides it.
   const copied = [...(rowid && !info.wr ? [rowid] : []), ...names]
   const counter = await readCounter(tx, info.name)
 
@@ -96,7 +100,10 @@ async function rebuild(
   await tx.execute('INSERT INTO main.sqlite_sequence VALUES (?, ?)', [info.name, counter])
 }
 
-/** `execute` would run all statements of a text, with the rights of this client. */
+/**
+ * Returns the single definition in a text from the schema, or throws. The text must not run
+ * unchecked: `execute` would run all statements in it, with the rights of this client.
+ */
 function oneDefinition(text: string, table: string): string {
   const sql = storedDefinition(text)
   if (sql === undefined) throw unsafeSchemaText(`a definition of table ${quote(table)}`)
@@ -123,7 +130,8 @@ function replaceColumn(
       first && !TABLE_CONSTRAINT.test(first.text) && isSameName(unquote(first.text), name),
   )
   if (!old) throw refused(`no such column: ${name}`)
-  // drizzle-kit repeats only the type, NOT NULL and DEFAULT, and does not mean to remove these.
+  // drizzle-kit repeats only the type, NOT NULL and DEFAULT of a column. It does not mean to remove
+  // PRIMARY KEY or UNIQUE, so a definition that would lose one of them is refused.
   for (const [word, constraint] of [
     ['primary', 'PRIMARY KEY'],
     ['unique', 'UNIQUE'],

@@ -1,10 +1,12 @@
+// Chooses the code and the message with which both protocols report the error of a statement.
+
 import { QuorumliteError } from '@quorumlite/wire'
 import { mayBeCommitted } from '../http-error.ts'
 import type { SqlError } from './sql-session.ts'
 
 const SQLITE_AUTH = 23
 
-/** The hints of the driver for these name its own methods. */
+/** These hints replace the driver's own, which name methods that an HTTP client does not have. */
 const HINTS: Readonly<Record<string, string>> = {
   OUTCOME_UNKNOWN: 'The write may have been committed: check that before you send it again.',
   RESULT_TOO_LARGE:
@@ -12,20 +14,29 @@ const HINTS: Readonly<Record<string, string>> = {
   TIMEOUT: 'Make the statement cheaper, or raise the limit timeoutMs of the gateway.',
 }
 
-/** The extended result code, if SQLite has reported the error for a reason of its own. */
+/**
+ * Returns SQLite's extended result code if the error is SQLite's own. Returns undefined for an
+ * error of quorumlite, including a refusal by its authorizer.
+ */
 export function sqliteCodeOf(error: SqlError): number | undefined {
   const code = error instanceof QuorumliteError ? error.details.sqliteCode : undefined
   const isOwn = error.code === 'SQL_ERROR' || error.code.startsWith('CONSTRAINT')
   return isOwn && code !== SQLITE_AUTH ? code : undefined
 }
 
-/** ABORTED and CLOSED would suggest that a write had no effect. */
+/**
+ * Returns the error code for the client. A write that may be committed gets OUTCOME_UNKNOWN or
+ * RESULT_NOT_KEPT, because a code such as ABORTED or CLOSED would suggest that it had no effect.
+ */
 export function codeOf(error: SqlError): string {
   if (!mayBeCommitted(error)) return error.code
   return error.code === 'RESULT_NOT_KEPT' ? error.code : 'OUTCOME_UNKNOWN'
 }
 
-/** Clients show only the message, so it includes the hint. Those of SQLite stay as they are: programs compare them. */
+/**
+ * Returns the message with the hint appended, because clients show only the message. SQLite's
+ * messages stay unchanged, because programs compare them.
+ */
 export function messageOf(error: SqlError): string {
   const hint = HINTS[codeOf(error)] ?? error.hint
   return sqliteCodeOf(error) !== undefined || !hint ? error.message : `${error.message}. ${hint}`

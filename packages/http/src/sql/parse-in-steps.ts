@@ -1,14 +1,18 @@
-// As parse-sql.ts, for texts that are too long for one turn.
+// Parses SQL as parse-sql.ts does, but in steps between which the thread can serve other requests.
+// This matters for texts that are too long to parse in one turn.
 
 import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
 import { type ParsedSql, parseCommon, parseSql, parseStatement } from './parse-sql.ts'
 
-/** So many characters are at most as many tokens, which take about a millisecond. */
+/**
+ * One step parses this many characters. They have at most as many tokens, which take about a
+ * millisecond.
+ */
 export const STEP_CHARS = 4096
 
-/** As `parseSql`. */
+/** Returns what `parseSql` would, in steps that can be paused. */
 export function* parseSqlInSteps(sql: string): Steps<ParsedSql> {
   if (sql.length <= STEP_CHARS) return parseSql(sql)
   if (sql.length > SQL_TEXT_BYTES_MAX) return tooLong(sql)
@@ -23,7 +27,10 @@ export function* parseSqlInSteps(sql: string): Steps<ParsedSql> {
   return found[0] ? toParsed(found[0]) : { sql, kind: 'empty' }
 }
 
-/** As `parseScript`. `onStatements` gets the number of statements before they are kept. */
+/**
+ * Returns what `parseScript` would, in steps that can be paused. `onStatements` gets the number of
+ * statements in each step before they are kept, so that it can charge their memory.
+ */
 export function* parseScriptInSteps(
   sql: string,
   onStatements: (count: number) => void,
@@ -41,16 +48,22 @@ function toParsed({ text, verb }: SplitStatement): ParsedSql {
   return text.length > SQL_TEXT_BYTES_MAX ? tooLong(text) : parseStatement(text, verb)
 }
 
-/** The driver refuses it for its length, before anything looks at it. */
+/**
+ * Stands for a text above the length limit. Its kind does not matter, because the driver refuses it
+ * for its length before anything inspects it.
+ */
 function tooLong(sql: string): ParsedSql {
   return { sql, kind: 'read' }
 }
 
-/** Yields the statements that end in each piece of the text. Together they are those of `splitStatements`. */
+/**
+ * Yields the statements that end in each piece of the text. Together they are those of
+ * `splitStatements`.
+ */
 function* splitInPieces(sql: string): Generator<SplitStatement[], void> {
   const splitter = new StatementSplitter()
   let from = 0
-  // The splitter takes each piece for complete lines, so a piece has to end with a token.
+  // The splitter treats each piece as complete lines, so pieces are cut only between tokens.
   for (const { start } of sql.length > STEP_CHARS ? tokenize(sql) : []) {
     if (start - from < STEP_CHARS) continue
     yield splitter.push(sql.slice(from, start))

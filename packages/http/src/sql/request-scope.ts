@@ -7,7 +7,7 @@ import type { GatewayLimits } from '../options.ts'
 import { parseScriptInSteps } from './parse-in-steps.ts'
 import type { ParsedSql } from './parse-sql.ts'
 
-/** Integers are bigints, so that they differ from reals. */
+/** The result of one statement. Integers are bigints, so that they can be told from reals. */
 export interface SqlResult {
   readonly columns: readonly string[]
   readonly columnTypes?: ColumnTypes
@@ -23,17 +23,26 @@ export const NO_RESULT: SqlResult = {
   lastInsertRowid: undefined,
 }
 
-/** A statement of two bytes becomes several objects, and so does its result or its error. */
+/**
+ * The memory that is charged for each statement and each result. Even a statement of two bytes
+ * becomes several objects, and so does its result or its error.
+ */
 const STATEMENT_BYTES = 384
 const COLUMN_BYTES = 32
 
-/** What all statements of one HTTP request share. */
+/**
+ * The state that all statements of one HTTP request share: options, and the accounting of their
+ * memory and of the response size.
+ */
 export class RequestScope {
   readonly exchange: Exchange
   /** Aborted when the client has gone. */
   readonly signal: AbortSignal
   readonly readOptions: ReadOptions & AttachOptions
-  /** Whether something is or may be committed. The request must then not get a status that invites a retry. */
+  /**
+   * Whether something is or may be committed. The request must then not get a status that invites a
+   * retry.
+   */
   hasWritten = false
   readonly #limits: GatewayLimits
   #bytes = 0
@@ -50,19 +59,32 @@ export class RequestScope {
     this.#limits = limits
   }
 
-  /** Before objects are made for these statements. @throws as `Exchange.hold` */
+  /**
+   * Reserves memory for `count` statements. Call it before their objects are created.
+   *
+   * @throws the errors of `Exchange.hold`
+   */
   countStatements(count: number): void {
     this.exchange.hold(count * STATEMENT_BYTES)
   }
 
-  /** @throws as `Exchange.hold` */
+  /**
+   * Splits a script into statements, and reserves their memory.
+   *
+   * @throws the errors of `Exchange.hold`
+   */
   parseScript(sql: string): Steps<ParsedSql[]> {
     return parseScriptInSteps(sql, (count) => this.countStatements(count))
   }
 
-  /** For the rows of the next statement. @throws QuorumliteError RESULT_TOO_LARGE; as `Exchange.hold` */
+  /**
+   * Returns how many bytes of the response are left for the rows of the next statement.
+   *
+   * @throws QuorumliteError RESULT_TOO_LARGE if none are left, and the errors of `Exchange.hold`
+   */
   bytesLeft(): number {
-    // Results and errors are counted when they exist already. This stops the next ones.
+    // Results and errors are charged after they exist, so they can exceed the budget. Holding 0
+    // bytes then throws, which stops the next statement.
     this.exchange.hold(0)
     const { responseBytesMax } = this.#limits
     if (this.#bytes < responseBytesMax) return responseBytesMax - this.#bytes
@@ -89,7 +111,7 @@ export class RequestScope {
     const last = this.#lastError
     const { name, code, hint, status, retryable, details } = error as Pick<HttpError, 'status'> &
       QuorumliteError
-    // All statements of a failed transaction have the same one.
+    // All statements of a failed transaction have the same message, so they share one string.
     const message = last?.message === error.message ? last.message : error.message
     const fields = { name, code, message, hint, status, retryable, details }
     if (message !== last?.message) this.exchange.count(message.length)

@@ -1,5 +1,6 @@
-// Both protocols send lists of statements, each of which may depend on the outcome of earlier ones.
-// These are Hrana's batches; a script and a request of rqlite are special cases.
+// Runs the statements of a request in an SQL session. Both protocols send lists of statements
+// (steps), each of which may depend on the outcome of earlier ones. The model is Hrana's batch; a
+// script and a request of rqlite are special cases of it.
 
 import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange.ts'
@@ -17,20 +18,20 @@ export type Condition =
   | { readonly type: 'is_autocommit' }
 
 export interface Step extends Statement {
-  /** Without one, the step always runs. */
+  /** The step runs only if this condition holds. A step without a condition always runs. */
   readonly condition?: Condition | null | undefined
   readonly wantsRows: boolean
-  /** The step fails with this instead of running. */
+  /** If set, the step fails with this error instead of running. */
   refusal?: SqlError | undefined
 }
 
-/** Undefined for a step that was skipped. */
+/** The result or the error of a step. Undefined for a step that was skipped. */
 export type Outcome =
   | { readonly result: SqlResult; readonly error?: undefined }
   | { readonly result?: undefined; readonly error: SqlError }
   | undefined
 
-/** The statements of a script. The first error ends it. */
+/** Turns a script into steps. Each runs only if the one before has succeeded. */
 export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> {
   return (yield* scope.parseScript(sql)).map((parsed, i) => ({
     parsed,
@@ -40,8 +41,9 @@ export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> 
 }
 
 /**
- * For the last steps of a session: refuses a `PRAGMA foreign_keys = OFF` that would end unused. Its
- * sender believes that it lasts, and would drop a table next, with the rows of all its children.
+ * Given the last steps of a session, refuses a `PRAGMA foreign_keys = OFF` that no write follows.
+ * Its sender believes that the setting outlasts the session. It would drop a table next, with
+ * foreign keys on, which can delete the rows of child tables.
  */
 export function* refuseUnusedOff(steps: readonly Step[], scope: RequestScope): Steps<void> {
   let refusal: SqlError | undefined
@@ -60,16 +62,22 @@ export function* refuseUnusedOff(steps: readonly Step[], scope: RequestScope): S
 }
 
 const USES_SETTINGS = new Set<ParsedSql['kind']>(['write', 'alterColumn', 'begin'])
-/** What `Database.batch` can run. */
+/** The kinds of statements that `Database.batch` can run. */
 const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'setting'])
-/** The driver encodes the text of a statement, joins it with others, and sends a copy. */
+/**
+ * An SQL text is in memory this many times while it is sent: the driver encodes it, joins it with
+ * others, and sends a copy.
+ */
 const TEXT_COPIES = 3
-/** The driver reads all tokens of a batch that has one of these, in one step. */
+/**
+ * If a batch matches this pattern, the driver tokenizes all of it, in one step that cannot be
+ * paused.
+ */
 const INSPECTED = /pragma|last_insert_rowid|changes\s*\(/i
 
 /** Runs one list of steps in a session. */
 export class StepRunner {
-  /** By step, as far as they have run. */
+  /** The outcomes of the steps that have run so far, by the index of the step. */
   readonly outcomes: Outcome[] = []
   readonly #steps: readonly Step[]
   readonly #session: SqlSession
@@ -82,10 +90,10 @@ export class StepRunner {
   }
 
   /**
-   * Runs the steps before `end`, and the rest of a transaction that begins among them.
+   * Runs the steps before the index `end`, and the rest of a transaction that begins among them.
    *
-   * @throws QuorumliteError if a write may be committed although it has failed: later steps would
-   * take that for a rollback. Also if the client has gone, or its token has ended
+   * @throws QuorumliteError if a write has failed but may be committed, because later steps would
+   * take the failure for a rollback. Also if the client has gone, or its token is no longer valid
    */
   async run(end: number = this.#steps.length): Promise<void> {
     const { exchange, signal } = this.#scope
@@ -122,7 +130,10 @@ export class StepRunner {
     }
   }
 
-  /** A transaction whose statements are all here can run in a better way than one by one. */
+  /**
+   * Runs the BEGIN at `index`. If all statements of the transaction are in this list, they can run
+   * more cheaply than one by one: as a read-only transaction, or as a single batch.
+   */
   async #begin(index: number): Promise<void> {
     const begin = this.#steps[index]!
     const block = this.#blockAfter(index)
@@ -139,7 +150,10 @@ export class StepRunner {
     return fits ? this.#runBlock(block) : this.#record(this.#session.run(begin, this.#scope))
   }
 
-  /** The steps up to COMMIT, if each of them and the COMMIT run exactly when the one before has succeeded. */
+  /**
+   * Returns the steps between the BEGIN at `index` and its COMMIT, provided that each of them and
+   * the COMMIT run exactly when the step before has succeeded. Otherwise returns undefined.
+   */
   #blockAfter(index: number): Step[] | undefined {
     for (let i = index + 1; i < this.#steps.length; i++) {
       const { parsed, condition, refusal } = this.#steps[i]!
@@ -162,7 +176,10 @@ export class StepRunner {
     for (const result of [NO_RESULT, ...results, NO_RESULT]) this.#succeed(result)
   }
 
-  /** Reports the error at the step at which SQLite would. An error of the cluster is that of BEGIN. */
+  /**
+   * Reports the error of a batch at the step at which SQLite would report it. An error of the
+   * cluster is reported at BEGIN.
+   */
   async #onBlockFailure(block: readonly Step[], error: SqlError): Promise<void> {
     const { statementIndex, sqliteCode } = error instanceof QuorumliteError ? error.details : {}
     const index = statementIndex ?? (sqliteCode === undefined ? undefined : block.length)
@@ -170,7 +187,8 @@ export class StepRunner {
       this.#session.fail(error, 'request')
       return this.#fail(error)
     }
-    // A batch that fails returns no results, so the steps before the error run again for theirs.
+    // A batch that fails returns no results. To get the results of the steps before the error, they
+    // run again and are rolled back.
     const before = block.slice(0, index)
     const results = before.some(({ wantsRows }) => wantsRows)
       ? await this.#sending(charsOf(before), () =>
@@ -183,7 +201,10 @@ export class StepRunner {
     this.#fail(error)
   }
 
-  /** Pays for texts while they are sent. A stored one can be used any number of times. */
+  /**
+   * Charges the memory of long SQL texts while they are sent. The charge for the request body does
+   * not cover them, since a stored text can be used any number of times.
+   */
   #sending<T>(chars: number, send: () => Promise<T>): Promise<T> {
     return chars <= STEP_CHARS ? send() : this.#sendingLong(chars * TEXT_COPIES, send)
   }
@@ -214,7 +235,8 @@ export class StepRunner {
 
   #fail(error: SqlError): void {
     if (mayBeCommitted(error) || endsClient(error)) throw error
-    // The statement has run, and a COMMIT must not keep what its client takes for failed.
+    // The statement has run, but its result was refused. The transaction fails, so that a COMMIT
+    // cannot keep a change that the client believes to have failed.
     if (error instanceof ResultRefusal && this.#session.holdsWriter) this.#session.fail(error)
     this.outcomes.push({ error: this.#scope.keepError(error) })
   }
@@ -233,12 +255,18 @@ function* isPlain(steps: readonly Step[]): Steps<boolean> {
   return true
 }
 
-/** Turso's client appends it to each statement, only to learn whether its condition holds. */
+/**
+ * Whether the step is the `SELECT 1` that Turso's client appends to each statement, only to learn
+ * whether the session is in autocommit mode. The gateway answers it without the cluster.
+ */
 export function isProbe({ parsed, wantsRows, condition }: Step): boolean {
   return !wantsRows && condition?.type === 'is_autocommit' && parsed.sql === 'SELECT 1'
 }
 
-/** @throws anything else, which is a bug */
+/**
+ * Returns `error` if it is a QuorumliteError or an HttpError. Anything else is a bug, and is thrown
+ * again.
+ */
 export function toSqlError(error: unknown): SqlError {
   if (error instanceof QuorumliteError || error instanceof HttpError) return error
   throw error

@@ -1,5 +1,6 @@
-// A pool of connections, such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and
-// DROP TABLE on the next. That would delete the rows of the table's children.
+// Refuses a DROP TABLE whose sender wrongly believes that foreign keys are off. A connection pool,
+// such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and DROP TABLE on the
+// next. With foreign keys still on, that would delete the rows of child tables.
 
 import { type Client, sharedClientOf } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
@@ -8,7 +9,10 @@ import { type ParsedSql, parseScript } from './parse-sql.ts'
 
 const WINDOW_MS = 60_000
 
-/** For the client of each token: its last OFF, until a write has used that. */
+/**
+ * The last `PRAGMA foreign_keys = OFF` of each token's client. It is kept until a write has run
+ * with that setting.
+ */
 const unused = new WeakMap<Client, { readonly database: string; readonly atMs: number }>()
 
 export interface SessionState {
@@ -18,7 +22,12 @@ export interface SessionState {
   readonly isAutocommit: boolean
 }
 
-/** Called before each statement. @throws QuorumliteError STATEMENT_REFUSED */
+/**
+ * Notes a `PRAGMA foreign_keys = OFF`, and refuses a DROP TABLE that follows it on another stream.
+ * Called before each statement.
+ *
+ * @throws QuorumliteError STATEMENT_REFUSED
+ */
 export function checkStrandedSetting(parsed: ParsedSql, session: SessionState): void {
   const { database } = session
   const client = sharedClientOf(session.client)
