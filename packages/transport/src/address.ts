@@ -1,5 +1,5 @@
-// Users write addresses as `host:port` or as multiaddrs. Transports and stored state have only
-// multiaddrs.
+// Converts between the two forms of an address. Users write `host:port` or a libp2p multiaddr.
+// Transports and stored state have only multiaddrs.
 
 import { isIP } from 'node:net'
 import { QuorumliteError, type OptionRule, rule } from '@quorumlite/wire'
@@ -24,7 +24,10 @@ export function toMultiaddr(address: string): string {
   })
 }
 
-/** Multiaddrs without a host, such as those of a simulated network, are left to their transport. */
+/**
+ * Validates an address in an option. A multiaddr without a host, such as one of a simulated
+ * network, is accepted here, and left to its transport to check.
+ */
 export const ADDRESS_RULE: OptionRule = rule.where('host:port or a multiaddr of TCP', (value) => {
   const address = parseAddress(value)
   if (!address || !/^\/(ip|dns)[46]?\//.test(address)) return address !== undefined
@@ -47,13 +50,13 @@ function fromHostPort({ host, port }: HostPort): string {
   return `/${version === 0 ? 'dns' : `ip${version}`}/${host}/tcp/${port}`
 }
 
-/** Undefined if the multiaddr is not one of TCP. */
+/** Returns the host and port of a multiaddr, or undefined if it is not a TCP address. */
 export function toHostPort(address: string): HostPort | undefined {
   const [, host, port] = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)/.exec(address) ?? []
   return host === undefined ? undefined : { host, port: Number(port) }
 }
 
-/** A multiaddr for messages: as `host:port` if it is one of TCP. */
+/** Formats a multiaddr for messages: a TCP address as `host:port`, any other unchanged. */
 export function formatAddress(address: string): string {
   const tcp = toHostPort(address)
   if (!tcp) return address

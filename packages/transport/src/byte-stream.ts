@@ -3,28 +3,36 @@
 
 export interface ByteStreamEvents {
   /**
-   * Bytes in order, in chunks of any size. They are only valid during the call. Not called between
-   * `pause()` and `resume()`.
+   * Delivers received bytes in order, in chunks of any size. They are only valid during the call.
+   * Not called between `pause()` and `resume()`.
    */
   onData(bytes: Uint8Array): void
   /** The stream has sent buffered bytes: `needsDrain` and `unsentBytes` may have changed. */
   onDrain(): void
   /** The other end has closed its sending side, and all its bytes were delivered. */
   onEnd(): void
-  /** Both sides are closed. The last event. There is no error after an orderly close or when the peer disappeared. */
+  /**
+   * Both sides are closed. This is the last event. `error` is undefined after an orderly close, and
+   * when the peer has disappeared.
+   */
   onClose(error: Error | undefined): void
 }
 
 export interface ByteStream {
-  /** Call it once, in the same turn of the event loop in which the stream was created. */
+  /**
+   * Sets the receiver of the stream's events. Call it once, in the same turn of the event loop in
+   * which the stream was created.
+   */
   attach(events: ByteStreamEvents): void
-  /** Sends or buffers all parts, which must not change afterwards. Has no effect on a closed stream. */
+  /**
+   * Sends or buffers all parts, which must not change afterwards. Has no effect on a closed stream.
+   */
   write(parts: readonly Uint8Array[]): void
-  /** The stream cannot send at the moment. Further bytes would only be buffered. */
+  /** True while the stream cannot send, so that further bytes would only be buffered. */
   readonly needsDrain: boolean
-  /** Bytes that `write` has buffered. */
+  /** The number of bytes that `write` has buffered. */
   readonly unsentBytes: number
-  /** Received bytes that wait for `resume`. Absent in a simulated network. */
+  /** The number of received bytes that wait for `resume`. Absent in a simulated network. */
   readonly unreadBytes?: number
   pause(): void
   resume(): void

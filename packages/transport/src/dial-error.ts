@@ -4,6 +4,7 @@
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
+ * Why a channel could not be opened:
  * - `REFUSED`: the machine refused the connection, because no process listens on the port.
  * - `TIMEOUT`: no response in time: a hanging process, a lost machine or a partition.
  * - `UNREACHABLE`: no route, or no such host name.
@@ -23,7 +24,7 @@ const SUMMARIES: Record<DialFailure, string> = {
 const OTHER_VERSION =
   'The number at its end is the version: upgrade the older side, or correct the address if no node of quorumlite is there.'
 
-/** Has the code UNAVAILABLE and the kind of failure. */
+/** A channel could not be opened. The code is UNAVAILABLE, and `failure` says why. */
 export class DialError extends QuorumliteError {
   override readonly name: string = 'DialError'
   readonly failure: DialFailure

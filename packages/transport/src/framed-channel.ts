@@ -1,5 +1,5 @@
-// A channel over a byte stream: frames, batching of the writes of a tick, backpressure in both
-// directions, closing.
+// Implements `Channel` on a byte stream. It cuts the bytes into frames, batches the writes of a
+// tick, applies backpressure in both directions, and closes the stream.
 
 import assert from 'node:assert'
 import {
@@ -28,7 +28,7 @@ import type { Channel } from './transport.ts'
 
 export interface FramedChannelOptions {
   readonly remotePeer: string
-  /** Default: the peer id. */
+  /** Where the other end is, for messages. Default: the peer id. */
   readonly remoteAddress?: string
   readonly protocol: string
   readonly clock: Clock
@@ -36,7 +36,7 @@ export interface FramedChannelOptions {
 }
 
 export interface BufferingChannel extends Channel {
-  /** The memory for input that the listener has not got yet, in bytes. */
+  /** The memory, in bytes, of received input that has not been delivered to the listener yet. */
   readonly bufferedBytes: number
 }
 
@@ -71,9 +71,11 @@ class FramedChannel implements BufferingChannel {
 
   #outbox: Uint8Array[] = []
   #outboxBytes = 0
-  /** Frames in the outbox or in the stream's buffer that belong to this channel. */
+  /**
+   * The frames in the outbox or in the stream's buffer that the channel frees once they are sent.
+   */
   #toFree: Uint8Array[] = []
-  /** How many of them have left the outbox. */
+  /** How many frames of `#toFree` have already been written to the stream. */
   #toFreeWritten = 0
   #flushTimer: Timer | undefined
   #closeTimer: Timer | undefined
@@ -81,7 +83,10 @@ class FramedChannel implements BufferingChannel {
 
   #reader = new FrameReader()
   #listener: ((frame: Uint8Array) => void) | undefined
-  /** Received frames that are not delivered yet: at most one receive window, because the stream is paused meanwhile. */
+  /**
+   * Received frames that are not delivered yet. They take at most one receive window, because the
+   * stream is paused while they wait.
+   */
   #inbox: Uint8Array[] = []
   /** The bytes in the inbox and in the reader. */
   #undeliveredBytes = 0
@@ -268,7 +273,9 @@ class FramedChannel implements BufferingChannel {
     collectBuffers()
   }
 
-  /** Pauses the stream while frames cannot be delivered, and delivers waiting frames when they can. */
+  /**
+   * Pauses the stream while frames cannot be delivered, and delivers waiting frames when they can.
+   */
   #adjustFlow(): void {
     if (this.#state === 'closed') return
     const pause = this.#pausedByOwner || this.#listener === undefined
@@ -277,8 +284,8 @@ class FramedChannel implements BufferingChannel {
       if (pause) this.#stream.pause()
     }
     if (pause || this.#deliveryScheduled) return
-    // Asynchronous, because callers of onFrame() and resume() do not expect their listener to run
-    // inside the call.
+    // Delivery is asynchronous, because callers of onFrame() and resume() do not expect their
+    // listener to run inside the call.
     this.#deliveryScheduled = true
     queueMicrotask(() => {
       this.#deliveryScheduled = false
@@ -307,7 +314,10 @@ class FramedChannel implements BufferingChannel {
 
   // Closing
 
-  /** Closes this side after the other end has, when all its frames were delivered. */
+  /**
+   * If the other end has closed its side, closes this side too, once all received frames are
+   * delivered.
+   */
   #endWhenDelivered(): void {
     if (!this.#remoteEnded || this.#inbox.length > 0 || this.#state !== 'open') return
     if (this.#reader.atBoundary) void this.close()
@@ -324,7 +334,8 @@ class FramedChannel implements BufferingChannel {
     this.#outboxBytes = 0
     this.#toFree = []
     this.#inbox = []
-    // An incomplete frame may be large, and the closed channel may be referenced for long.
+    // The reader is replaced to free its incomplete frame, which may be large. The closed channel
+    // may stay referenced for a long time.
     this.#reader = new FrameReader()
     const waiters = this.#drainWaiters
     this.#drainWaiters = []

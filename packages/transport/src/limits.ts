@@ -3,16 +3,22 @@
 import assert from 'node:assert'
 import { FRAME_BYTES_MAX } from '@quorumlite/wire'
 
-/** `Channel.send` returns false if more bytes are queued. */
+/** `Channel.send` returns false while at least this many bytes are queued. */
 export const CHANNEL_HIGH_WATER_BYTES: number = 1024 * 1024
 
-/** `Channel.drained` resolves below this: low enough to form a batch, high enough to keep the network busy. */
+/**
+ * `Channel.drained` resolves when the queue has fallen to this size, which is low enough to form a
+ * batch, and high enough to keep the network busy.
+ */
 export const CHANNEL_LOW_WATER_BYTES: number = 256 * 1024
 
-/** A channel with more queued bytes is aborted: its sender ignored the result of `Channel.send`. */
+/**
+ * A channel with more queued bytes than this is aborted: its sender has ignored the result of
+ * `Channel.send`.
+ */
 export const CHANNEL_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024
 
-/** How long an orderly close may take before it becomes an abort. */
+/** How long the orderly close of a channel may take before the channel is aborted. */
 export const CHANNEL_CLOSE_TIMEOUT_MS = 5000
 
 /**
@@ -21,29 +27,40 @@ export const CHANNEL_CLOSE_TIMEOUT_MS = 5000
  */
 export const STREAM_WINDOW_BYTES: number = 1024 * 1024
 
-/** Streams of one protocol that one connection may carry in each direction. */
+/** One connection may carry this many streams of one protocol in each direction. */
 export const STREAMS_PER_CONNECTION_MAX = 256
 
-/** Streams that each end may have open on one connection, including those that have no protocol yet. */
+/**
+ * Each end may have this many streams open on one connection, including streams that have no
+ * protocol yet.
+ */
 export const SESSION_STREAMS_MAX = 1000
 
 /** While a socket has this many unsent bytes, the data of its streams waits in their queues. */
 export const LINK_HIGH_WATER_BYTES: number = 128 * 1024
 
-/** A connection with more unsent bytes is aborted: its peer asks for responses and does not read them. */
+/**
+ * A connection with more unsent bytes than this is aborted: its peer asks for responses and does
+ * not read them.
+ */
 export const LINK_QUEUE_BYTES_MAX: number = 512 * 1024
 
-/** Client streams that a node forwards to other nodes. They may all share one connection. */
+/**
+ * A node relays at most this many client streams to other nodes. They may all share one connection.
+ */
 export const RELAYED_STREAMS_MAX: number = STREAMS_PER_CONNECTION_MAX
 
 /** Default time to connect, run the Noise handshake and open the stream. */
 export const DIAL_TIMEOUT_MS = 2000
 
-/** How long a caller waits for a DNS lookup ... */
+/** How long a caller waits for a DNS lookup. */
 export const LOOKUP_TIMEOUT_MS = 1500
-/** ... and if the name has had addresses before, which it then gets. */
+/**
+ * A caller waits only this long for the lookup of a name that has had addresses before. It then
+ * gets those addresses.
+ */
 export const LOOKUP_STALE_AFTER_MS = 500
-/** Names whose last addresses are kept. */
+/** The last addresses of this many host names are kept. */
 export const LOOKUP_NAMES_MAX = 1024
 /** How long a lookup waits for its turn in the thread pool. Then it asks DNS directly. */
 export const LOOKUP_LEASE_WAIT_MS = 200
@@ -57,9 +74,15 @@ export const CONNECTIONS_MAX = 4096
 export interface StrangerLimits {
   /** Such a connection is closed after this time. */
   readonly timeoutMs: number
-  /** Further ones from the same IP address wait, before they cost a Noise handshake. */
+  /**
+   * This many such connections from one IP address are set up at a time. Further ones wait, before
+   * they cost a Noise handshake.
+   */
   readonly perAddressMax: number
-  /** A further one replaces the oldest of the address that has most, so that strangers cannot keep a client out. */
+  /**
+   * The most such connections in all. A further one replaces the oldest of the address that has the
+   * most, so that strangers cannot keep a client out.
+   */
   readonly totalMax: number
 }
 
@@ -76,36 +99,52 @@ export const STRANGER_LIMITS: StrangerLimits = {
  */
 export const STRANGER_BYTES_MAX: number = 64 * 1024
 export const STRANGER_FRAMES_MAX = 2048
-/** Until then, only this many of its streams are answered. It is closed when they have all failed. */
+/**
+ * Until its first handshake has succeeded, only this many streams of a connection are answered. The
+ * connection is closed when they have all failed.
+ */
 export const STRANGER_STREAMS_MAX = 32
 
-/** A node remembers this many IP addresses from which a secret or token was proven, and prefers their new connections. */
+/**
+ * A node remembers this many IP addresses from which a secret or token was proven, and prefers
+ * their new connections.
+ */
 export const KNOWN_ADDRESSES_MAX = 16_384
 
-/** The work for connections in one turn of the event loop, and for one connection when it is its turn. */
+/**
+ * The work for all connections may take `CONNECTION_SLICE_MS` in one iteration of the event loop.
+ * Within that slice, the turn of one connection lasts `CONNECTION_TURN_MS`.
+ */
 export const CONNECTION_SLICE_MS = 5
 export const CONNECTION_TURN_MS = 1
 
-/** A connection is read in steps of this size, between which the time is checked. A step may hold 200 Noise messages. */
+/**
+ * A connection is read in steps of this size, between which the time is checked. A step may hold
+ * 200 Noise messages.
+ */
 export const READ_STEP_BYTES = 4096
 
 /**
- * libp2p may read this many bytes of a new connection to set up Noise and yamux, in steps of the
- * second size. It needs about 400, or 2,500 for a peer with the largest RSA key.
+ * libp2p may read `UPGRADE_BYTES_MAX` of a new connection to set up Noise and yamux, in steps of
+ * `UPGRADE_STEP_BYTES`. It needs about 400 bytes, or 2,500 for a peer with the largest RSA key.
  */
 export const UPGRADE_BYTES_MAX = 4096
 export const UPGRADE_STEP_BYTES = 256
 
 /**
- * The received bytes that the streams of one token may hold before they are served. A node refuses
- * decoded requests above the same size. Streams with little input are not counted, and the sum is
- * checked whenever the node has read the third amount.
+ * The streams of one token may hold `BUFFERED_INPUT_BYTES_MAX` of received bytes before they are
+ * served. A node has a limit of the same size for decoded requests. Streams that hold at most
+ * `BUFFERED_INPUT_SMALL_BYTES` are not counted. The sum is checked each time the node has read
+ * `BUFFERED_INPUT_CHECK_BYTES`.
  */
 export const BUFFERED_INPUT_BYTES_MAX: number = 128 * 1024 * 1024
 export const BUFFERED_INPUT_SMALL_BYTES: number = 64 * 1024
 export const BUFFERED_INPUT_CHECK_BYTES: number = 2 * 1024 * 1024
 
-/** A stream is reset when the choice of its protocol has taken this many answers. It usually takes two. */
+/**
+ * A stream is reset when the negotiation of its protocol takes more than this many answers. It
+ * usually takes two.
+ */
 export const NEGOTIATION_ANSWERS_MAX = 16
 
 /** When a transport closes, connections to hanging peers are aborted after this time. */
@@ -117,47 +156,65 @@ export const HANDSHAKE_TIMEOUT_MS = 2000
 /** Largest frame of an unauthenticated peer. Handshake frames have a few hundred bytes. */
 export const HANDSHAKE_FRAME_BYTES_MAX: number = 16 * 1024
 
-/** An incoming stream is reset if it receives more before its handshake has succeeded. */
+/** An incoming stream is reset if it receives more than this before its handshake has succeeded. */
 export const UNPROVEN_STREAM_BYTES_MAX: number = 2 * HANDSHAKE_FRAME_BYTES_MAX
 
-/** The delay of a redial is random in this range, so that nodes do not reconnect at the same moment. */
+/**
+ * The delay of a redial is random in this range, so that nodes do not reconnect at the same moment.
+ */
 export const REDIAL_MIN_MS = 50
 export const REDIAL_MAX_MS = 500
 
 /**
- * This part of the time for which the peer was not reachable is added to the delay, up to the
- * maximum. A healed partition lasts that much longer at most. Members that are gone for good cost
- * little.
+ * This fraction of the time for which a peer has been unreachable is added to the redial delay, up
+ * to `REDIAL_BACKOFF_MAX_MS`. So the backoff prolongs a partition by at most that fraction, and
+ * members that are gone for good cost few dials.
  */
 export const REDIAL_BACKOFF_RATIO: number = 1 / 8
 export const REDIAL_BACKOFF_MAX_MS = 10_000
 
-/** For this time after a connection was lost, broken dials are repeated after `REDIAL_GRACE_MS`. */
+/**
+ * For this time after a connection was lost, a dial that breaks is repeated after only
+ * `REDIAL_GRACE_MS`, because the peer's process may be exiting.
+ */
 export const PROCESS_EXIT_WINDOW_MS = 500
 
 /** Interval of redials, and of `onProcessGone`, while dials to the peer are refused. */
 export const PROCESS_GONE_REDIAL_MS = 100
 
-/** After this time, the normal redial delay applies again. */
+/**
+ * This long after a connection was lost, the normal redial delay replaces `PROCESS_GONE_REDIAL_MS`
+ * again.
+ */
 export const PROCESS_GONE_WINDOW_MS = 5000
 
 /** Redial delay after the peer has refused this node in the handshake. */
 export const REFUSED_REDIAL_MS = 5000
 
-/** The peer with the higher id waits this long before a first dial and before a redial, so that only one side dials. */
+/**
+ * The peer with the higher id waits this long before a first dial and before a redial, so that only
+ * one side dials.
+ */
 export const FIRST_DIAL_GRACE_MS = 200
 export const REDIAL_GRACE_MS = 20
 
-/** A connection is replaced if the peer sends nothing for this time although frames were sent to it. */
+/**
+ * A connection is replaced if the peer sends nothing for this time although frames were sent to it.
+ */
 export const CONNECTION_SILENCE_MS = 5000
 
-/** A connection that was opened or has delivered a frame within this time counts as alive, and a second one as duplicate. */
+/**
+ * A connection counts as alive if it was opened or has delivered a frame within this time. A second
+ * connection to that peer is then a duplicate.
+ */
 export const CONNECTION_FRESH_MS = 1000
 
 /** When a node stops, connections whose peer reads nothing are aborted after this time. */
 export const PEER_CLOSE_TIMEOUT_MS = 1000
 
-/** A duplicate connection is closed after this time, when both ends use the other one. */
+/**
+ * A duplicate connection is closed after this time, by which both ends use the other connection.
+ */
 export const DUPLICATE_CONNECTION_MS = 1000
 
 assert(CHANNEL_LOW_WATER_BYTES < CHANNEL_HIGH_WATER_BYTES)

@@ -19,7 +19,7 @@ export const TIMELINE_PROTOCOL = '/quorumlite/timeline/1'
 export interface Channel {
   /** The libp2p peer id at the other end, proven by the Noise handshake of the connection. */
   readonly remotePeer: string
-  /** Where the other end is, for people: `host:port` over TCP. */
+  /** Where the other end is, for logs and messages. Over TCP it is `host:port`. */
   readonly remoteAddress: string
   readonly protocol: string
 
@@ -49,8 +49,8 @@ export interface Channel {
 
   /**
    * Delivers frames to `listener`, never within this call. Without a listener (initially, or after
-   * `undefined`) frames wait, as with `pause()`. A frame belongs to the listener. A small one
-   * shares its buffer with others: copy what is kept for long.
+   * `undefined`) frames wait, as with `pause()`. The listener owns each frame. A small frame shares
+   * its buffer with others, so copy it if you keep it for long.
    */
   onFrame(listener: ((frame: Uint8Array) => void) | undefined): void
 
@@ -62,12 +62,16 @@ export interface Channel {
   limitFrames(bytesMax: number): void
 
   /**
-   * The other end has proven the token with this id, or else the secret: the limits for strangers
-   * no longer apply to its connection. Absent without such limits.
+   * Reports that the other end has proven the token with this id, or else the secret. The limits
+   * for unauthenticated peers then no longer apply to its connection. Absent on a transport without
+   * such limits.
    */
   markAuthenticated?(tokenId: string | undefined): void
 
-  /** Stops delivery immediately. When the receive window is full, the sender reaches its high-water mark. */
+  /**
+   * Stops delivery immediately. When the receive window is full, the sender reaches its high-water
+   * mark.
+   */
   pause(): void
   resume(): void
 
@@ -78,10 +82,16 @@ export interface Channel {
    */
   close(): Promise<void>
 
-  /** Closes both sides immediately and drops queued frames. The other end gets an error without `reason`. */
+  /**
+   * Closes both sides immediately and drops queued frames. The other end gets an error, but does
+   * not learn `reason`.
+   */
   abort(reason: Error): void
 
-  /** Resolves when both sides are closed: with undefined after an orderly close or if the peer disappeared, else with the error. */
+  /**
+   * Resolves when both sides are closed: with undefined after an orderly close or if the peer
+   * disappeared, else with the error.
+   */
   readonly closed: Promise<Error | undefined>
 }
 
@@ -93,14 +103,19 @@ export interface OpenOptions {
    * on which no stream could be opened in that time is closed with all its channels.
    */
   readonly timeoutMs?: number
-  /** Accepts an address without `/p2p/ID`. The peer then has to prove its identity by the handshake. */
+  /**
+   * Accepts an address without `/p2p/ID`. The peer then has to prove its identity by the handshake.
+   */
   readonly anyPeer?: boolean
 }
 
 export interface Transport extends AsyncDisposable {
   /** The peer id of this end, as in the `/p2p/` part of its addresses. */
   readonly peerId: string
-  /** Multiaddrs that other peers can dial, with `/p2p/<peerId>`; empty for a transport that only dials. */
+  /**
+   * Multiaddrs that other peers can dial, with `/p2p/<peerId>`; empty for a transport that only
+   * dials.
+   */
   readonly addresses: readonly string[]
 
   /**
@@ -123,9 +138,10 @@ export interface Transport extends AsyncDisposable {
   open(address: string, protocol: string, options?: OpenOptions): Promise<Channel>
 
   /**
-   * Returns an address for each IP address of the host name in `address`. Absent without names.
+   * Returns an address for each IP address of the host name in `address`. Absent on a transport
+   * that has no host names.
    *
-   * @throws QuorumliteError UNAVAILABLE if the name has none
+   * @throws QuorumliteError UNAVAILABLE if the name has no address
    */
   resolve?(address: string): Promise<readonly string[]>
 
@@ -138,6 +154,9 @@ export interface Transport extends AsyncDisposable {
 
 /** The part of a transport that a client needs. */
 export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'resolve' | 'close'> {
-  /** The node that it reaches without the network, if there is one. */
+  /**
+   * The id of the node that this dialer reaches in its own process, without the network, if there
+   * is one.
+   */
   readonly inProcessNodeId?: number | undefined
 }

@@ -1,5 +1,6 @@
-// A lookup without the thread pool. Node's `Resolver` sends DNS queries from the event loop, but
-// knows neither the hosts file nor search domains: see hosts(5) and resolv.conf(5).
+// Resolves a host name without libuv's thread pool, for when another lookup hangs there. Node's
+// `Resolver` sends DNS queries from the event loop, but knows neither the hosts file nor search
+// domains, so this file implements both: see hosts(5) and resolv.conf(5).
 
 import type { LookupAddress } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
@@ -16,7 +17,11 @@ export interface DirectSources {
   readonly resolver: Pick<Resolver, 'resolve4' | 'resolve6'>
 }
 
-/** Empty if neither source has the name. @throws the error of a query that got no answer */
+/**
+ * Looks a name up in the hosts file, and then in DNS. Returns an empty array if neither has it.
+ *
+ * @throws the error of a DNS query that got no answer
+ */
 export async function lookupDirectly(
   host: string,
   { hosts, resolvConf, resolver }: DirectSources = systemSources(),
@@ -61,7 +66,7 @@ function systemSources(): DirectSources {
   return { hosts: readIfAny('/etc/hosts'), resolvConf: readIfAny('/etc/resolv.conf'), resolver }
 }
 
-/** Synchronous, because other reads need the thread pool. */
+/** Reads a file synchronously, because an asynchronous read would need the thread pool. */
 function readIfAny(path: string): string {
   try {
     return readFileSync(path, 'utf8')

@@ -3,25 +3,33 @@ import type { Clock } from '@quorumlite/runtime'
 import { LOOKUP_LEASE_WAIT_MS, LOOKUP_STALE_AFTER_MS, LOOKUP_NAMES_MAX } from '../limits.ts'
 import type { PoolLease } from './pool-lease.ts'
 
-/** The lease may be held by another thread, which cannot notify this one. */
+/**
+ * The lease is polled at this interval, because another thread may hold it, and cannot notify this
+ * one.
+ */
 const LEASE_POLL_MS = 2
 
 export interface NameLookupOptions {
   readonly clock: Clock
   readonly lease: PoolLease
-  /** The resolver of the system, in the thread pool. It cannot be cancelled. */
+  /** Looks a name up with the system's resolver, in the thread pool. It cannot be cancelled. */
   readonly inPool: (host: string) => Promise<LookupAddress[]>
-  /** Used while another lookup hangs in the pool. It may not know all sources of names. */
+  /**
+   * Looks a name up without the thread pool, while another lookup hangs there. It may not know all
+   * the sources of names that the system's resolver knows.
+   */
   readonly directly: (host: string) => Promise<LookupAddress[]>
 }
 
 interface Lookup {
   readonly startMs: number
-  /** Callers that have not given up. */
+  /** One callback for each caller that still waits for this lookup. */
   readonly waiters: Set<(error?: unknown) => void>
 }
 
-/** Resolves host names, with at most one lookup in flight for each name, and one in the thread pool. */
+/**
+ * Resolves host names, with at most one lookup in flight for each name, and one in the thread pool.
+ */
 export class NameLookup {
   readonly #options: NameLookupOptions
   readonly #running = new Map<string, Lookup>()
@@ -33,8 +41,9 @@ export class NameLookup {
   }
 
   /**
-   * The addresses of a name; the last known ones if DNS is slow or does not answer. `timeoutMs`
-   * counts from the start of the shared lookup, whose late answer serves later calls.
+   * Returns the addresses of a name, or the last known ones if DNS is slow or does not answer.
+   * Callers share a running lookup, and `timeoutMs` counts from its start. An answer that comes too
+   * late is kept for later calls.
    *
    * @throws an Error with the code ENOTFOUND if there is no such name, otherwise EAI_AGAIN
    */
@@ -92,7 +101,7 @@ function isUnknownName(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOTFOUND'
 }
 
-/** A new object for each caller, because libp2p changes its message. */
+/** Creates a new error for each caller, because libp2p changes the error's message. */
 function lookupError(host: string, cause: unknown): Error {
   const [code, why] = isUnknownName(cause)
     ? ['ENOTFOUND', 'there is no such name']

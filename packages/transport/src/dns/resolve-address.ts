@@ -8,7 +8,7 @@ import { lookupDirectly } from './direct-lookup.ts'
 import { NameLookup } from './name-lookup.ts'
 import { PoolLease } from './pool-lease.ts'
 
-/** Shared by all nodes and clients of this thread. */
+/** All nodes and clients of this thread share these lookups and their cached answers. */
 const names = new NameLookup({
   clock: systemClock,
   lease: new PoolLease(systemClock),
@@ -18,7 +18,7 @@ const names = new NameLookup({
 
 /**
  * Returns a multiaddr for each machine that the host name in `address` stands for. IPv6 addresses
- * count only if there is none of IPv4, so that a machine with both is returned once.
+ * are returned only if the name has no IPv4 address, so that a machine with both appears once.
  *
  * @throws QuorumliteError UNAVAILABLE if the name has no address, or none within `timeoutMs`
  */
@@ -28,7 +28,7 @@ export async function resolveAddress(address: string, timeoutMs?: number): Promi
   return ip4.length > 0 ? ip4 : all
 }
 
-/** As `resolveAddress`, with the addresses of both families. */
+/** Like `resolveAddress`, but returns both IPv4 and IPv6 addresses. */
 export async function resolveAllAddresses(
   address: string,
   timeoutMs: number = LOOKUP_TIMEOUT_MS,
@@ -45,7 +45,10 @@ export async function resolveAllAddresses(
   throw new QuorumliteError('UNAVAILABLE', `the name ${host} has no address of IPv${protocol[3]}`)
 }
 
-/** For `net.connect`, which would otherwise start a lookup in the thread pool at every dial. */
+/**
+ * The `lookup` option for `net.connect`, which would otherwise start a lookup in the thread pool at
+ * every dial.
+ */
 export const lookupForSocket: LookupFunction = (host, { all }, callback) => {
   names.addressesOf(host, LOOKUP_TIMEOUT_MS).then(
     (addresses) => {

@@ -19,7 +19,10 @@ export interface FrameExchange {
   receive(): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }>
 }
 
-/** If `run` throws, the other side gets the error as a refusal, and the channel is closed. */
+/**
+ * Runs one exchange of handshake frames within a time limit. If `run` throws, the other side gets
+ * the error as a refusal, and the channel is closed.
+ */
 export async function exchange<T>(
   channel: Channel,
   options: { readonly clock: Clock; readonly timeoutMs?: number },
@@ -86,7 +89,7 @@ export function expectFrame<K extends keyof HandshakeFrames>(
   return frame.value as HandshakeFrames[K]
 }
 
-/** The refusals that a node sends before its proof. */
+/** The codes with which a node may refuse a handshake before it has sent its own proof. */
 const EARLY_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'AUTHENTICATION_FAILED',
   'MALFORMED',
@@ -95,7 +98,10 @@ const EARLY_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'UNAVAILABLE',
 ])
 
-/** As `expectFrame`, for a responder that has not proven its key. It must not cause errors such as TIMELINE_CHANGED, which stop a node. */
+/**
+ * Like `expectFrame`, for a responder that has not proven the secret yet. Such a peer must not be
+ * able to cause errors such as TIMELINE_CHANGED, which stop a node, so they become UNAVAILABLE.
+ */
 export function expectUnproven<K extends keyof HandshakeFrames>(
   frame: HandshakeFrame,
   kind: K,
@@ -108,7 +114,9 @@ export function expectUnproven<K extends keyof HandshakeFrames>(
   )
 }
 
-/** A refusal by the other side. It is not sent back. */
+/**
+ * A refusal that the other side has sent. Unlike other errors, it is not sent back to that side.
+ */
 class RefusedByPeer extends QuorumliteError {}
 
 /** Sends the reason to the other side and closes the channel. */
@@ -117,7 +125,7 @@ function refuse(channel: Channel, error: unknown): void {
     const { code, message, hint } = error
     channel.send(encodeHandshakeFrame({ kind: 'refusal', value: { code, message, hint } }))
   }
-  // Discards further frames.
+  // This listener discards any further frames.
   channel.onFrame(() => {})
   void channel.close()
 }

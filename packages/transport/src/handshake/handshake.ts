@@ -49,38 +49,50 @@ import { findTimelineConflict } from './timeline-check.ts'
 
 /** The identity that one side claims. */
 export interface HandshakeSide {
-  /** Empty for a client, or a node that has not joined yet: then every cluster is accepted. */
+  /**
+   * The id of the cluster. Empty for a client, and for a node that has not joined yet: such a side
+   * accepts every cluster.
+   */
   readonly clusterId: Uint8Array
-  /** 0 for a client. */
+  /** The id of the node, or 0 for a client. */
   readonly nodeId: number
-  /** The highest cluster version that the node accepts. Absent for a client, and a node that knows only version 1. */
+  /**
+   * The highest cluster version that the node accepts. Absent for a client, and a node that knows
+   * only version 1.
+   */
   readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
-  /** For a client: the latest one that it has seen. */
+  /** The timeline of a node. For a client, the latest timeline that it has seen. */
   readonly timeline?: Timeline
-  /** Of a node: the recoveries that have led to its timeline. Absent if it does not know them. */
+  /**
+   * The recoveries that have led to a node's timeline. Absent for a client, and if the node does
+   * not know them.
+   */
   readonly forks?: readonly TimelineFork[] | undefined
 }
 
 /** A secret, and the role of its holders, which the caller interprets. */
 export interface Credential {
   readonly role: string
-  /** With a ring, the channel ends when the proven secret is retired. */
+  /**
+   * The secret, or a ring of secrets. With a ring, the channel is aborted when the secret that was
+   * proven on it is retired.
+   */
   readonly key: Uint8Array | SecretRing
 }
 
 export interface TokenCredential {
   readonly role: string
   readonly token: ScramKeys
-  /** For a gateway: the IP address of the HTTP client that has sent the token. */
+  /** Set by a gateway: the IP address of the HTTP client that has sent the token. */
   readonly forwardedFor?: string | undefined
 }
 
 /**
  * Resolves with the verifier of the token with this id, if the token is valid and `isProven`
- * accepts the verifier. `id` and `forwardedFor` are any texts that a stranger has sent, and an
- * error is sent to the stranger.
+ * accepts the verifier. `id` and `forwardedFor` come from an unauthenticated peer, and may be any
+ * text. An error that this function throws is sent to that peer.
  */
 export type FindToken = (
   id: string,
@@ -95,7 +107,9 @@ export interface HandshakeResult {
   readonly version: number
   /** The role of the credential that the initiator proved. */
   readonly role: string
-  /** For the responder: set if the initiator has proven a token. */
+  /**
+   * The id of the token that the initiator has proven, if any. Set only on the responder's side.
+   */
   readonly tokenId?: string
 }
 
@@ -105,7 +119,7 @@ export interface HandshakeOptions {
   readonly side: HandshakeSide
   readonly clock: Clock
   readonly random: Random
-  /** The default is `HANDSHAKE_TIMEOUT_MS`. */
+  /** The time limit of the handshake. Default: `HANDSHAKE_TIMEOUT_MS`. */
   readonly timeoutMs?: number
   /** Returns an error to refuse the other side, which has proven the secret. */
   readonly admit?: (result: HandshakeResult) => QuorumliteError | undefined
@@ -116,11 +130,11 @@ export interface InitiateOptions extends HandshakeOptions {
 }
 
 export interface AcceptOptions extends HandshakeOptions {
-  /** The initiator has to prove one of them. */
+  /** The initiator has to prove one of these credentials, or a token. */
   readonly credentials: readonly Credential[]
-  /** Without it, all tokens are refused. */
+  /** Looks up the token that an initiator names. Without this function, all tokens are refused. */
   readonly findToken?: FindToken | undefined
-  /** Called with the peer id of an initiator whose proof is refused. */
+  /** Called with the channel of an initiator whose proof is refused. */
   readonly onWrongProof?: ((channel: Channel) => void) | undefined
 }
 
@@ -289,7 +303,7 @@ function bindToSecret(
   if ('key' in credential && credential.key instanceof SecretRing) credential.key.bind(channel, key)
 }
 
-/** What the proof of one side covers. */
+/** Returns the message over which one side computes the MAC of its proof. */
 function messageOf(label: 'initiator' | 'responder', transcript: Transcript): Uint8Array {
   const parts = [
     `quorumlite handshake ${label}`,

@@ -13,7 +13,11 @@ import type { RelayRequest } from '@quorumlite/wire'
 import { type Channel, CLIENT_PROTOCOL } from '../transport.ts'
 import { exchange, expectFrame } from './frame-exchange.ts'
 
-/** Resolves when the channel leads to the target. @throws QuorumliteError the refusal, or TIMEOUT; the channel is closed then */
+/**
+ * Asks the other end to relay the channel. Resolves when the channel leads to the target.
+ *
+ * @throws QuorumliteError the refusal, or TIMEOUT; the channel is closed then
+ */
 export function requestRelay(channel: Channel, request: RelayRequest, clock: Clock): Promise<void> {
   return exchange(channel, { clock }, async (frames) => {
     frames.sendFrame({ kind: 'relay', value: request })
@@ -21,7 +25,10 @@ export function requestRelay(channel: Channel, request: RelayRequest, clock: Clo
   })
 }
 
-/** Answers `requestRelay` after `connect` has resolved. An error of `connect` is sent as the refusal, and thrown. */
+/**
+ * Answers `requestRelay` after `connect` has resolved. An error of `connect` is sent as the
+ * refusal, and thrown.
+ */
 export function acceptRelay(
   channel: Channel,
   clock: Clock,
@@ -33,7 +40,7 @@ export function acceptRelay(
   })
 }
 
-/** Copies frames, as fast as `to` accepts them, and closes `to` with `from`. */
+/** Copies frames from `from` as fast as `to` accepts them. Closes `to` when `from` closes. */
 export function pipeFrames(from: Channel, to: Channel): void {
   const resume = (): void => from.resume()
   from.onFrame((frame) => {
@@ -44,7 +51,9 @@ export function pipeFrames(from: Channel, to: Channel): void {
   void from.closed.then((error) => (error ? to.abort(error) : to.close()))
 }
 
-/** A channel to a relay, as a client stream to the peer behind it. */
+/**
+ * Wraps a channel to a relay, so that it looks like a client stream to the peer behind the relay.
+ */
 export function createRelayedChannel(
   channel: Channel,
   remotePeer: string,

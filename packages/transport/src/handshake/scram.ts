@@ -9,7 +9,10 @@ import type { TokenVerifier } from '@quorumlite/wire'
 
 const TOKEN_ID_CHARS = 16
 
-/** What the holder of a token derives from it. The keys are private fields, so that logging the object does not reveal them. */
+/**
+ * The SCRAM keys that the holder of a token derives from it. They are private fields, so that
+ * logging the object does not reveal them.
+ */
 export class ScramKeys {
   /** Identifies the token. It is not confidential. */
   readonly id: string
@@ -31,7 +34,7 @@ export class ScramKeys {
   }
 }
 
-/** 16 hex digits. */
+/** Derives the id of a token from its verifier: 16 hexadecimal digits. */
 export function tokenIdOf({ storedKey }: TokenVerifier): string {
   return hash(storedKey).toString('hex').slice(0, TOKEN_ID_CHARS)
 }

@@ -2,7 +2,10 @@ import { QuorumliteError, timelineNumber, type HandshakeIdentity } from '@quorum
 
 type Side = Pick<HandshakeIdentity, 'nodeId' | 'timeline'>
 
-/** Nodes of this protocol version do not know TIMELINE_CHANGED. They stop at once only for STORAGE_ID_MISMATCH. */
+/**
+ * Nodes of this protocol version do not know TIMELINE_CHANGED. They stop at once only for
+ * STORAGE_ID_MISMATCH.
+ */
 const VERSION_WITHOUT_TIMELINES = 2
 
 /**

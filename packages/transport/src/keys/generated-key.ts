@@ -1,8 +1,8 @@
 // The text form of secrets and tokens: a prefix, 32 random bytes and a checksum.
 //
-// A stranger that answers at the address of a node receives a proof, and can test guesses against
-// it offline. So only generated keys are accepted. Their checksum tells them from chosen phrases
-// and from damaged copies.
+// An attacker that answers at the address of a node receives a proof, and can test guesses against
+// it offline. So only generated keys are accepted. The checksum distinguishes them from chosen
+// phrases and from damaged copies.
 
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
@@ -15,11 +15,11 @@ const CHECKSUM_BYTES = 4
 const MISPLACED = 'was given instead of the name of its file'
 
 export interface KeyKind {
-  /** Lets people and secret scanners recognise a key. */
+  /** The prefix lets people and secret scanners recognise a key. */
   readonly prefix: string
-  /** For error messages. */
+  /** What error messages call this kind of key. */
   readonly name: string
-  /** Where to get a valid one. */
+  /** The hint of an error, which says where to get a valid key. */
   readonly hint: string
 }
 
@@ -42,7 +42,12 @@ export function generateKey(kind: KeyKind, random: Random): string {
   return format(kind, random.bytes(RANDOM_BYTES))
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT if `generateKey` did not make it, or the file is missing or open to others */
+/**
+ * Reads a key and verifies its checksum.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if `generateKey` did not make the key, or if the file is
+ * missing or accessible by other users
+ */
 export async function loadKey(kind: KeyKind, source: KeySource): Promise<Uint8Array> {
   return parse(kind, await read(kind, source), source)
 }

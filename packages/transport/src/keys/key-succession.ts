@@ -1,5 +1,5 @@
-// A node that replaces its key signs the new peer id with the old key. Members that know the old
-// one can then accept the new one without a leader.
+// A node that replaces its key signs its new peer id with the old key. Members that know the old
+// peer id can then accept the new one without a leader.
 
 import { createPrivateKey, createPublicKey, sign, verify, type KeyObject } from 'node:crypto'
 import type { KeySuccession } from '@quorumlite/wire'
@@ -24,12 +24,18 @@ export function isValidSuccession({ from, to, signature }: KeySuccession): boole
   return verify(null, statementOf(from, to), publicKeyOf(from), Buffer.from(signature, 'base64url'))
 }
 
-/** The prefix differs from that of Noise, which signs with the same key. */
+/**
+ * Returns the text that is signed. Noise signs with the same key, so the prefix differs from the
+ * one that Noise uses.
+ */
 function statementOf(from: string, to: string): Uint8Array {
   return Buffer.from(`quorumlite key succession ${from} ${to}`)
 }
 
-/** A peer id ends with its public key. It is decoded here, because nodes on a simulated network do not load libp2p. */
+/**
+ * Extracts the public key, which is the end of a peer id. It is decoded by hand, because nodes on a
+ * simulated network do not load libp2p.
+ */
 function publicKeyOf(peerId: string): KeyObject {
   let value = 0n
   for (const digit of peerId) value = value * 58n + BigInt(BASE58.indexOf(digit))

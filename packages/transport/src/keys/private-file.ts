@@ -1,4 +1,5 @@
-// Files with secrets: not accessible by all users, and created atomically.
+// Reads and writes files that hold secrets. Such a file must not be accessible by all users, and is
+// written atomically.
 
 import { randomUUID } from 'node:crypto'
 import { fsync } from 'node:fs'

@@ -3,13 +3,20 @@ import type { Channel } from '../transport.ts'
 import { isKeyFile, type KeySource } from './generated-key.ts'
 import { fingerprintOf, loadSecrets } from './secret.ts'
 
-/** @throws QuorumliteError as `loadSecrets` */
+/**
+ * Loads the secrets into a ring, which can be reloaded if they come from a file.
+ *
+ * @throws QuorumliteError as `loadSecrets`
+ */
 export async function openSecretRing(source: KeySource): Promise<SecretRing> {
   const load = (): Promise<Uint8Array[]> => loadSecrets(source)
   return new SecretRing(await load(), isKeyFile(source) ? load : undefined)
 }
 
-/** The cluster secrets of a process: one, or several during a rotation. Two sides accept each other if they have one in common. */
+/**
+ * The cluster secrets of a process: one, or several during a rotation. Two sides accept each other
+ * if they have one in common.
+ */
 export class SecretRing {
   #keys: readonly Uint8Array[]
   readonly #load: (() => Promise<readonly Uint8Array[]>) | undefined
@@ -23,7 +30,7 @@ export class SecretRing {
     this.#load = load
   }
 
-  /** The oldest first. */
+  /** The secrets, the oldest first. */
   get keys(): readonly Uint8Array[] {
     return this.#keys
   }
@@ -36,7 +43,10 @@ export class SecretRing {
     return this.#load !== undefined
   }
 
-  /** Reads the secrets again, and aborts the channels of those that are gone. If it rejects, nothing has changed. */
+  /**
+   * Reads the secrets again, and aborts the channels whose secret is gone. If it rejects, nothing
+   * has changed.
+   */
   async reload(): Promise<void> {
     // Concurrent reads could finish out of order, and bring a retired secret back.
     this.#reloading ??= this.#load?.()
@@ -45,7 +55,11 @@ export class SecretRing {
     await this.#reloading
   }
 
-  /** Aborts the channel when `key` is retired. @throws QuorumliteError UNAVAILABLE if that has happened during the handshake */
+  /**
+   * Registers a channel, so that it is aborted when `key` is retired.
+   *
+   * @throws QuorumliteError UNAVAILABLE if `key` was retired during the handshake
+   */
   bind(channel: Channel, key: Uint8Array): void {
     if (!this.#has(key)) throw retired(key)
     this.#channels.set(channel, key)

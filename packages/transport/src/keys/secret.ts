@@ -1,4 +1,5 @@
-// Secrets of the cluster. The handshake proves them without sending them.
+// Creates, stores, loads and rotates the secrets of the cluster. The handshake proves them without
+// sending them.
 
 import { createHash } from 'node:crypto'
 import { QuorumliteError, SECRETS_MAX } from '@quorumlite/wire'
@@ -14,7 +15,10 @@ const SECRET: KeyKind = {
 
 const FINGERPRINT_CHARS = 12
 
-/** Returns a new cluster secret: 32 random bytes as 52 characters that need no quotes in a shell or URL. */
+/**
+ * Returns a new cluster secret: 32 random bytes as 52 characters that need no quotes in a shell or
+ * URL.
+ */
 export function generateSecret(random: Random = systemRandom): string {
   return generateKey(SECRET, random)
 }
@@ -30,7 +34,9 @@ export async function createSecretFile(file: string): Promise<string> {
   return secret
 }
 
-/** As `createSecretFile`, for existing secrets. Invalid ones are refused before the file is created. */
+/**
+ * As `createSecretFile`, for existing secrets. Invalid ones are refused before the file is created.
+ */
 export async function storeSecrets(file: string, keys: readonly Uint8Array[]): Promise<void> {
   const content = joinSecrets(keys)
   await loadSecrets(content)
@@ -78,13 +84,13 @@ export async function retireSecret(file: string, fingerprint: string): Promise<v
   await replacePrivateFile(file, joinSecrets(others))
 }
 
-/** Names a secret without revealing it. */
+/** Returns a short hash that identifies a secret without revealing it. */
 export function fingerprintOf(key: Uint8Array): string {
   const hash = createHash('sha256').update('quorumlite secret fingerprint').update(key)
   return hash.digest('hex').slice(0, FINGERPRINT_CHARS)
 }
 
-/** The newest key of `loadSecrets`. */
+/** Like `loadSecrets`, but returns only the newest secret. */
 export async function loadSecret(source: KeySource): Promise<Uint8Array> {
   return (await loadSecrets(source)).at(-1)!
 }

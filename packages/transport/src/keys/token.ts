@@ -21,7 +21,11 @@ export function generateToken(random: Random = systemRandom): string {
   return generateKey(TOKEN, random)
 }
 
-/** The keys for the handshake. @throws QuorumliteError INVALID_ARGUMENT as `loadSecret` */
+/**
+ * Reads a token, and derives its keys for the handshake.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT as `loadSecret`
+ */
 export async function loadToken(source: KeySource): Promise<ScramKeys> {
   return new ScramKeys(await loadKey(TOKEN, source))
 }

@@ -1,6 +1,7 @@
 // Limits the received bytes that the streams of one token hold in a node: incomplete frames, and
 // whatever has arrived while a stream is paused. The node's quotas count a request only when it has
-// been decoded, and each of a thousand streams could hold a frame of 16 MiB and a window before that.
+// been decoded. Before that, each of a thousand streams could hold a frame of 16 MiB and a full
+// receive window.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import {
@@ -14,7 +15,7 @@ export class BufferedInput {
   readonly #channelsByToken = new Map<string, Set<BufferingChannel>>()
   #uncheckedBytes = 0
 
-  /** Counts the channel until it is closed. */
+  /** Counts the channel's input for this token, until the channel is closed. */
   add(tokenId: string, channel: BufferingChannel): void {
     const channels = this.#channelsByToken.get(tokenId) ?? new Set()
     this.#channelsByToken.set(tokenId, channels.add(channel))
@@ -24,7 +25,9 @@ export class BufferedInput {
     })
   }
 
-  /** The node has read so many bytes from any connection. */
+  /**
+   * Called when the node has read `bytes` from any connection. Checks the limit from time to time.
+   */
   onRead(bytes: number): void {
     this.#uncheckedBytes += bytes
     if (this.#uncheckedBytes < BUFFERED_INPUT_CHECK_BYTES) return
@@ -33,7 +36,10 @@ export class BufferedInput {
   }
 }
 
-/** Keeps the channels that hold most, so that honest clients with large requests complete one after the other. */
+/**
+ * Aborts channels until the rest fit the limit. It keeps those that hold the most, so that honest
+ * clients with large requests complete one after the other.
+ */
 function abortExcess(channels: ReadonlySet<BufferingChannel>): void {
   const large = [...channels].filter((each) => each.bufferedBytes > BUFFERED_INPUT_SMALL_BYTES)
   let totalBytes = 0

@@ -2,10 +2,11 @@
 // libp2p, and again between yamux and libp2p, and passes everything on in the turns of the
 // connection (connection-turns.ts):
 //
-//   the peer has proven   what takes turns                        what closes the connection
-//   nothing               all bytes, and each step of a stream    a fixed allowance of bytes, frames and streams
-//   a token               the same                                nothing: it only waits
-//   the secret            the steps of streams before their own handshake has succeeded
+// - While the peer has proven nothing, all its bytes and each step of its streams wait for turns.
+//   The connection is closed when it has used up a fixed allowance of bytes, frames and streams.
+// - Once the peer has proven a token, the same work waits for turns, but there is no allowance.
+// - Once the peer has proven the secret, only the steps of a stream whose own handshake has not
+//   succeeded yet wait for turns.
 //
 // A connection is not read while it waits for its turn, so TCP slows its sender down.
 
@@ -32,16 +33,24 @@ export interface GuardHost {
   readonly bufferedInput: BufferedInput
   /** Whether a peer at this IP address has proven a secret or token before. */
   isKnown(address: string): boolean
-  /** The connection has its first stream with a successful handshake, or has lost its last one. */
+  /**
+   * Called when the connection gets its first authenticated stream, and when it loses its last one.
+   */
   onTrustChanged(guard: ConnectionGuard): void
 }
 
-/** What a connection has used before the first proof of its peer. */
+/**
+ * How much of its fixed allowance a connection has used before its peer has proven a secret or
+ * token.
+ */
 interface Allowance {
   frames: number
   /** The streams that were passed to libp2p. */
   readonly started: YamuxStream[]
-  /** These tasks start the other streams. A gateway opens one for each of its tokens at once. */
+  /**
+   * The tasks that start further streams once the allowance has ended. They wait instead of
+   * failing, because a gateway opens a stream for each of its tokens at once.
+   */
   readonly postponed: (() => void)[]
 }
 
@@ -51,14 +60,23 @@ export class ConnectionGuard implements TaskQueue {
   readonly address: string
   readonly #host: GuardHost
   readonly #tasks: (() => void)[] = []
-  /** Undefined after the first proof. */
+  /**
+   * What the peer has used while it is unauthenticated. Undefined after its first proof, or once
+   * this node has opened a stream.
+   */
   #allowance: Allowance | undefined = { frames: 0, started: [], postponed: [] }
-  /** The numbers of open streams on which a handshake has succeeded. */
+  /**
+   * `#provenStreams` counts the open streams on which a handshake has succeeded, and
+   * `#secretStreams` those of them on which the secret was proven.
+   */
   #provenStreams = 0
   #secretStreams = 0
   #firstTokenId: string | undefined
 
-  /** Undefined while libp2p reads the socket, to set up Noise and yamux. */
+  /**
+   * Receives the bytes of the socket. Undefined while libp2p still reads the socket itself, to set
+   * up Noise and yamux.
+   */
   #receive: ((bytes: Uint8Array) => void) | undefined
   #upgradeBytes = 0
   #isReadDue = false
@@ -99,7 +117,10 @@ export class ConnectionGuard implements TaskQueue {
 
   // Bytes
 
-  /** Calls `accept`, which gives the paused socket to libp2p, and from then on lets libp2p read it in small steps. */
+  /**
+   * In the connection's next turn, calls `accept`, which gives the paused socket to libp2p. From
+   * then on it lets libp2p read the socket in small steps.
+   */
   upgrade(accept: (socket: Socket) => void): void {
     this.#schedule(() => {
       // With a listener for this event, the socket emits data only in calls of `read`.
@@ -133,7 +154,8 @@ export class ConnectionGuard implements TaskQueue {
         turns.runAtOnce(() => receive(step))
       }
       if (at < chunk.length) {
-        // Kept in the socket, which otherwise could report its end before these bytes are read.
+        // The rest goes back into the socket, which could otherwise report its end before these
+        // bytes are read.
         socket.pause().unshift(chunk.subarray(at))
         return this.#scheduleRead()
       }
@@ -161,7 +183,11 @@ export class ConnectionGuard implements TaskQueue {
     else socket.resume()
   }
 
-  /** Bytes beyond the limit may be the first frames of an honest peer. They wait, and libp2p ends an upgrade that stalls. */
+  /**
+   * Lets libp2p read one step of input while it sets up the connection. Bytes beyond the limit wait
+   * instead of closing it, since they may be the first frames of an honest peer. libp2p ends an
+   * upgrade that stalls.
+   */
   #readForUpgrade(): void {
     const { socket } = this
     if (this.#upgradeBytes >= UPGRADE_BYTES_MAX) return
@@ -173,7 +199,10 @@ export class ConnectionGuard implements TaskQueue {
 
   // Frames and streams
 
-  /** The peer has sent a yamux frame. Returns false if that has closed the connection. */
+  /**
+   * Counts a yamux frame from the peer. Returns false if the peer has used up its allowance, which
+   * closes the connection.
+   */
   onFrame(): boolean {
     const allowance = this.#allowance
     if (!allowance) return true
@@ -210,15 +239,18 @@ export class ConnectionGuard implements TaskQueue {
     }
   }
 
-  /** This node opens a stream. The answer may be long and arrive with the proof, so the allowance ends. */
+  /**
+   * Called when this node opens a stream. That ends the allowance, because the peer's answer may be
+   * long, and may arrive together with its proof.
+   */
   onOwnStream(): void {
     this.#endAllowance()
   }
 
   /**
-   * A handshake has succeeded on a stream: with this token, or else with the secret. That counts
-   * until the stream is closed. Otherwise a client could keep any number of connections that no
-   * limit of its principal counts.
+   * Called when a handshake has succeeded on a stream, with the token `tokenId` or else with the
+   * secret. The proof counts only until that stream is closed. Otherwise a client could keep any
+   * number of connections that no limit of its principal counts.
    */
   onProven(stream: YamuxStream, tokenId: string | undefined, channel: BufferingChannel): void {
     stream.removeGate()
@@ -240,7 +272,7 @@ export class ConnectionGuard implements TaskQueue {
     this.#allowance = undefined
   }
 
-  /** libp2p notices it, and ends the streams. */
+  /** Destroys the socket. libp2p notices that, and ends the connection's streams. */
   close(): void {
     this.socket.destroy()
   }

@@ -1,14 +1,16 @@
 // Shares a node's thread between its connections. That thread also runs Raft, so a peer must not
-// decide how long it is busy. All work that a peer can cause below the level of requests is measured,
-// and runs in time slices, between which timers fire and the messages of other nodes are read.
+// decide how long it is busy. All work that a peer can cause below the level of requests is
+// measured, and runs in time slices, between which timers fire and the messages of other nodes are
+// read.
 
 import { callbackify, promisify } from 'node:util'
 import type { Clock } from '@quorumlite/runtime'
 import { CONNECTION_SLICE_MS, CONNECTION_TURN_MS } from '../limits.ts'
 
 /**
- * Resolves when no other microtask is left. `callbackify` calls back by `process.nextTick` from a
- * microtask, and Node runs such a tick after all microtasks. Fake timers cannot replace that call.
+ * Resolves when no other microtask is left. `callbackify` calls back through `process.nextTick`
+ * from a microtask, and Node runs such a tick after all microtasks. Unlike a direct `nextTick`,
+ * that call cannot be replaced by fake timers in tests.
  */
 const afterMicrotasks = promisify(callbackify(async () => undefined))
 
@@ -35,7 +37,7 @@ export class ConnectionTurns {
     this.#clock = clock
   }
 
-  /** Whether work may be done at once, by `runAtOnce`. */
+  /** Whether no slice is pending, so that work may be done at once by `runAtOnce`. */
   get isFree(): boolean {
     return !this.#isSliceDue
   }
@@ -70,7 +72,8 @@ export class ConnectionTurns {
       const turnEndMs = clock.nowMs() + CONNECTION_TURN_MS
       do {
         queue.runNext()
-        // libp2p and the handshake do most of their work in promise callbacks, which have to be charged too.
+        // libp2p and the handshake do most of their work in promise callbacks, which have to be
+        // charged too.
         await afterMicrotasks()
       } while (queue.hasNext && clock.nowMs() < turnEndMs)
       this.#waiting.delete(queue)
@@ -84,7 +87,7 @@ export class ConnectionTurns {
 
 /** Round robin between groups, and within each group between its members. */
 class Rotation {
-  /** In the order of their next turns. */
+  /** The groups or queues at this level, in the order of their next turns. */
   readonly #members = new Map<string | TaskQueue, Rotation | TaskQueue>()
 
   add([group, ...subgroups]: readonly string[], queue: TaskQueue): void {
@@ -94,7 +97,7 @@ class Rotation {
     rotation.add(subgroups, queue)
   }
 
-  /** Removes and returns the queue whose turn is next. There has to be one. */
+  /** Removes and returns the queue whose turn is next. The rotation must not be empty. */
   take(): TaskQueue {
     const [key, member] = this.#members.entries().next().value!
     this.#members.delete(key)

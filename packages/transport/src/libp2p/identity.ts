@@ -52,7 +52,10 @@ async function parseIdentity(file: string, bytes: Uint8Array): Promise<Identity>
   }
 }
 
-/** The file has both keys. If they do not match, other peers could not authenticate this node. */
+/**
+ * Checks that the private and the public key in the file match. If they did not, other peers could
+ * not authenticate this node.
+ */
 async function assertPair(key: PrivateKey): Promise<void> {
   const probe = Buffer.from('quorumlite')
   if (await key.publicKey.verify(probe, await key.sign(probe))) return

@@ -1,4 +1,4 @@
-// Converts errors of libp2p while a stream is opened.
+// Converts the errors that libp2p throws while it opens a stream into our own.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import { DialError, type DialFailure, SelfDialError } from '../dial-error.ts'

@@ -36,13 +36,17 @@ import {
 export interface Libp2pTransportOptions {
   /** The key of this peer. The default is a new one, for clients. */
   readonly identity?: Identity
-  /** Multiaddrs to listen on, like `/ip4/127.0.0.1/tcp/4001`; port 0 chooses a free one. Default: none. */
+  /**
+   * Multiaddrs to listen on, like `/ip4/127.0.0.1/tcp/4001`; port 0 chooses a free one. Default:
+   * none.
+   */
   readonly listen?: readonly string[]
   /** Multiaddrs that others dial instead, behind a NAT or in a container. */
   readonly announce?: readonly string[]
   /**
-   * For a transport whose protocols all begin with the handshake. It also limits the work that each
-   * connection can cause. Default: no limits.
+   * Limits for connections that have not authenticated. With this option, the work that each
+   * connection can cause is limited too. Set it only if all protocols of the transport begin with
+   * the handshake. Default: no limits.
    */
   readonly strangerLimits?: StrangerLimits
 }
@@ -54,7 +58,8 @@ export interface Libp2pTransportOptions {
  * in use or of another machine.
  * @example
  * const identity = await loadOrCreateIdentity('/var/lib/service/node.key')
- * await using transport = await openLibp2pTransport({ identity, listen: ['/ip4/127.0.0.1/tcp/4001'] })
+ * const listen = ['/ip4/127.0.0.1/tcp/4001']
+ * await using transport = await openLibp2pTransport({ identity, listen })
  * await transport.handle('/quorumlite/raft/1', (channel) => { ... })
  */
 export async function openLibp2pTransport(
@@ -75,8 +80,8 @@ export async function openLibp2pTransport(
   try {
     node = await startLibp2p(identity, listen, announce, strangers)
   } catch (error) {
-    // The message of libp2p has the error of the system between advice on its own options and a
-    // stack.
+    // libp2p's message wraps the system's error in advice on its own options and a stack trace, so
+    // only that error is extracted.
     const reason = /listen (E[A-Z]+: .*)/.exec(String(error))?.[1] ?? String(error)
     throw new QuorumliteError('LISTEN_FAILED', `cannot listen on ${listen.join(', ')}: ${reason}`, {
       cause: error,
@@ -91,7 +96,7 @@ function startLibp2p(
   announce: string[],
   strangers: StrangerConnections | undefined,
 ): Promise<Libp2p> {
-  // Load balancers drop idle connections after a minute or more.
+  // TCP keep-alives are sent because load balancers drop idle connections after a minute or more.
   const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
   const dialOptions = { ...socketOptions, lookup: lookupForSocket }
   return createLibp2p({
@@ -112,23 +117,25 @@ function startLibp2p(
     ],
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [() => createMuxerFactory(strangers)],
-    // Only a service gets the internal events of libp2p.
+    // This is registered as a service, because only services get libp2p's internal events.
     services: { pacing: ({ events }) => paceDisconnects(events, systemClock) },
-    // The TCP listener never forgets a socket that was closed during a successful upgrade.
+    // Refuses a socket that was closed during a successful upgrade. libp2p's TCP listener would
+    // otherwise keep it forever.
     connectionGater: { denyInboundUpgradedConnection: (_, socket) => socket.status !== 'open' },
     connectionManager: {
       dialTimeout: DIAL_TIMEOUT_MS,
       addressDialTimeout: DIAL_TIMEOUT_MS,
       inboundUpgradeTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
       inboundStreamProtocolNegotiationTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
-      // The default of 5 connections per second and host refuses a cluster on one host that
-      // reconnects.
+      // libp2p's default of 5 connections per second and host would refuse the nodes of a cluster
+      // on one host when they reconnect.
       inboundConnectionThreshold: CONNECTIONS_MAX,
       maxIncomingPendingConnections: CONNECTIONS_MAX,
       maxConnections: CONNECTIONS_MAX,
       reconnectRetries: 0,
     },
-    // It closes healthy connections if the event loop blocks for 5 seconds.
+    // libp2p's monitor is off, because it closes healthy connections if the event loop blocks for 5
+    // seconds.
     connectionMonitor: { enabled: false },
   })
 }
@@ -156,7 +163,8 @@ class Libp2pTransport implements Transport {
       try {
         accept(channel)
       } catch (error) {
-        // libp2p would treat it as a failure of the stream.
+        // The error is thrown outside this call, because libp2p would treat it as a failure of the
+        // stream.
         queueMicrotask(() => {
           throw error
         })
@@ -212,7 +220,8 @@ class Libp2pTransport implements Transport {
     for (const channel of this.#channels) {
       channel.abort(new QuorumliteError('CLOSED', 'the transport was closed'))
     }
-    // libp2p waits half a second for connections that both ends close at the same time.
+    // The connections are closed first, with a short timeout, because `stop` waits half a second
+    // for a connection that both ends close at the same time.
     await Promise.all(this.#node.getConnections().map(closeConnection))
     await this.#node.stop()
   }
@@ -231,17 +240,17 @@ class Libp2pTransport implements Transport {
     try {
       return await this.#openStream(connection, protocol, deadline)
     } catch (error) {
-      // Without a peer id, libp2p has just completed a new connection before it returned the
-      // existing one: the peer is only slow.
+      // For an address without a peer id, libp2p completes a new connection before it returns the
+      // existing one. That proves that the peer is alive, and only slow.
       const isAlive = peerId === undefined && existing.has(connection)
-      // No stream could be opened: the connection is dead, or the peer hangs. Aborted, because TCP
-      // would need a quarter of an hour to notice. A shorter timeout of the caller does not prove
-      // it.
+      // If no stream could be opened in time, the connection is dead or the peer hangs. The
+      // connection is aborted, because TCP would need a quarter of an hour to notice. A timeout
+      // shorter than the default is not taken as proof of that.
       if (deadline.passed && deadline.timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
         connection.abort(error as Error)
       if (!existing.has(connection) || peerId === undefined || deadline.aborted) throw error
       if (deadline.passed || (error as Error).name === 'UnsupportedProtocolError') throw error
-      // The existing connection was closing.
+      // The existing connection was closing, so a new one is dialled.
       const fresh = await this.#node.dial(target, { signal, force: true })
       return await this.#openStream(fresh, protocol, deadline)
     }
@@ -273,16 +282,22 @@ class Libp2pTransport implements Transport {
     return channel
   }
 
-  /** libp2p keeps a record of every peer. Clients have a new key each time and would fill the memory. */
+  /**
+   * Deletes libp2p's record of a disconnected peer. libp2p keeps one for every peer, and since
+   * clients have a new key each time, the records would fill the memory.
+   */
   #forget(peerId: PeerId): void {
     if (this.#node.getConnections(peerId).length > 0 || this.#closing !== undefined) return
     this.#node.peerStore.delete(peerId).catch(() => {
-      // The peer store is closed.
+      // The peer store is closed already, so there is nothing to delete.
     })
   }
 }
 
-/** Closes the connection, so that the peer is informed of aborted streams. Aborts it if the peer hangs. */
+/**
+ * Closes the connection, so that the peer is informed of aborted streams. Aborts it if the peer
+ * hangs.
+ */
 async function closeConnection(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(CONNECTION_CLOSE_TIMEOUT_MS) })

@@ -9,12 +9,13 @@ import {
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
 import { defaultCrypto } from '@quorumlite/transport/vendor/libp2p'
 
-/** OpenSSL key objects by the raw private keys that Noise uses. */
+/** Maps each raw private key that Noise uses to its OpenSSL key object. */
 const privateKeys = new WeakMap<object, KeyObject>()
 
 /**
- * Cryptography for Noise. The default converts every key to DER. OpenSSL 3 needs ten times as long
- * to parse it as to use it, three times at each end of a new connection.
+ * The cryptography for Noise, with a faster key exchange. The default implementation converts every
+ * key to DER, which OpenSSL 3 needs ten times as long to parse as to use. That happens three times
+ * at each end of a new connection.
  */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
@@ -37,9 +38,9 @@ export const noiseCrypto: ICryptoInterface = {
 }
 
 /**
- * Lets the generator export the key. A later `KeyObject.export` can deadlock the thread: it holds
- * the lock of the key while it allocates, and a garbage collection of the finished generator takes
- * the same lock.
+ * Generates an X25519 key, and has `generateKeyPairSync` itself export it as JWK. A later
+ * `KeyObject.export` can deadlock the thread: it holds the lock of the key while it allocates, and
+ * the garbage collection of the finished key generation job takes the same lock.
  */
 function generatePrivateKey(): JsonWebKey {
   const jwk = { format: 'jwk' }

@@ -1,9 +1,9 @@
-// Moves bytes between a socket of @libp2p/tcp and the cipher of @chainsafe/libp2p-noise, without the
-// two stream objects between them. The libraries still connect, shake hands, encrypt, count nonces
-// and close. This file only adds the length before each Noise message.
+// Moves bytes between a socket of @libp2p/tcp and the cipher of @chainsafe/libp2p-noise, without
+// the two stream objects between them. The libraries still connect, shake hands, encrypt, count
+// nonces and close. This file only adds the length before each Noise message.
 //
-// It is the only file that reads private fields of these objects. Their versions are pinned and
-// bundled, and test/unit/transport/libp2p-peer.test.ts runs it against an unmodified peer.
+// No other file reads private fields of these objects. The libraries' versions are pinned and
+// bundled, and test/unit/transport/libp2p-peer.test.ts runs this code against an unmodified peer.
 
 import assert from 'node:assert'
 import type { Socket } from 'node:net'
@@ -16,34 +16,35 @@ import type { SecureLink, SecureLinkEvents } from '../yamux/secure-link.ts'
 import type { ConnectionGuard } from './connection-guard.ts'
 import type { StrangerConnections } from './stranger-connections.ts'
 
-/** Before each Noise message, big-endian. */
+/** The size of the big-endian length that precedes each Noise message. */
 const LENGTH_BYTES = 2
 const TAG_BYTES = 16
 
-/** `EncryptedMessageStream` of Noise. */
+/** The fields that this file uses of `EncryptedMessageStream` in @chainsafe/libp2p-noise. */
 interface NoiseStream extends MessageStream {
   readonly handshake: {
     encrypt(plaintext: Uint8Array | Uint8ArrayList): Uint8Array | Uint8ArrayList
     /** Short messages are decrypted into `target`, others into a new buffer. */
     decrypt(ciphertext: Uint8Array, target: Uint8Array): Uint8Array
   }
-  /** Decrypted, and not read yet. */
+  /** Input that is decrypted, and not read yet. */
   readonly readBuffer: Uint8ArrayList
-  /** The beginning of a message. */
+  /** Holds the beginning of a message that has not arrived completely. */
   readonly decoder: { readonly buffer: Uint8ArrayList }
   readonly stream: TcpStream
 }
 
-/** `TCPSocketMultiaddrConnection`. */
+/** The fields that this file uses of `TCPSocketMultiaddrConnection` in @libp2p/tcp. */
 interface TcpStream extends MessageStream {
   readonly socket: Socket
-  /** Received, and not passed to Noise yet. */
+  /** Input that is received, and not passed to Noise yet. */
   readonly readBuffer: Uint8ArrayList
 }
 
 /**
- * `secured` is what Noise has returned for a TCP connection. Nothing else may use it afterwards.
- * With `strangers`, the connection has a guard, which decides when its socket is read.
+ * Takes over an encrypted connection. `secured` is what Noise has returned for a TCP connection,
+ * and nothing else may use it afterwards. With `strangers`, the connection has a guard, which
+ * decides when its socket is read.
  */
 export function createNoiseLink(
   secured: MessageStream,
@@ -71,7 +72,7 @@ class NoiseLink implements SecureLink {
     this.#guard = guard
     this.#noise = noise
     this.#socket = noise.stream.socket
-    // Direct writes would overtake these bytes.
+    // If libp2p still has unsent bytes, our direct writes to the socket would overtake them.
     if (noise.writeBufferLength + noise.stream.writeBufferLength > 0) {
       this.abort(malformed('the peer does not read the handshake'))
     }
@@ -106,10 +107,12 @@ class NoiseLink implements SecureLink {
     const isLarge = bytes.length >= FREED_BYTES_MIN
     let sealed: Uint8Array | Uint8ArrayList
     try {
-      // For a list, Noise returns the output of the cipher and not a copy, so that it can be freed.
+      // Given a list, Noise returns the cipher's own output instead of a copy, so that this output
+      // can be freed.
       sealed = this.#noise.handshake.encrypt(isLarge ? new Uint8ArrayList(bytes) : bytes)
     } catch (error) {
-      // The nonces are used up. libp2p aborts the connection at the event of the socket.
+      // Encryption fails when the nonces are used up. libp2p aborts the connection when the socket
+      // reports the error.
       this.#socket.destroy(error as Error)
       return
     }
@@ -133,7 +136,10 @@ class NoiseLink implements SecureLink {
     this.#noise.abort(reason)
   }
 
-  /** Not the 'drain' event of the socket, whose mark the program can change. */
+  /**
+   * Reports `onDrain` after a write. The socket's 'drain' event is not used, because the
+   * application can change the default high-water mark on which it depends.
+   */
   #onWritten(): void {
     if (!this.#isDrainDue || this.unsentBytes >= LINK_HIGH_WATER_BYTES) return
     this.#isDrainDue = false

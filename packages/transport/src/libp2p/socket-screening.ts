@@ -1,6 +1,6 @@
-// Passes an incoming socket to libp2p only when its first bytes are those of libp2p. Setting up a
-// connection there costs several times as much as accepting the socket, and port scanners and
-// clients of other protocols would cause that in the replica's thread.
+// Passes an incoming socket to libp2p only if its first bytes are libp2p's greeting. Setting up a
+// connection in libp2p costs several times as much as accepting the socket. Port scanners and
+// clients of other protocols would otherwise cause that work in the replica's thread.
 
 import assert from 'node:assert'
 import type { Server, Socket } from 'node:net'
@@ -31,7 +31,7 @@ function screen(listener: Listener, strangers: StrangerConnections): Listener {
   assert(accept !== undefined, 'the TCP listener of libp2p handles the connections of its server')
   server.off('connection', accept).on('connection', (socket) => {
     strangers.add(socket)
-    // An error closes the socket.
+    // An error closes the socket by itself. The listener only keeps it from being thrown.
     socket.on('error', () => undefined)
     socket.once('data', (bytes: Buffer) => {
       const length = Math.min(bytes.length, GREETING.length)

@@ -1,6 +1,6 @@
-// The connections of a node, and among them its strangers: incoming connections on which no stream
-// with a successful handshake is open. This file limits their number and their age.
-// connection-guard.ts limits the work that each of them causes.
+// Limits the number and the age of a node's strangers: incoming connections on which no stream with
+// a successful handshake is open. It also creates the guard of every connection
+// (connection-guard.ts), which limits the work that the connection causes.
 
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@quorumlite/runtime'
@@ -14,7 +14,10 @@ interface StrangersAtAddress {
   readonly timers: Map<ConnectionGuard, Timer>
   /** The connections that libp2p has, or gets in their next turn. */
   readonly admitted: Set<ConnectionGuard>
-  /** The connections that wait for a place among the admitted ones, each with the function that passes it to libp2p. */
+  /**
+   * The connections that wait for a place among the admitted ones, each with the function that
+   * passes it to libp2p.
+   */
   readonly waiting: Map<ConnectionGuard, (socket: Socket) => void>
 }
 
@@ -35,7 +38,7 @@ export class StrangerConnections implements GuardHost {
     this.#clock = clock
   }
 
-  /** A socket was accepted. This may close another stranger, to make room. */
+  /** Registers a socket that was just accepted. This may close another stranger to make room. */
   add(socket: Socket): void {
     const guard = new ConnectionGuard(socket, this)
     this.#incoming.set(socket, guard)
@@ -43,7 +46,10 @@ export class StrangerConnections implements GuardHost {
     this.#add(guard)
   }
 
-  /** The peer of a paused socket has greeted like libp2p. Calls `accept` when its address has a place and a turn. */
+  /**
+   * Called when the peer of a paused socket has sent libp2p's greeting. Calls `accept` once the
+   * address is below `perAddressMax`, and the connection has its turn.
+   */
   admit(socket: Socket, accept: (socket: Socket) => void): void {
     const guard = this.guardOf(socket)
     const strangers = this.#byAddress.get(guard.address)
@@ -52,7 +58,10 @@ export class StrangerConnections implements GuardHost {
     this.#admitWaiting(strangers)
   }
 
-  /** A socket that this node has dialled gets a new guard. */
+  /**
+   * Returns the guard of an incoming socket, or a new guard for a socket that this node has
+   * dialled.
+   */
   guardOf(socket: Socket): ConnectionGuard {
     return this.#incoming.get(socket) ?? new ConnectionGuard(socket, this)
   }
@@ -96,8 +105,9 @@ export class StrangerConnections implements GuardHost {
   }
 
   /**
-   * Returns the oldest stranger at the address that has most. A stranger at a known address counts
-   * for much less, so that strangers at a thousand addresses cannot displace clients that reconnect.
+   * Chooses the stranger to close: the oldest one at the address that has the most. A stranger at a
+   * known address counts for much less, so that strangers at a thousand addresses cannot displace
+   * clients that reconnect.
    */
   #chooseVictim(): ConnectionGuard {
     let victims: StrangersAtAddress | undefined

@@ -1,5 +1,6 @@
-// Our yamux sessions as a stream muxer of libp2p. libp2p sees a stream only while it negotiates the
-// protocol. After that, its bytes pass no object of libp2p.
+// Adapts our yamux sessions to libp2p's interface for stream muxers. libp2p sees a stream only
+// while it negotiates the protocol. After that, the stream's bytes pass through no object of
+// libp2p.
 
 import assert from 'node:assert'
 import type {
@@ -24,12 +25,15 @@ import type { ConnectionGuard } from './connection-guard.ts'
 import { createNoiseLink } from './noise-link.ts'
 import type { StrangerConnections } from './stranger-connections.ts'
 
-/** For the option `streamMuxers`. The connections have to be encrypted with Noise. */
+/**
+ * Creates the factory for libp2p's option `streamMuxers`. The connections have to be encrypted with
+ * Noise.
+ */
 export function createMuxerFactory(strangers: StrangerConnections | undefined): StreamMuxerFactory {
   return { protocol: YAMUX_PROTOCOL, createStreamMuxer: (secured) => new Muxer(secured, strangers) }
 }
 
-/** Takes a stream of this muxer from libp2p, which has negotiated its protocol. */
+/** Takes a stream of this muxer over from libp2p, after libp2p has negotiated its protocol. */
 export function takeStream(stream: Stream): {
   readonly bytes: YamuxStream
   readonly guard: ConnectionGuard | undefined
@@ -68,12 +72,15 @@ class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer 
     return this.#session.isOpen ? 'open' : 'closed'
   }
 
-  /** libp2p counts them for the limits of each protocol. */
+  /** libp2p counts these streams to enforce the limits of each protocol. */
   get streams(): Stream[] {
     return this.#session.streams.flatMap((stream) => this.#negotiated.get(stream) ?? [])
   }
 
-  /** Reading begins when libp2p listens for streams, so that none has to wait for it. */
+  /**
+   * The session starts reading only when libp2p listens for streams, so that no stream has to be
+   * queued until then.
+   */
   override addEventListener(...args: Parameters<EventTarget['addEventListener']>): void {
     super.addEventListener(...(args as Parameters<StreamMuxer['addEventListener']>))
     if (args[0] !== 'stream' || this.#isStarted) return
@@ -131,7 +138,8 @@ class NegotiatedStream extends AbstractStream {
   }
 
   sendData(data: Uint8ArrayList): SendResult {
-    // libp2p answers each proposal of the peer, without a limit. It aborts the stream at this error.
+    // libp2p would answer any number of protocol proposals. Throwing here makes it abort the
+    // stream.
     if (++this.#answers > NEGOTIATION_ANSWERS_MAX)
       throw malformed('the peer proposes too many protocols')
     this.#stream.write([data.subarray()])
@@ -146,10 +154,10 @@ class NegotiatedStream extends AbstractStream {
     this.#stream.closeWrite()
   }
 
-  /** yamux has no such message. */
+  /** Does nothing, because yamux has no message that closes the reading side. */
   async sendCloseRead(): Promise<void> {}
 
-  /** The peer gets no credit during the negotiation in any case. */
+  /** Does nothing, because the peer gets no new credit during the negotiation anyway. */
   sendPause(): void {}
 
   sendResume(): void {}

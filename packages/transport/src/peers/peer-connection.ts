@@ -27,20 +27,28 @@ import { type Channel, RAFT_PROTOCOL, type Transport } from '../transport.ts'
 export interface Peer {
   readonly nodeId: number
   readonly peerId: string
-  /** Empty if it is not known. */
+  /** The id of the node's data directory, or empty if it is not known. */
   readonly storageId: string
-  /** Tried in turn. `/p2p/<peerId>` is added where it is missing. */
+  /**
+   * The node's addresses, which are tried in turn. `/p2p/<peerId>` is added where it is missing.
+   */
   readonly addresses: readonly string[]
 }
 
 export interface PeerConnectionEvents {
-  /** A frame of an authenticated member. It is a view: copy it to keep it after the call. */
+  /**
+   * Delivers a frame from an authenticated member. The frame is a view: copy it to keep it after
+   * the call.
+   */
   onFrame(nodeId: number, frame: Uint8Array): void
   /** A node is connected. Called again, after `onDisconnected`, when its process was restarted. */
   onConnected?(nodeId: number): void
-  /** The connection was lost, and possibly frames that were sent. */
+  /** The connection was lost. Frames that were sent on it may be lost too. */
   onDisconnected?(nodeId: number): void
-  /** The connection was lost and the redial refused: the process has ended. Repeated until the node is back. */
+  /**
+   * The connection was lost and the redial was refused, so the node's process has ended. Called
+   * repeatedly until the node is back.
+   */
   onProcessGone?(nodeId: number): void
   /** A node refused the handshake (REMOVED, AUTHENTICATION_FAILED, ...). */
   onRefused?(nodeId: number, error: QuorumliteError): void
@@ -54,9 +62,12 @@ export interface PeerConnectionsOptions {
   readonly self: HandshakeSide
   /** The secret that members of the cluster share. */
   readonly key: Credential['key']
-  /** Called with the peer id of a stranger that fails to prove it. */
+  /** Called with the channel of a peer that fails to prove the secret. */
   readonly onWrongProof?: (channel: Channel) => void
-  /** Whether a node was removed from the cluster. Its connections are refused, and closed by `setPeers`. */
+  /**
+   * Whether a node was removed from the cluster. Its connections are refused, and closed by
+   * `setPeers`.
+   */
   readonly isRemoved?: (nodeId: number) => boolean
   readonly events: PeerConnectionEvents
 }
@@ -64,11 +75,11 @@ export interface PeerConnectionsOptions {
 interface ActiveChannel {
   readonly channel: Channel
   readonly origin: 'dialled' | 'accepted'
-  /** Time of the start or of the last received frame. */
+  /** When the channel was added, or last received a frame. */
   aliveAtMs: number
-  /** Time of the first frame that was sent after the last received one. */
+  /** When the first frame was sent since the last one was received. */
   unansweredSinceMs: number | undefined
-  /** The channel is above its high-water mark. */
+  /** Whether the channel is above its high-water mark. */
   full: boolean
 }
 
@@ -97,9 +108,8 @@ export class PeerConnection {
   /** Time at which the last connection was lost. */
   #lostAtMs: number | undefined
   /**
-   * Time of the first failed dial since the last connection, or since the addresses have changed.
-   * Until the next connection, frames are dropped, because they would be outdated when the peer is
-   * back.
+   * The time of the first failed dial since the last connection, or since the addresses changed.
+   * While it is set, frames are dropped, because they would be outdated when the peer is back.
    */
   #unreachableSinceMs: number | undefined
 
@@ -130,7 +140,7 @@ export class PeerConnection {
     if (this.isConnected) return
     if (hasMoved) {
       this.#unreachableSinceMs = undefined
-      // A dial to an old address may take until its timeout.
+      // A running dial to an old address is stopped, because it could take until its timeout.
       this.#stopDialling()
     }
     if (this.#redialTimer !== undefined || this.#dialling !== undefined) return
@@ -202,10 +212,10 @@ export class PeerConnection {
   }
 
   /**
-   * Adds an authenticated channel. If there is another one, both ends have to keep the same one.
-   * While the old one is alive, that is the channel dialled by the lower peer id. Otherwise it is
-   * the new one: the old one may be dead, or the peer has dialled again because it gave up the
-   * first.
+   * Adds an authenticated channel. If there is one already, both ends have to keep the same one. If
+   * each end has dialled one and the old one is alive, they keep the one that the lower peer id has
+   * dialled. Otherwise they keep the new one: the old one may be dead, or the peer has given it up
+   * and dialled again.
    */
   addChannel(channel: Channel, origin: 'dialled' | 'accepted'): void {
     if (this.#closed) {
@@ -251,7 +261,10 @@ export class PeerConnection {
     void added.channel.closed.then(() => this.#lost(added))
   }
 
-  /** Closes a duplicate after a delay. Otherwise the other end might lose its only known channel. */
+  /**
+   * Closes a duplicate channel after a delay. If it closed at once, the other end might lose the
+   * only channel that it knows of so far.
+   */
   #closeDuplicate(channel: Channel): void {
     const timer = this.#options.clock.setTimer(DUPLICATE_CONNECTION_MS, () => void channel.close())
     this.#duplicates.set(channel, timer)
@@ -387,8 +400,8 @@ export class PeerConnection {
     if (isGone && lostForMs < PROCESS_GONE_WINDOW_MS) {
       return randomBetween(random, 0.8, 1.2) * PROCESS_GONE_REDIAL_MS
     }
-    // An ending process closes its connections before its listener. A dial in between breaks
-    // instead of being refused.
+    // A process that exits closes its connections before its listener. A dial in between breaks
+    // instead of being refused, so it is repeated soon.
     const mayBeDying = !isGone && !errors.some((error) => failedBy(error, 'TIMEOUT'))
     if (mayBeDying && lostForMs < PROCESS_EXIT_WINDOW_MS) return REDIAL_GRACE_MS
     const unreachableMs = clock.nowMs() - (this.#unreachableSinceMs ?? clock.nowMs())

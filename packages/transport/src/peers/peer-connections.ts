@@ -17,7 +17,7 @@ import {
 import { type Peer, PeerConnection, type PeerConnectionsOptions } from './peer-connection.ts'
 import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
 
-/** Accepts connections from now on. Dials other nodes after `setPeers`. */
+/** Starts to accept Raft connections from other nodes. Dialling begins only with `setPeers`. */
 export async function createPeerConnections(
   options: PeerConnectionsOptions,
 ): Promise<PeerConnections> {
@@ -36,7 +36,10 @@ export class PeerConnections implements AsyncDisposable {
     this.#options = options
   }
 
-  /** Sets the nodes to dial. Connections that other nodes have opened remain, unless the node was removed. */
+  /**
+   * Sets the nodes to dial. Connections that other nodes have opened remain, unless the node was
+   * removed.
+   */
   setPeers(peers: readonly Peer[]): void {
     if (this.#closed) return
     const listed = new Set<number>()
@@ -53,9 +56,10 @@ export class PeerConnections implements AsyncDisposable {
   }
 
   /**
-   * Sends a frame. During the first dial, or if the peer is slow, queues it, up to
+   * Sends a frame. During the first dial, or if the peer is slow, the frame is queued, up to
    * `PEER_QUEUE_BYTES_MAX` bytes. Returns false if the frame was dropped. A frame may also be lost
-   * later, with its connection. The caller must not use it again: a large one is freed.
+   * later, together with its connection. The caller must not use the frame again, because a large
+   * one is freed after it is sent.
    */
   send(nodeId: number, frame: Uint8Array): boolean {
     return this.#connections.get(nodeId)?.send(frame) ?? false
@@ -65,7 +69,7 @@ export class PeerConnections implements AsyncDisposable {
     return this.#connections.get(nodeId)?.isConnected ?? false
   }
 
-  /** What a node has said about itself. Undefined while it is not connected. */
+  /** What a node has said about itself in its handshake. Undefined while it is not connected. */
   remoteOf(nodeId: number): HandshakeSide | undefined {
     const connection = this.#connections.get(nodeId)
     return connection?.isConnected ? connection.remote : undefined
@@ -76,7 +80,10 @@ export class PeerConnections implements AsyncDisposable {
     return this.#connections.get(nodeId)?.sentBytes ?? 0
   }
 
-  /** Aborts the current connection and dials again, for a peer that is connected but does not respond. */
+  /**
+   * Aborts the current connection and dials again, for a peer that is connected but does not
+   * respond.
+   */
   reconnect(nodeId: number): void {
     this.#connections.get(nodeId)?.reconnect('it was reset')
   }
@@ -116,12 +123,16 @@ export class PeerConnections implements AsyncDisposable {
         connection.addChannel(channel, 'accepted')
       },
       () => {
-        // The other end was informed of the refusal.
+        // The handshake has failed, and has already told the other end why.
       },
     )
   }
 
-  /** Accepts every node that knows the secret, because the local list of members may be outdated, unless its ids conflict. */
+  /**
+   * Decides whether to accept a node that has proven the secret. The local list of members may be
+   * outdated, so a node is refused only if it was removed, or if its ids are invalid or conflict
+   * with the known ones.
+   */
   #admit({ remote }: HandshakeResult): QuorumliteError | undefined {
     const { self } = this.#options
     const { nodeId } = remote
@@ -142,7 +153,8 @@ export class PeerConnections implements AsyncDisposable {
     if (existing !== undefined && existing.peerId === peerId) return existing
     if (existing !== undefined) this.#drop(nodeId, existing)
     const connection: PeerConnection = new PeerConnection(nodeId, peerId, this.#options, () => {
-      // The node is not among those of `setPeers`.
+      // The connection has closed, and the node is not among those of `setPeers`, so it is
+      // forgotten.
       if (this.#connections.get(nodeId) === connection) this.#drop(nodeId, connection)
     })
     this.#connections.set(nodeId, connection)

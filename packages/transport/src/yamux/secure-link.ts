@@ -1,14 +1,16 @@
 // The encrypted connection below a yamux session.
 
-/** The most plaintext in one Noise message: 65,535 bytes with the tag. */
+/**
+ * The most plaintext in one Noise message. With the authentication tag, that makes 65,535 bytes.
+ */
 export const LINK_WRITE_BYTES_MAX = 65_519
 
 export interface SecureLinkEvents {
-  /** Bytes in order. They are only valid during the call. */
+  /** Delivers decrypted bytes in order. They are only valid during the call. */
   onData(bytes: Uint8Array): void
   /** `unsentBytes` has fallen below `LINK_HIGH_WATER_BYTES`. */
   onDrain(): void
-  /** The last event, whichever end has closed the connection. */
+  /** The connection was closed, by either end. This is the last event. */
   onClose(): void
 }
 

@@ -1,5 +1,6 @@
-// Streams over one connection, in the format of yamux. It takes the place of @libp2p/yamux, in which
-// each message passes lists of buffers and several events, and works with that as its peer.
+// Multiplexes streams over one connection, with the yamux protocol. It replaces @libp2p/yamux, in
+// which each message passes through lists of buffers and several events. The peer may still use
+// that library.
 
 import { malformed, QuorumliteError } from '@quorumlite/wire'
 import {
@@ -23,11 +24,14 @@ import { type StreamHost, YamuxStream } from './yamux-stream.ts'
 
 const STREAM_ID_MAX = 2 ** 32 - 1
 
-/** The next write of any session of this thread. Only `#writeWaiting` uses it, which runs no callback. */
+/**
+ * The buffer in which all sessions of this thread assemble their next write. Sharing it is safe,
+ * because only `#writeWaiting` uses it, and that runs no callback.
+ */
 const outgoing = Buffer.allocUnsafeSlow(LINK_WRITE_BYTES_MAX)
 
 export interface YamuxSessionOptions {
-  /** The end that has dialled gives its streams odd ids. */
+  /** Whether this end has dialled the connection. The dialer gives its streams odd ids. */
   readonly isDialer: boolean
   /** Called for each stream that the peer opens, before its first data. */
   readonly accept: (stream: YamuxStream) => void
@@ -47,13 +51,19 @@ export class YamuxSession {
 
   /** Frames without a body that wait for the next write. */
   #control: FrameHeader[] = []
-  /** Streams with bytes and credit. Each fills at most one write in its turn. */
+  /**
+   * The streams that have bytes to send and credit for them. Each fills at most one write in its
+   * turn.
+   */
   #scheduled: YamuxStream[] = []
   #isReceiving = false
 
   readonly #header = Buffer.alloc(HEADER_BYTES)
   #headerBytes = 0
-  /** The data frame that is arriving. Its body is passed on in pieces, or skipped if its stream is closed. */
+  /**
+   * These three fields describe the data frame that is arriving. Its body is passed on in pieces,
+   * or skipped if its stream is closed.
+   */
   #bodyBytesLeft = 0
   #bodyFlags = 0
   #bodyStream: YamuxStream | undefined
@@ -94,7 +104,9 @@ export class YamuxSession {
     })
   }
 
-  /** @throws QuorumliteError CLOSED after the end of the session, UNAVAILABLE with too many streams. */
+  /**
+   * @throws QuorumliteError CLOSED after the end of the session, UNAVAILABLE with too many streams.
+   */
   open(): YamuxStream {
     if (this.#nextId > STREAM_ID_MAX)
       this.#fail(GoAwayReason.normal, closed('has no stream ids left'))
@@ -109,7 +121,10 @@ export class YamuxSession {
     return stream
   }
 
-  /** Ends all streams in order, except those with unsent bytes: their peer gets an error. The link stays open. */
+  /**
+   * Closes all streams in an orderly way, except streams with unsent bytes, which are reset. The
+   * link stays open.
+   */
   close(): void {
     for (const stream of this.streams) {
       if (stream.unsentBytes > 0) stream.abort(closed('was closed'))
@@ -148,7 +163,7 @@ export class YamuxSession {
   #remove(stream: YamuxStream): void {
     this.#streams.delete(stream.id)
     if (this.#isOfPeer(stream.id)) this.#inboundStreams--
-    // While the link is full, closed streams would accumulate there.
+    // A closed stream is unscheduled, or such streams would accumulate while the link is full.
     const at = this.#scheduled.indexOf(stream)
     if (at >= 0) this.#scheduled.splice(at, 1)
   }
@@ -159,7 +174,10 @@ export class YamuxSession {
 
   // Sending
 
-  /** The responses to the frames of one read share a write. */
+  /**
+   * Sends a frame without a body. While input is being processed it only queues the frame, so that
+   * the responses to all frames of one read share one write.
+   */
   #sendControl(header: FrameHeader): void {
     if (!this.#isOpen) return
     this.#control.push(header)
@@ -169,14 +187,18 @@ export class YamuxSession {
   #flush(): void {
     if (!this.#isOpen) return
     const served = this.#writeWaiting()
-    // Data waits while the link is full. Only pings and new streams of the peer can fill it further.
+    // Stream data waits while the link is full, so only our replies to the peer's pings and new
+    // streams can fill it beyond this limit.
     if (this.#link.unsentBytes > LINK_QUEUE_BYTES_MAX) {
       return this.abort(new QuorumliteError('UNAVAILABLE', 'the peer sends and does not read'))
     }
     for (const stream of served) stream.onSent()
   }
 
-  /** Returns the streams that have sent all that they could. */
+  /**
+   * Writes the queued control frames, and then stream data until the link is full. Returns the
+   * streams that have sent all that they could.
+   */
   #writeWaiting(): YamuxStream[] {
     const served: YamuxStream[] = []
     let length = 0
@@ -200,7 +222,10 @@ export class YamuxSession {
     return served
   }
 
-  /** Returns the new length of `outgoing`, which then has room for a header and a byte. */
+  /**
+   * Writes `outgoing` to the link if it is full. Returns its new length, which leaves room for a
+   * header and at least one byte.
+   */
   #writeIfFull(length: number): number {
     if (length + HEADER_BYTES < outgoing.length) return length
     this.#link.write(new Uint8Array(outgoing.buffer, 0, length))
@@ -253,7 +278,7 @@ export class YamuxSession {
     } else if (type === FrameType.ping && flags === Flag.syn) {
       this.#sendControl({ type, flags: Flag.ack, streamId: 0, length })
     } else {
-      // That includes the response to a ping: this end sends none.
+      // The response to a ping is refused too, because this end sends no pings.
       this.#refuse(`of type ${type} with flags ${flags} is not one of the session`)
     }
   }
@@ -266,7 +291,7 @@ export class YamuxSession {
       if (!this.#isOfPeer(streamId)) return this.#refuse('opens a stream with an id of this end')
       if (!this.#streams.has(streamId)) this.#onNewStream(streamId)
     }
-    // Frames of a closed stream may have been on their way.
+    // The stream may be missing: frames can still be on their way when it is closed.
     const stream = this.#streams.get(streamId)
     if (type === FrameType.data && length > 0) {
       if (length > (stream?.windowBytes ?? STREAM_WINDOW_BYTES)) {
@@ -297,7 +322,10 @@ export class YamuxSession {
   }
 }
 
-/** All streams share this error: creating one takes as long as reading a hundred frames that ask for it. */
+/**
+ * All streams that the peer resets share this error. Creating an error takes as long as reading a
+ * hundred reset frames.
+ */
 const RESET_BY_PEER = new QuorumliteError('CLOSED', 'the peer aborted the stream')
 
 function applyFlags(stream: YamuxStream, flags: number): void {

@@ -8,15 +8,21 @@ import { Flag } from './yamux-frame.ts'
 
 /** Credit is returned in steps, so that a short message is not answered with a window update. */
 const CREDIT_STEP_BYTES = STREAM_WINDOW_BYTES / 2
-/** Bytes that have waited are delivered in steps, so that the reader can pause before it has split a window into tiny frames. */
+/**
+ * Buffered input is delivered in steps of this size, so that the reader can pause before it has
+ * split a whole window into tiny frames.
+ */
 const DELIVERY_STEP_BYTES = 64 * 1024
 const EMPTY = new Uint8Array(0)
 
 /** What a stream needs of its session. */
 export interface StreamHost {
-  /** Sends a window update, before all data that waits. */
+  /** Sends a window update, ahead of all data that waits to be sent. */
   sendUpdate(streamId: number, flags: number, creditBytes: number): void
-  /** The stream has bytes and credit. The session calls `takeUnsent` when it is the stream's turn. */
+  /**
+   * Reports that the stream has bytes to send and credit for them. The session calls `takeUnsent`
+   * when it is the stream's turn.
+   */
   schedule(stream: YamuxStream): void
   remove(stream: YamuxStream): void
 }
@@ -29,7 +35,7 @@ export class YamuxStream implements ByteStream {
   #closed: { readonly error: Error | undefined } | undefined
 
   #unsent: Uint8Array[] = []
-  /** Of the first part of `#unsent`. */
+  /** How many bytes of the first part in `#unsent` are sent already. */
   #sentBytes = 0
   #unsentBytes = 0
   #creditBytes = STREAM_WINDOW_BYTES
@@ -37,7 +43,10 @@ export class YamuxStream implements ByteStream {
   #isDrainDue = false
   #writeState: 'open' | 'closing' | 'closed' = 'open'
 
-  /** One buffer, because a list of tiny frames would take a hundred times the window. */
+  /**
+   * The received bytes that wait for the reader. They are kept in one buffer, because a list of
+   * tiny frames would take a hundred times the size of the window.
+   */
   #unread: Uint8Array = EMPTY
   #unreadBytes = 0
   #isDeliveringUnread = false
@@ -45,7 +54,7 @@ export class YamuxStream implements ByteStream {
   #chargedBytes = 0
   #isPaused = false
   #readState: 'open' | 'closing' | 'closed' = 'open'
-  /** See `gateInput`. */
+  /** The `onHeld` callback of `gateInput`, while the input is gated. */
   #gate: (() => void) | undefined
   #isInputHeld = false
 
@@ -74,7 +83,10 @@ export class YamuxStream implements ByteStream {
     return this.#gate !== undefined
   }
 
-  /** The received bytes for which the peer has got no new credit: all of them, up to half a window. */
+  /**
+   * The received bytes for which the peer has got no new credit. Until half a window has arrived,
+   * that is all that the stream has received.
+   */
   get receivedBytes(): number {
     return this.#chargedBytes
   }
@@ -93,7 +105,7 @@ export class YamuxStream implements ByteStream {
     this.#deliverUnread()
   }
 
-  /** Bytes that are held already still wait for `releaseInput`. */
+  /** Stops holding new input back. Bytes that are already held still wait for `releaseInput`. */
   removeGate(): void {
     this.#gate = undefined
   }
@@ -107,7 +119,10 @@ export class YamuxStream implements ByteStream {
     this.#events = events
   }
 
-  /** `unread` is what the negotiation has received and not used. The next reader gets it first. */
+  /**
+   * Detaches the reader of the negotiation. `unread` is what it has received and not used, which
+   * the next reader gets first.
+   */
   endNegotiation(unread: Uint8Array): void {
     assert(this.#isNegotiating)
     this.#isNegotiating = false
@@ -159,7 +174,7 @@ export class YamuxStream implements ByteStream {
     this.finish(reason)
   }
 
-  // Calls of the session
+  // Called by the session
 
   /** How many bytes the peer may still send. */
   get windowBytes(): number {
@@ -191,7 +206,7 @@ export class YamuxStream implements ByteStream {
     return length
   }
 
-  /** What `takeUnsent` has returned is written to the link. */
+  /** Called when the bytes from `takeUnsent` have been written to the link. */
   onSent(): void {
     if (this.#closed || this.#unsentBytes > 0) return
     this.#closeWhenSent()
@@ -209,7 +224,10 @@ export class YamuxStream implements ByteStream {
     this.#schedule()
   }
 
-  /** `bytes` fit into the window, and are only valid during the call. */
+  /**
+   * Receives data from the peer. The session has checked that `bytes` fit into the window. They are
+   * only valid during the call.
+   */
   onData(bytes: Uint8Array): void {
     this.#chargedBytes += bytes.length
     if (this.#closed || this.#readState !== 'open') return
@@ -324,7 +342,10 @@ export class YamuxStream implements ByteStream {
   }
 }
 
-/** An exception of a reader must not unwind the session: other streams would lose bytes. */
+/**
+ * Throws an exception of a stream's reader in a later tick. It must not unwind the session, because
+ * other streams would lose bytes.
+ */
 function throwLater(error: unknown): void {
   process.nextTick(() => {
     throw error
