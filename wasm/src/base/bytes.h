@@ -1,4 +1,5 @@
-/* Integers in byte buffers: little-endian in our own formats, big-endian in SQLite's database file. */
+/* Reads and writes integers in byte buffers: little-endian in our own formats, big-endian in
+** SQLite's database file. */
 #ifndef QL_BYTES_H
 #define QL_BYTES_H
 

@@ -1,4 +1,5 @@
-/* Assertions stay enabled in the shipped module: a corrupt page store must trap instead of serving data. */
+/* Assertions stay enabled in the shipped module: a corrupt page store must trap instead of serving
+** data. */
 #ifndef QL_CHECK_H
 #define QL_CHECK_H
 

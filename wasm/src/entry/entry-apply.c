@@ -1,5 +1,5 @@
-/* Applies an entry as the next committed version. All checks and allocations precede the first change of the
-** store. */
+/* Applies an entry (an encoded commit) to a store, as its next committed version. All checks and
+** allocations precede the first change of the store, so a failure changes nothing. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -33,7 +33,8 @@ static int build_page(ql_store *store, const ql_record *record, ql_page_version 
   return code;
 }
 
-/* Builds the page versions of records. The caller frees the list after an error. */
+/* Builds a page version for each record, and adds it to *list. After an error, the caller frees the
+** list. */
 static int build_pages(ql_store *store, const uint8_t *at, uint32_t length, ql_page_version **list) {
   int code = SQLITE_OK;
   for (const uint8_t *end = at + length; at < end && code == SQLITE_OK;) {
@@ -44,12 +45,14 @@ static int build_pages(ql_store *store, const uint8_t *at, uint32_t length, ql_p
   return code;
 }
 
-/* Adds the deletions without a record: pages above the entry's page count. */
+/* Adds a deletion to *list for each page above the entry's page count. The entry has no records for
+** these pages. */
 static int build_rest(ql_store *store, const ql_entry *entry, ql_page_version **list) {
   return ql_gone_list_new(store, &store->committed, entry->page_count + 1, store->committed.page_count, list);
 }
 
-/* The checksum does not include the page count. But it includes page 1, which contains the count at offset 28. */
+/* Checks that the pages lead to the entry's checksum and page count. The checksum does not cover
+** the page count directly. But it covers page 1, which contains the count at offset 28. */
 static int verify_pages(ql_store *store, const ql_page_version *list, const ql_entry *entry) {
   uint64_t checksum = store->committed.checksum;
   const ql_page_version *first = 0;
@@ -63,7 +66,8 @@ static int verify_pages(ql_store *store, const ql_page_version *list, const ql_e
   return page1 && ql_get_be32(page1 + 28) == entry->page_count ? SQLITE_OK : QL_CHECKSUM_AFTER;
 }
 
-/* Makes a complete list of pages the next committed version, or frees the list and `version`. */
+/* Makes a complete list of pages the next version, and publishes it unless QL_APPLY_SPECULATIVE is
+** set. If the verification fails, frees the list and `version` instead. */
 static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, uint32_t flags) {
   int code = flags & QL_APPLY_UNVERIFIED ? SQLITE_OK : verify_pages(store, pages, entry);
   if (code != SQLITE_OK) {
@@ -82,7 +86,8 @@ static int publish_pages(ql_store *store, ql_version *version, ql_page_version *
   return SQLITE_OK;
 }
 
-/* Whether an entry of another store can be applied now. */
+/* Returns SQLITE_OK if an entry from another store can be applied now, and otherwise the code that
+** says why not. */
 static int may_apply(const ql_store *store, const ql_entry *entry, int verify) {
   if (store->version_count > 0) return QL_SPECULATIVE;
   if (store->transaction.owner) return SQLITE_BUSY;
@@ -125,7 +130,8 @@ int ql_stage_part(ql_store *store, const uint8_t *bytes, uint32_t length) {
     ql_page_list_free(pages);
     return code;
   }
-  /* Page numbers ascend, so the pages of this fragment precede the earlier ones in the list. */
+  /* The list is in descending order of page numbers, so the pages of this fragment go before those
+  ** of earlier fragments. */
   ql_page_version **end = &pages;
   while (*end) end = &(*end)->next;
   *end = stage->pages;

@@ -1,4 +1,5 @@
-/* Encodes speculative versions. */
+/* Encodes a speculative version as an entry, which other stores can apply. The format is in
+** quorumlite.h. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -7,9 +8,10 @@
 #include "store/page-hash.h"
 #include "store/store.h"
 
-/* A larger buffer is freed before the next entry. */
+/* The entry buffer is kept for reuse up to this size. A larger one is freed before the next
+** entry. */
 #define ENTRY_BUFFER_KEPT (4u << 20)
-/* The minimum with which every commit can be encoded in fragments. */
+/* The smallest buffer with which every commit can be encoded in fragments. */
 #define ENTRY_BUFFER_LEAST (QL_ENTRY_HEADER + QL_RECORD_HEADER + QL_PAGE_SIZE)
 
 static ql_buffer entry;
@@ -25,7 +27,8 @@ static ql_version *find_version(const ql_store *store, double wanted) {
 /* Appends the record of a page, unless its content has not changed. */
 static int encode_page(const ql_store *store, const ql_page_version *page, uint32_t page_count, uint32_t flags, uint32_t *records) {
   const ql_page_version *base = page->has_base ? ql_page_at(store, page->pgno, page->version - 1) : 0;
-  /* To read the base from disk could fail, and the commit exists. */
+  /* If the page's previous content is not in memory, the whole page is encoded. Reading it from
+  ** disk could fail, and encoding must not, because the commit already exists. */
   if (page->has_base && !base) flags |= QL_ENCODE_RAW;
   if (!page->data) {
     if (page->pgno > page_count) return SQLITE_OK;
@@ -41,7 +44,7 @@ static int encode_page(const ql_store *store, const ql_page_version *page, uint3
   if (page->data) {
     kind = QL_RECORD_DELTA;
     length = flags & QL_ENCODE_RAW ? QL_DELTA_TOO_LARGE : ql_delta_make(base ? base->data : zeros, page->data, payload);
-    if (base && length == 0) return SQLITE_OK; /* written without a change */
+    if (base && length == 0) return SQLITE_OK; /* the page was written without a change */
     if (length == QL_DELTA_TOO_LARGE) {
       kind = QL_RECORD_RAW;
       length = QL_PAGE_SIZE;
@@ -56,14 +59,16 @@ static int encode_page(const ql_store *store, const ql_page_version *page, uint3
   return SQLITE_OK;
 }
 
-/* Encodes `page` and the pages after it, until the buffer would exceed `max_bytes`. Sets *page to the next page. */
+/* Encodes *page and the pages after it, until the buffer would exceed `max_bytes`. Sets *page to
+** the first page that is left, or to 0. */
 static int encode_pages(const ql_store *store, const ql_version *version, const ql_page_version **page, uint32_t flags,
                         uint32_t max_bytes, uint8_t *out) {
   uint32_t records = 0;
   for (; *page; *page = (*page)->next) {
     if (entry.used > max_bytes - QL_RECORD_HEADER - QL_PAGE_SIZE) break;
     int code = encode_page(store, *page, version->mark.page_count, flags, &records);
-    /* The commit exists, so encoding must not fail: without free memory, a fragment is as long as the buffer. */
+    /* The commit already exists, so encoding must not fail. Without free memory, the fragment ends
+    ** where the buffer does. */
     if (code == SQLITE_NOMEM && records > 0 && max_bytes < INT32_MAX) break;
     if (code == QL_PAGE_DAMAGED) ql_put_u32(out + 20, (*page)->pgno);
     if (code != SQLITE_OK) return code;
@@ -95,7 +100,7 @@ int ql_entry_prepare(void) {
   return ql_buffer_reserve(&entry, ENTRY_BUFFER_LEAST);
 }
 
-/* Reserves the buffer, and converts the limit to an offset in it. */
+/* Checks the limit *max_bytes, replaces 0 (no limit) by the maximum, and prepares the buffer. */
 static int begin(uint32_t *max_bytes) {
   if (*max_bytes == 0 || *max_bytes > INT32_MAX) *max_bytes = INT32_MAX;
   if (*max_bytes < QL_ENTRY_HEADER + QL_RECORD_HEADER + QL_PAGE_SIZE) return SQLITE_MISUSE;

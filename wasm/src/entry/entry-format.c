@@ -1,5 +1,5 @@
-/* Checks and reads encoded entries. They come from network or disk, so all bytes are checked before they are
-** used. */
+/* Checks and reads encoded entries. They come from the network or the disk, so all bytes are
+** checked before they are used. */
 #include "base/bytes.h"
 #include "entry/entry.h"
 #include "quorumlite.h"

@@ -1,5 +1,5 @@
-/* Deltas between two contents of a page: byte ranges to overwrite. Unlike XOR, a delta can be applied twice, or
-** to a page that already contains later changes. */
+/* Deltas between two contents of a page: byte ranges to overwrite. Unlike XOR, a delta can be
+** applied twice, or to a page that already contains later changes. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -13,7 +13,8 @@
 #define WORDS (QL_PAGE_SIZE / 8)
 #define RANGE_HEADER 4
 
-/* The first word in from..512 that differs. */
+/* Returns the index of the first 8-byte word at or after `from` in which two pages differ, or WORDS
+** if there is none. */
 static uint32_t skip_equal(const uint8_t *a, const uint8_t *b, uint32_t from) {
 #ifdef __wasm_simd128__
   for (; from + 8 <= WORDS; from += 8) {
@@ -32,7 +33,8 @@ static uint32_t skip_equal(const uint8_t *a, const uint8_t *b, uint32_t from) {
 uint32_t ql_delta_make(const uint8_t *base, const uint8_t *page, uint8_t *out) {
   uint32_t length = 0;
   for (uint32_t word = skip_equal(base, page, 0); word < WORDS; word = skip_equal(base, page, word)) {
-    /* A range ends at the first equal word: 8 more bytes are longer than the header of a new range. */
+    /* A range ends at the first equal word, because including its 8 bytes would take more than the
+    ** header of a new range. */
     uint32_t last = word;
     while (last + 1 < WORDS && ql_get_u64(base + (last + 1) * 8) != ql_get_u64(page + (last + 1) * 8)) last++;
     uint32_t from = word * 8, to = (last + 1) * 8;

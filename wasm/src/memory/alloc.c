@@ -1,14 +1,14 @@
-/* malloc for the module: two-level segregated fit (Masmano et al., "TLSF: a new dynamic memory allocator for real-time systems",
-** 2004). It takes constant time, and merges adjacent free blocks. Linear memory never shrinks, so fragmentation would be
-** permanent.
+/* malloc for the module: two-level segregated fit (Masmano et al., "TLSF: a new dynamic memory
+** allocator for real-time systems", 2004). It takes constant time, and merges adjacent free blocks.
+** Linear memory never shrinks, so fragmentation would be permanent.
 **
-** It uses only memory that it requested with memory.grow. Its state belongs to one instance: several instances may use one
-** shared memory.
+** It uses only memory that it requested with memory.grow. Its state belongs to one instance:
+** several instances may use one shared memory. The layout of a block is:
 **
-**   block:  size of the previous block (if it is free) | size, flags | payload, 8-byte aligned, ...
+**   size of the previous block (if it is free) | size, flags | payload, 8-byte aligned, ...
 **
-** The payload of a free block begins with its neighbours in the free list. Each region of memory.grow ends with a used block of
-** size 0. */
+** The payload of a free block begins with its neighbours in the free list. Each region of
+** memory.grow ends with a used block of size 0. */
 #include "memory/alloc.h"
 
 #include <stddef.h>
@@ -19,19 +19,20 @@
 #include "base/wasm-imports.h"
 
 #define WASM_PAGE 65536u
-#define WASM_PAGES_MAX 65535u /* one less than 4 GiB: an end address must fit 32 bits */
+#define WASM_PAGES_MAX 65535u /* one page less than 4 GiB: an end address must fit 32 bits */
 #define HEADER 8u
 #define PAYLOAD_MIN 8u
 #define BLOCK_FREE 1u
 #define BEFORE_FREE 2u
 #define FLAGS 7u
 
-/* There is a list for each multiple of 8 below 128, and 16 lists for each power of two above. */
+/* There is a free list for each multiple of 8 bytes below 128, and 16 lists for each power of two
+** above. */
 #define SECOND_BITS 4
 #define SECOND (1u << SECOND_BITS)
 #define SMALL 128u
 #define FIRST 26
-/* The minimum for ql_heap_free_in_large_blocks. */
+/* ql_heap_free_in_large_blocks counts the free blocks of at least this size. */
 #define LARGE (1u << 20)
 
 typedef struct block block;
@@ -55,7 +56,7 @@ static inline block *block_of(void *payload) { return (block *)((uint8_t *)paylo
 static inline block *block_after(block *b) { return (block *)((uint8_t *)b + HEADER + size_of(b)); }
 static inline block *block_before(block *b) { return (block *)((uint8_t *)b - HEADER - b->size_before); }
 
-/* The list for blocks of this size. */
+/* Computes the two indexes of the free list for blocks of this size. */
 static inline void list_of(uint32_t size, uint32_t *first, uint32_t *second) {
   if (size < SMALL) {
     *first = 0;
@@ -132,7 +133,7 @@ static void trim(block *b, uint32_t size) {
   set_free(tail, tail_size);
 }
 
-/* Allocates a block from its list, reduced to `size`. */
+/* Removes a block from its free list, reduces it to `size`, and returns its payload. */
 static void *take(block *b, uint32_t size) {
   list_remove(b);
   b->size_flags &= ~BLOCK_FREE;
@@ -146,7 +147,7 @@ static void *take(block *b, uint32_t size) {
 static int grow(uint32_t size) {
   uint64_t need = (uint64_t)size + size / SECOND + 3 * HEADER + WASM_PAGE;
   uint32_t least = (uint32_t)((need + WASM_PAGE - 1) / WASM_PAGE);
-  /* Grows by an eighth, between 1 MiB and 16 MiB, so that it is rarely necessary. */
+  /* The memory grows by an eighth, but by 1 MiB to 16 MiB, so that it rarely has to grow. */
   uint32_t step = pages_grown / 8;
   step = step < 16 ? 16 : step > 256 ? 256 : step;
   uint32_t pages = least > step ? least : step;
@@ -161,7 +162,8 @@ static int grow(uint32_t size) {
   uint8_t *start = (uint8_t *)(before * WASM_PAGE), *end = start + (size_t)pages * WASM_PAGE;
   block *b;
   if (start == region_end) {
-    b = block_of(start); /* the end block of the previous region becomes the header of the new memory */
+    /* The end block of the previous region becomes the header of the new memory. */
+    b = block_of(start);
   } else {
     b = (block *)start;
     b->size_flags = 0;
@@ -185,8 +187,9 @@ static uint32_t round_size(size_t bytes) {
   return bytes < PAYLOAD_MIN ? PAYLOAD_MIN : ((uint32_t)bytes + 7) & ~7u;
 }
 
-/* Limits the depth of calls. A stack overflow would trap, and SQLite's recursion cannot be counted from outside.
-** But it allocates memory on the way, and handles failed allocations. JavaScript's stack, about 1 MB on a main
+/* malloc fails when the C stack is deeper than this, which limits SQLite's recursion. A stack
+** overflow would trap, and the recursion cannot be counted from outside. But SQLite allocates
+** memory as it recurses, and handles failed allocations. JavaScript's stack, about 1 MB on a main
 ** thread, overflows at about four times this depth. */
 #define STACK_BYTES_MAX (192u * 1024)
 
@@ -260,7 +263,8 @@ void *aligned_alloc(size_t alignment, size_t bytes) {
   uint32_t size = round_size(bytes);
   if (alignment <= 8) return malloc(bytes);
   if (!size || size > 0xf0000000u - alignment) return 0;
-  /* Space for an aligned payload after a gap, which is empty or large enough for a block. */
+  /* The block needs room for an aligned payload after a gap, which is either empty or large enough
+  ** to become a free block. */
   uint32_t room = size + (uint32_t)alignment + HEADER + PAYLOAD_MIN;
   block *b = find_free(room);
   if (!b && grow(room)) b = find_free(room);
@@ -281,7 +285,7 @@ void *aligned_alloc(size_t alignment, size_t bytes) {
   return aligned;
 }
 
-/* SQLite uses it instead of storing the sizes of allocations. */
+/* SQLite calls this function instead of storing the size of each allocation itself. */
 size_t malloc_usable_size(void *payload) { return payload ? size_of(block_of(payload)) : 0; }
 
 double ql_heap_grown(void) { return (double)__builtin_wasm_memory_size(0) * WASM_PAGE; }

@@ -1,4 +1,5 @@
-/* The module's heap. The native tests replace these functions. */
+/* The statistics and the limit of the module's heap, in bytes. The native tests replace these
+** functions. */
 #ifndef QL_ALLOC_H
 #define QL_ALLOC_H
 

@@ -1,5 +1,5 @@
-/* Allocations and growable buffers of the page store. The allocator is alloc.c in the module, and the C
-** library's in the native tests, which can make any allocation fail. */
+/* Allocations and growable buffers of the page store. The allocator is alloc.c in the module, and
+** the C library's in the native tests, which can make any allocation fail. */
 #include "memory/heap.h"
 
 #include <stdlib.h>
@@ -24,7 +24,7 @@ void *ql_alloc_zeroed(size_t bytes) { return REFUSED() ? 0 : calloc(1, bytes); }
 void *ql_alloc_aligned(size_t alignment, size_t bytes) {
   if (REFUSED()) return 0;
 #ifndef __wasm__
-  /* ISO C requires a multiple of the alignment. alloc.c does not. */
+  /* ISO C requires the size to be a multiple of the alignment. alloc.c does not. */
   bytes = (bytes + alignment - 1) & ~(alignment - 1);
 #endif
   return aligned_alloc(alignment, bytes);
@@ -53,7 +53,7 @@ void ql_buffer_clear(ql_buffer *buffer, uint32_t keep) {
   QL_CRITICAL_SECTION();
   buffer->used = 0;
 #ifdef QL_TEST
-  keep = 0; /* so that tests detect the use of outdated buffers */
+  keep = 0; /* always free it, so that tests detect the use of an outdated buffer */
 #endif
   if (buffer->capacity <= keep) return;
   ql_free(buffer->bytes);

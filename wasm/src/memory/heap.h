@@ -19,7 +19,8 @@ typedef struct {
   uint32_t capacity;
 } ql_buffer;
 
-/* Reserves `extra` bytes after `used`, and keeps the content. SQLITE_NOMEM, SQLITE_TOOBIG (2 GiB). */
+/* Reserves `extra` bytes after `used`, and keeps the content. Fails with SQLITE_NOMEM, or with
+** SQLITE_TOOBIG beyond 2 GiB. */
 int ql_buffer_reserve(ql_buffer *buffer, uint32_t extra);
 /* Empties the buffer, and frees it if it is larger than `keep` bytes. */
 void ql_buffer_clear(ql_buffer *buffer, uint32_t keep);

@@ -1,13 +1,14 @@
-/* memcpy and related functions of the module. clang compiles memcpy to the memory.copy instruction, which V8
-** executes slowly for short lengths. For these, a few moves of vectors or words are several times faster.
-** Compiled with -fno-builtin, so that a loop in memcpy does not become a call of memcpy. */
+/* memcpy and related functions of the module. clang compiles memcpy to the memory.copy instruction,
+** which V8 executes slowly for short lengths. For these, a few moves of vectors or words are
+** several times faster. Compiled with -fno-builtin, so that a loop in memcpy does not become a call
+** of memcpy. */
 #include <stddef.h>
 #include <stdint.h>
 #include <wasm_simd128.h>
 
 #include "sql/watchdog.h"
 
-/* The instruction is faster from this length on. */
+/* Above these lengths, the instructions memory.copy and memory.fill are faster than our loops. */
 #define COPY_INSTRUCTION_FROM 256
 #define MOVE_INSTRUCTION_FROM 64
 
@@ -102,7 +103,8 @@ void *memset(void *to, int c, size_t n) {
   return to;
 }
 
-/* Compares by the first different byte, which is the lowest one of little-endian words. */
+/* Orders two unequal words by their first different byte in memory, which is the lowest one in
+** little-endian. */
 static inline int order64(uint64_t x, uint64_t y) {
   int shift = __builtin_ctzll(x ^ y) & ~7;
   return (int)(x >> shift & 0xff) - (int)(y >> shift & 0xff);
@@ -123,7 +125,8 @@ int memcmp(const void *left, const void *right, size_t n) {
       return (int)a[at] - (int)b[at];
     }
   }
-  /* Two words that may overlap: the common bytes are equal. */
+  /* The rest is compared as two words. They may overlap, which is harmless because the second is
+  ** used only if the first is equal. */
   if (n >= 8) {
     uint64_t x = get64(a), y = get64(b);
     if (x == y) x = get64(a + n - 8), y = get64(b + n - 8);
@@ -140,7 +143,8 @@ int memcmp(const void *left, const void *right, size_t n) {
   return 0;
 }
 
-/* ---- Functions that SQLite calls on values of any length. build.sh wraps those of the C library, so that they consume fuel. */
+/* ---- String functions that SQLite calls on values of any length. build.sh wraps those of the C
+** library, so that they consume the watchdog's fuel (watchdog.h). */
 
 void *__real_memchr(const void *bytes, int c, size_t n);
 char *__real_strchr(const char *text, int c);

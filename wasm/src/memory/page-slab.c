@@ -1,12 +1,13 @@
-/* Allocates pages in chunks of 63, and chunks in regions of up to 16. Chunks are aligned, so that the address of a page determines
-** its chunk. A region without used pages returns to the heap, so that sorts can use the memory of dropped databases. A few empty
-** chunks are kept.
+/* Allocates pages in chunks of 63, and chunks in regions of up to 16. Chunks are aligned, so that
+** the address of a page determines its chunk. A region without used pages returns to the heap, so
+** that sorts can use the memory of dropped databases. A few empty chunks are kept.
 **
 **   region:          chunk 0 | chunk 1 | ... | (header of the next heap block)
 **   chunk, 256 KiB:  page 0 | page 1 | ... | page 62 | struct chunk
 **
-** Regions reduce fragmentation: an aligned heap block leaves a gap before it. Their size grows with the number of chunks, so that
-** small databases need little memory. A region is 16 bytes shorter than its chunks, which leaves space for the next header. */
+** Regions reduce fragmentation, because each aligned heap block leaves a gap before it. Their size
+** grows with the number of chunks, so that small databases need little memory. A region is 16 bytes
+** shorter than its chunks, which leaves space for the header of the next heap block. */
 #include "memory/page-slab.h"
 
 #include <stddef.h>
@@ -35,7 +36,7 @@
 #define CHUNK_BLOCK_BYTES (CHUNK_BYTES - 16)
 #define CHUNK_PAGES 63u
 #define REGION_CHUNKS_MAX 16u
-/* Maximum size of a region, as a share of all chunks. */
+/* A new region has at most 1 / REGION_SHARE of the number of chunks that exist already. */
 #define REGION_SHARE 4u
 
 typedef struct region region;
@@ -44,7 +45,7 @@ struct region {
   region *next;
   uint8_t *base;
   uint32_t chunks;
-  uint32_t free; /* bit by chunk */
+  uint32_t free; /* one bit for each chunk, set if it is free */
 };
 
 typedef struct chunk chunk;
@@ -54,7 +55,8 @@ struct chunk {
   chunk *next;
   uint32_t used;
   uint32_t free_count;
-  uint8_t free[CHUNK_PAGES]; /* numbers of free pages. Links inside the pages would hide a use after free */
+  /* The numbers of the free pages. A free list inside the pages would hide a use after free. */
+  uint8_t free[CHUNK_PAGES];
   uint32_t shares[CHUNK_PAGES]; /* additional owners of each page */
 };
 
@@ -62,7 +64,8 @@ _Static_assert(CHUNK_PAGES * QL_PAGE_SIZE + sizeof(chunk) <= CHUNK_BLOCK_BYTES, 
 
 static region *open_regions;
 static chunk *open_chunks;
-/* `region_chunks`: chunks of all regions. `chunk_count`: those of them that are in use. */
+/* `region_chunks` counts the chunks of all regions, and `chunk_count` those of them that are in
+** use. */
 static uint32_t region_chunks, chunk_count, empty_chunk_count, pages_used;
 
 static uint8_t *first_page(chunk *c) { return (uint8_t *)c - CHUNK_PAGES * QL_PAGE_SIZE; }
@@ -114,7 +117,7 @@ static region *region_create(void) {
   r->chunks = region_chunks / REGION_SHARE;
   if (r->chunks < 1) r->chunks = 1;
   if (r->chunks > REGION_CHUNKS_MAX) r->chunks = REGION_CHUNKS_MAX;
-  /* A smaller region may still fit. */
+  /* If the allocation fails, a smaller region may still fit. */
   while (!(r->base = ql_alloc_aligned(CHUNK_BYTES, r->chunks * CHUNK_BYTES - 16)) && r->chunks > 1) r->chunks /= 2;
   if (!r->base) {
     ql_free(r);
@@ -197,7 +200,7 @@ void ql_page_free(uint8_t *page) {
   pages_used--;
   if (--c->used > 0) return;
   empty_chunk_count++;
-  /* Keeps one spare chunk for each sixteen, at least four, to avoid frequent allocations. */
+  /* Four empty chunks, and one more for every sixteen, are kept to avoid frequent allocations. */
   if (empty_chunk_count > 4 + chunk_count / 16) chunk_destroy(c);
 }
 

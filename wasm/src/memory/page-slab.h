@@ -6,11 +6,13 @@
 
 /* Returns a page with undefined content, or 0. */
 uint8_t *ql_page_alloc(void);
-/* Adds an owner. The page is free when all owners have freed it. A shared page must not be changed. */
+/* Adds an owner to a page. The page is free when all owners have freed it. A shared page must not
+** be changed. */
 void ql_page_share(uint8_t *page);
 void ql_page_free(uint8_t *page);
 
-/* Allocated pages (a shared page counts once), and free pages of the slab. */
+/* The number of allocated pages (a shared page counts once), and the number of free pages in the
+** slab. */
 uint32_t ql_pages_used(void);
 uint32_t ql_pages_free(void);
 

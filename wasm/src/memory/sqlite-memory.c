@@ -1,4 +1,5 @@
-/* See sqlite-memory.h. */
+/* The allocator that SQLite uses, which lists the allocations of each connection. See
+** sqlite-memory.h. */
 #include "memory/sqlite-memory.h"
 
 #include <malloc.h>

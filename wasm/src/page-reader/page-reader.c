@@ -1,10 +1,11 @@
-/* The reader's part of sharing (../sharing.h). It is a separate module, page-reader.wasm, which runs on the
-** writer's memory. It must not use the C stack or static variables, because those in this memory belong to the
-** writer; build.sh checks it. */
+/* The functions with which a reader thread finds pages in the writer's memory (sharing/sharing.h).
+** They are a separate module, page-reader.wasm, which runs on that memory. It must not use the C
+** stack or static variables, because those in this memory belong to the writer; build.sh checks
+** that it uses no stack. */
 #include "sharing/sharing.h"
 
-/* Claims the lowest free pin, so that the writer has to check only a few. Returns QL_SHOWN_PINS if there is
-** none. */
+/* Claims the lowest free pin, so that the writer has to check only a few. Returns QL_SHOWN_PINS if
+** there is none. */
 static uint32_t claim_pin(ql_shown *shown, uint64_t pin) {
   for (uint32_t i = 0; i < QL_SHOWN_PINS; i++) {
     if (QL_LOAD(shown->pins[i]) || __sync_val_compare_and_swap(&shown->pins[i], 0, pin)) continue;

@@ -1,5 +1,6 @@
-/* Stores of a reader. The pages are in the memory of the writer, an instance in another thread (sharing.h). Such
-** a store has its own connections and pins, and each pin corresponds to one in the writer's store. */
+/* The stores of a reader thread. Their pages are in the memory of the writer, an instance in
+** another thread (sharing.h). Such a remote store has its own connections and pins, and each of its
+** pins corresponds to one in the writer's store. */
 #include <string.h>
 
 #include "sharing/sharing.h"

@@ -1,5 +1,5 @@
-/* The writer's part of sharing (sharing.h): publishes versions, pins them for readers, and defers freeing of
-** memory. */
+/* The writer's side of sharing pages with reader threads (sharing.h). It publishes versions, pins
+** them for readers, and defers the freeing of memory that readers may still use. */
 #include "sharing/sharing.h"
 
 #include <stddef.h>
@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "memory/heap.h"
 
-/* As quorumlite.h promises. */
+/* The host relies on this layout, which quorumlite.h documents. */
 _Static_assert(sizeof(ql_reader) == 64 && offsetof(ql_reader, mark) == 32 && sizeof(ql_mark) == 32, "layout");
 
 static ql_sharing sharing = {.epoch = 1};
@@ -18,10 +18,11 @@ static uint32_t reader_end;
 static uint32_t last_id;
 /* All stores that were ever published, including dropped ones: readers may keep their addresses. */
 static ql_store *shown_stores;
-/* Memory that was unlinked in this epoch, and before it. */
+/* Memory that waits to be freed: `limbo_` lists have what was unlinked in the current epoch, `old_`
+** lists what was unlinked before it. */
 static ql_page_version *limbo_pages, *old_pages;
 static ql_limbo_link *limbo_others, *old_others;
-/* Page versions with content in these two lists. */
+/* The number of page versions with content in `limbo_pages` and in `old_pages`. */
 static uint32_t limbo_page_count, old_page_count;
 
 ql_sharing *ql_share(void) {
@@ -62,7 +63,8 @@ void ql_readers_collect(void) {
   ql_limbo_collect();
 }
 
-/* The current version is never evicted: this would free no memory, and new readers would pin it again. */
+/* The current version is never evicted: this would free no memory, and new readers would pin it
+** again. */
 void ql_evict_readers(ql_store *store, double through_version) {
   if (store->committed.version == 0 || through_version < 0) return;
   uint64_t through = store->committed.version - 1;
@@ -99,7 +101,8 @@ void ql_store_show(ql_store *store) {
   QL_STORE(shown->sequence, next);
 }
 
-/* Marks the pinned versions that readers still use. Returns whether a reader uses `version`. */
+/* Marks with QL_HELD_PINNED the held versions that readers still use. Returns whether a reader uses
+** `version`. */
 static int look_at_pins(ql_store *store, uint64_t version) {
   ql_shown *shown = &store->shown;
   int is_pinned = 0;
@@ -134,7 +137,8 @@ void ql_store_hold(ql_store *store, const ql_mark *superseded) {
   if (!is_pinned || !superseded) return;
   ql_pin *pin = ql_pin_acquire(store, superseded, 0);
   if (pin) pin->held = QL_HELD;
-  /* Without memory for a pin, the snapshots are evicted, because publishing must not fail. */
+  /* If there is no memory for a pin, the readers' snapshots are evicted, because publishing must
+  ** not fail. */
   else QL_STORE(store->shown.evicted_through, superseded->version);
 }
 
@@ -157,8 +161,8 @@ ql_store *ql_store_memory(void) {
   ql_store *store = shown_stores;
   while (store && !store->is_dead) store = store->next_shown;
   if (store) {
-    /* Keeps the fields that readers use: a reader of the previous store at this address may still clear its pin,
-    ** or search for a chunk. That store has removed all chunks. */
+    /* The fields that readers use are not cleared: a reader of the previous store at this address
+    ** may still clear its pin, or search for a chunk. That store has removed all its chunks. */
     QL_ASSERT(!store->directory && !store->root);
     memset(store, 0, offsetof(ql_store, directory));
     store->is_dead = 0;
@@ -208,7 +212,8 @@ static int some_reader_is_behind(void) {
   return 0;
 }
 
-/* Frees what was unlinked before the current epoch, which no reader can use any more. Then begins a new epoch. */
+/* Frees what was unlinked before the current epoch, which no reader can use any more. Then begins a
+** new epoch. */
 static void end_epoch(void) {
   ql_page_list_free(old_pages);
   old_pages = limbo_pages;
@@ -226,7 +231,7 @@ static void end_epoch(void) {
 }
 
 void ql_limbo_collect(void) {
-  /* Two epochs free everything, if no reader is active. */
+  /* Ending two epochs frees everything, if no reader is active. */
   for (int i = 0; i < 2; i++) {
     if (!limbo_pages && !old_pages && !limbo_others && !old_others) return;
     if (some_reader_is_behind()) return;

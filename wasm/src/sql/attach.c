@@ -1,7 +1,9 @@
-/* Connections that read several stores, all as they were at one moment. */
+/* Read-only connections that attach several stores, and see all of them as they were at one
+** moment. */
 #include "sql/connection.h"
 
-/* A page that is not cached is copied from the store, which is cheap. Ten caches of the usual size would take 160 MB. */
+/* The size of SQLite's page cache for an attached database. It is small because a miss only copies
+** the page from the store, and ten caches of the usual size would take 160 MB. */
 #define CACHE_KIB 2000
 
 int ql_conn_attach(sqlite3 *db, ql_store *store, const char *alias) {
@@ -17,9 +19,11 @@ int ql_conn_attach(sqlite3 *db, ql_store *store, const char *alias) {
   return ql_current_run.read_failure ? ql_current_run.read_failure : code;
 }
 
-/* The stores of a reader change in another thread, one at a time, and a version never returns. If a round finds each store at the
-** version that the round before has pinned, all had these versions at the moment between the two rounds. Like ql_reader_pin, this
-** repeats only if the writer has published during a round, which takes less time than a commit. */
+/* Pins versions of all attached stores that were current at the same moment. The stores change in
+** another thread, one at a time, and never return to an earlier version. If a round finds each
+** store at the version that the round before has pinned, all had these versions at the moment
+** between the two rounds. Like ql_reader_pin, this repeats only if the writer has published during
+** a round, which takes less time than a commit. */
 static int pin_together(ql_file *main) {
   QL_CRITICAL_SECTION();
   for (int has_moved = 1; has_moved;) {
@@ -33,7 +37,8 @@ static int pin_together(ql_file *main) {
   return SQLITE_OK;
 }
 
-/* ATTACH has read the schemas before their versions were pinned. SQLite notices a change only when a statement reads the database. */
+/* Makes SQLite check each schema again, because ATTACH has read them before their versions were
+** pinned. SQLite notices a change only when a statement reads the database. */
 static int refresh_schemas(ql_conn *conn) {
   int code = SQLITE_OK;
   const char *name;

@@ -1,16 +1,19 @@
-/* Restricts SQL text by an allow-list: everything else is refused, including features of later SQLite versions.
-** Connections are shared by the requests of many clients. SQL may change the database, which is replicated, but
-** not the connection, which would affect later requests. docs/pragmas.md lists the rules for users. */
+/* Restricts SQL text by an allow-list: everything else is refused, including features of later
+** SQLite versions. Connections are shared by the requests of many clients. SQL may change the
+** database, which is replicated, but not the connection, which would affect later requests.
+** docs/pragmas.md lists the rules for users. */
 #include <stddef.h>
 
 #include "sql/connection.h"
 
 #define COUNT(array) (sizeof array / sizeof *array)
 
-/* How a PRAGMA may be used. Those that change the connection are in settings.c. */
+/* How a PRAGMA may be used. The PRAGMAs that change the connection are in settings.c. */
 enum {
-  QUERY,    /* without an argument, or with the value that it always has */
-  DESCRIBE, /* describes the schema as it was when the PRAGMA was compiled; its argument is a name or a limit */
+  QUERY,    /* allowed without an argument, or with the value that it always has */
+  /* Describes the schema as it was when the PRAGMA was compiled. The argument is a name or a
+  ** limit. */
+  DESCRIBE,
   WRITE,    /* changes only the database */
   OPTIMIZE, /* as WRITE, but SQLite reports it as read-only */
 };
@@ -53,8 +56,8 @@ static const pragma_rule pragma_rules[] = {
     {"user_version", WRITE, 0},
 };
 
-/* total_changes() includes the changes of earlier requests. sqlite_log writes to the host's log. fts3_tokenizer
-** reads and sets addresses of functions. */
+/* These functions are refused: total_changes() includes the changes of earlier requests, sqlite_log
+** writes to the host's log, and fts3_tokenizer reads and sets addresses of functions. */
 static const char *const denied_functions[] = {"total_changes", "load_extension", "sqlite_log", "fts3_tokenizer"};
 
 static const char *const allowed_modules[] = {"dbstat", "fts3",      "fts3tokenize", "fts4",  "fts4aux",
@@ -75,12 +78,13 @@ static int is_one_of(const char *name, const char *const *names, size_t count) {
 
 static int is_temp(const char *schema) { return schema && sqlite3_stricmp(schema, "temp") == 0; }
 
-/* VACUUM copies these tables into another schema. */
+/* Whether a table belongs to the change feed. Only the schema `main` counts, because VACUUM has to
+** copy these tables into another schema. */
 static int is_reserved(const char *table, const char *schema) {
   return sqlite3_strnicmp(table, QL_RESERVED_PREFIX, sizeof QL_RESERVED_PREFIX - 1) == 0 && sqlite3_stricmp(schema, "main") == 0;
 }
 
-/* For a statement that adds something to the temporary database. */
+/* Decides on a statement that adds something to the temporary database. */
 static int authorize_temp(ql_conn *conn) {
   if (conn->temp_pages_max == 0) return deny(conn, "TEMP objects cannot be created here", 0, 0);
   conn->has_temp = 1;
@@ -96,7 +100,8 @@ static int leave_to_host(ql_conn *conn, uint32_t kind) {
 static const char *const true_words[] = {"1", "on", "true", "yes"};
 static const char *const false_words[] = {"0", "off", "false", "no"};
 
-/* Never returns SQLITE_OK: SQLite would change the setting while it compiles the statement, which may never run. */
+/* Decides on a PRAGMA that changes a setting. It never returns SQLITE_OK, because SQLite would then
+** change the setting while it compiles the statement, which may never run. */
 static int authorize_setting(ql_conn *conn, uint32_t setting, const char *argument) {
   const char *name = ql_settings[setting].name;
   int on = is_one_of(argument, true_words, COUNT(true_words));
@@ -145,8 +150,9 @@ static int authorize_module(ql_conn *conn, const char *module) {
   return deny(conn, "virtual tables of module %s are not allowed", module, 0);
 }
 
-/* VACUUM attaches an unnamed database and begins a transaction, with statements that SQLite prepares while
-** VACUUM runs. The same SQL from a user is prepared by ql_prepare. */
+/* Whether the statement comes from VACUUM, which attaches an unnamed database and begins a
+** transaction. SQLite prepares those statements itself while VACUUM runs, whereas the same SQL from
+** a user is prepared by ql_prepare. */
 static int is_vacuum(const ql_conn *conn) { return conn->profile == QL_PROFILE_WRITER && !conn->preparing; }
 
 int ql_authorize(void *context, int action, const char *a, const char *b, const char *schema, const char *trigger) {
@@ -165,8 +171,9 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_DELETE:
       if (is_reserved(a, schema)) return deny(conn, "table %s belongs to the change feed, and may not be modified", a, 0);
       if (!conn->preparing && sqlite3_strglob("*_config", a) == 0) conn->has_fts_settings = 1;
-      /* Each new object is an INSERT into its schema table. The actions below do not identify all temporary ones: SQLite reports
-      ** `CREATE TRIGGER temp.x ... ON t` with the schema of t. */
+      /* SQLite reports each new object as an INSERT into its schema table, so temporary objects are
+      ** detected here. The CREATE actions below do not identify all of them: SQLite reports `CREATE
+      ** TRIGGER temp.x ... ON t` with the schema of t. */
       return action == SQLITE_INSERT && is_temp(schema) ? authorize_temp(conn) : SQLITE_OK;
 
     case SQLITE_CREATE_INDEX:

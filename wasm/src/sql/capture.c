@@ -1,46 +1,51 @@
 /* Collects the rows that a transaction changes, for the change feed: see "Capture" in quorumlite.h.
 **
-** The preupdate hook appends to a buffer, also for rows that are rolled back later. So a virtual table without content joins
-** the transaction: SQLite tells it of every savepoint and rollback, including those of single statements. */
-#define SQLITE_ENABLE_PREUPDATE_HOOK 1 /* declares its functions */
+** The preupdate hook appends each row to a buffer, including rows that are rolled back later. To
+** remove those, a virtual table without content joins the transaction: SQLite tells it of every
+** savepoint and rollback, including those of single statements. */
+#define SQLITE_ENABLE_PREUPDATE_HOOK 1 /* makes sqlite3.h declare the hook's functions */
 #include <string.h>
 
 #include "base/bytes.h"
 #include "sql/connection.h"
 
 #define CLIENT_DATA "quorumlite capture"
-#define HEADER 8u                /* of a record */
-#define CHANGE_BYTES_MAX (16u << 20) /* The host copies a record several times to store it */
+#define HEADER 8u                /* the size of a record's header */
+/* The largest record of one change. It is limited because the host copies a record several times to
+** store it. */
+#define CHANGE_BYTES_MAX (16u << 20)
 #define BUFFER_KEPT (64u << 10)
 #define NONE UINT32_MAX
 
 enum { VALUE_NULL, VALUE_INT32, VALUE_INT64, VALUE_DOUBLE, VALUE_TEXT, VALUE_BLOB, VALUE_SAME };
 
 typedef struct {
-  char *name;             /* 0 if the table is retired */
-  const uint8_t *columns; /* QL_COLUMN_* for each, in the allocation of the name */
+  char *name;             /* 0 after ql_capture_retire_table */
+  const uint8_t *columns; /* QL_COLUMN_* flags for each column, allocated with `name` */
   uint32_t column_count;
   uint32_t hash;
   int stores_rowid;
-  uint32_t lost_at; /* the offset of its QL_CAPTURE_LOST, or NONE */
-  uint32_t bytes;   /* of its rows, during make_room */
+  uint32_t lost_at; /* the offset of the table's QL_CAPTURE_LOST record, or NONE */
+  uint32_t bytes;   /* the size of the table's records, computed by make_room */
 } table;
 
-/* All memory is from sqlite3_malloc, so that ql_abandon frees it. */
+/* The capture state of a connection. All its memory is from sqlite3_malloc, so that ql_abandon
+** frees it. */
 typedef struct {
   uint8_t *buffer;
   uint32_t used, capacity, limit;
   table *tables;
   uint32_t table_count;
-  uint32_t *savepoints; /* `used` when each began; they do not decrease */
+  uint32_t *savepoints; /* the value of `used` when each savepoint began, in ascending order */
   uint32_t savepoint_count, savepoint_capacity;
   uint32_t last_delete; /* the table of the last record if that is a deletion, otherwise NONE */
   sqlite3_int64 last_rowid;
   uint32_t last_bytes;
   int has_module;
-  int is_incomplete; /* not even a loss could be recorded */
+  int is_incomplete; /* set if there was no memory even to record a loss */
 } capture;
 
+/* The virtual table that joins each transaction, to learn of its savepoints and rollbacks. */
 typedef struct {
   sqlite3_vtab base;
   capture *capture;
@@ -108,8 +113,9 @@ static table *table_at(const capture *c, uint32_t at) {
   return kind_at(c, at) == QL_CAPTURE_SCHEMA ? 0 : c->tables + ql_get_u32(c->buffer + at + 4);
 }
 
-/* Gives up the tables with the most bytes, until a quarter of the buffer is free. The loss of a table takes the place of its first
-** row, so that a rollback to a savepoint before that row also undoes the loss. */
+/* Drops the rows of the tables with the most bytes, until a quarter of the buffer is free. A
+** QL_CAPTURE_LOST record takes the place of each such table's first row, so that a rollback to a
+** savepoint before that row also undoes the loss. */
 static void make_room(capture *c) {
   table *end = c->tables + c->table_count;
   for (table *t = c->tables; t < end; t++) t->bytes = 0;
@@ -178,7 +184,8 @@ static void put_integer(record *r, sqlite3_int64 value) {
   put_typed(r, is_small ? VALUE_INT32 : VALUE_INT64, &value, is_small ? 4 : 8);
 }
 
-/* A record stores a whole number in a REAL column as an integer. */
+/* Returns the type that SQL sees for a value. SQLite stores a whole number in a REAL column as an
+** integer. */
 static int type_of(sqlite3_value *value, uint8_t column) {
   int type = sqlite3_value_type(value);
   return type == SQLITE_INTEGER && column & QL_COLUMN_REAL ? SQLITE_FLOAT : type;
@@ -190,7 +197,7 @@ static void put_value(record *r, sqlite3_value *value, uint8_t column) {
   if (type == SQLITE_INTEGER) return put_integer(r, sqlite3_value_int64(value));
   if (type == SQLITE_FLOAT) {
     double real = sqlite3_value_double(value);
-    /* SQLite stores -0.0 in such a column as the integer 0. */
+    /* SQLite stores -0.0 in a REAL column as the integer 0, so the sign is dropped here too. */
     if (real == 0 && column & QL_COLUMN_REAL) real = 0;
     return put_typed(r, VALUE_DOUBLE, &real, 8);
   }
@@ -201,7 +208,8 @@ static void put_value(record *r, sqlite3_value *value, uint8_t column) {
   put(r, bytes, length);
 }
 
-/* Only for texts and blobs: numbers are short. */
+/* Whether an update has left a text or blob unchanged. Numbers are not compared, since they are
+** short enough to store twice. */
 static int is_same(sqlite3_value *before, sqlite3_value *after) {
   int type = sqlite3_value_type(before);
   if ((type != SQLITE_TEXT && type != SQLITE_BLOB) || type != sqlite3_value_type(after)) return 0;
@@ -221,8 +229,9 @@ static void put_row(record *r, sqlite3 *db, const table *t, int op, sqlite3_int6
     sqlite3_value *before = 0, *after = 0;
     int has_failed = op != SQLITE_INSERT && (sqlite3_preupdate_old(db, (int)i, &before) != SQLITE_OK || !before);
     has_failed |= op != SQLITE_DELETE && (sqlite3_preupdate_new(db, (int)i, &after) != SQLITE_OK || !after);
-    /* INSERT ... SELECT * may copy a record that is older than this column. The row then has the default, but SQLite reports the
-    ** constant NULL that it also returns for a column of no statement. */
+    /* INSERT ... SELECT * may copy a record that was written before this column was added. The row
+    ** then has the column's default, but SQLite reports its constant NULL, the same object that
+    ** sqlite3_column_value(0, 0) returns. Such a row cannot be captured. */
     has_failed |= op == SQLITE_INSERT && column & QL_COLUMN_DEFAULT && after == sqlite3_column_value(0, 0);
     if (has_failed) {
       r->state = IMPOSSIBLE;
@@ -261,7 +270,8 @@ static void on_change(void *context, sqlite3 *db, int op, const char *schema, co
   c->last_bytes = r.bytes;
 }
 
-/* A commit whose changes the host has not taken would leave a gap in the feed. It becomes a rollback. */
+/* The commit hook. It turns a commit into a rollback if the host has not taken its changes, because
+** they would be missing from the feed. */
 static int on_commit(void *context) {
   const capture *c = context;
   return c->used > 0 || c->is_incomplete;
@@ -285,7 +295,7 @@ static int member_disconnect(sqlite3_vtab *vtab) {
   return SQLITE_OK;
 }
 
-/* No query has a plan, so none opens a cursor. */
+/* Refuses every query plan, so that no query opens a cursor on the table. */
 static int member_best_index(sqlite3_vtab *vtab, sqlite3_index_info *info) {
   (void)vtab, (void)info;
   return SQLITE_CONSTRAINT;
@@ -335,7 +345,7 @@ static const sqlite3_module member_module = {
     .xRollbackTo = member_rollback_to,
 };
 
-/* ---- Calls of the host */
+/* ---- Functions that the host calls */
 
 static void forget_tables(capture *c) {
   while (c->table_count > 0) sqlite3_free(c->tables[--c->table_count].name);
@@ -370,7 +380,8 @@ int ql_capture_start(sqlite3 *db) {
   }
   sqlite3_commit_hook(db, on_commit, c);
   if (sqlite3_preupdate_hook(db, on_change, c) == c) return SQLITE_OK;
-  /* Expires all statements: a DELETE that was compiled without the hook empties its table without reporting rows. */
+  /* Setting the authorizer again expires all compiled statements. That is needed because a DELETE
+  ** that was compiled without the hook empties its table without reporting rows. */
   return sqlite3_set_authorizer(db, ql_authorize, conn);
 }
 

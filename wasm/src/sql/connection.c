@@ -6,7 +6,8 @@
 #include "base/wasm-imports.h"
 
 #define CLIENT_DATA "quorumlite"
-#define NO_ROWID INT64_MIN /* SQLite's last rowid, from ql_conn_next_statement until a row is inserted */
+/* What SQLite's last rowid is set to from ql_conn_next_statement until a row is inserted. */
+#define NO_ROWID INT64_MIN
 
 ql_conn *ql_conn_of(sqlite3 *db) { return sqlite3_get_clientdata(db, CLIENT_DATA); }
 
@@ -21,7 +22,8 @@ static void changes_function(sqlite3_context *context, int argc, sqlite3_value *
   sqlite3_result_int64(context, ql_conn_changes(sqlite3_user_data(context), sqlite3_context_db_handle(context)));
 }
 
-/* SQLite calls it while it closes the connection, and frees more allocations afterwards. */
+/* Frees a ql_conn. SQLite calls this while it closes the connection, and frees more of its
+** allocations afterwards, so they are only detached here. */
 static void free_conn(void *conn) {
   ql_allocations_detach(ql_allocations_of(conn));
   ql_free(conn);
@@ -66,7 +68,8 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
     if (code != SQLITE_OK) return code;
     code = sqlite3_create_function_v2(db, "last_insert_rowid", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, last_rowid_function, 0, 0, 0);
     if (code != SQLITE_OK) return code;
-    /* Set once: setting the authorizer again would make SQLite recompile all statements. */
+    /* The authorizer is set only once, because setting it again makes SQLite recompile all
+    ** statements. */
     code = sqlite3_set_authorizer(db, ql_authorize, conn);
     if (code != SQLITE_OK) return code;
   }
@@ -154,7 +157,8 @@ int ql_conn_take_limit_reached(sqlite3 *db) {
 int ql_conn_set_view(sqlite3 *db, int speculative) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn) return SQLITE_MISUSE;
-  if (speculative && conn->file->store->remote) return SQLITE_MISUSE; /* remote stores have only C */
+  /* A remote store has only the committed version. */
+  if (speculative && conn->file->store->remote) return SQLITE_MISUSE;
   if (conn->file->pin && conn->file->speculative != (speculative != 0)) return SQLITE_BUSY;
   conn->file->speculative = speculative != 0;
   return SQLITE_OK;
@@ -162,7 +166,8 @@ int ql_conn_set_view(sqlite3 *db, int speculative) {
 
 static int poll_host(void *unused) {
   (void)unused;
-  /* SQLite also polls after the last step, and would report a committed statement as failed. */
+  /* SQLite also polls after the last step. An interrupt then would report a committed statement as
+  ** failed. */
   if (ql_current_run.owner && ql_current_run.has_committed) return 0;
   return ql_import_poll();
 }

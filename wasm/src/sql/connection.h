@@ -1,4 +1,4 @@
-/* State of a connection in addition to SQLite's. */
+/* The state that quorumlite keeps for each SQLite connection. */
 #ifndef QL_CONNECTION_H
 #define QL_CONNECTION_H
 
@@ -6,13 +6,14 @@
 
 /* What the statements that were compiled since the last ql_conn_take_written may write. */
 typedef struct {
-  int is_noted; /* they write something */
-  int is_any;   /* more than the rows of `names` */
+  int is_noted; /* whether the statements write anything */
+  int is_any;   /* whether they may change more than rows of the tables in `names` */
   uint32_t used;
-  char names[1024]; /* a 0 follows each */
+  char names[1024]; /* table names, each followed by a 0 */
 } ql_written;
 
-/* Of the tables of the change feed. SQLite refuses to create, alter, drop or index a table whose name begins with "sqlite_". */
+/* The names of the change feed's tables begin with this prefix. SQLite refuses to create, alter,
+** drop or index a table whose name begins with "sqlite_". */
 #define QL_RESERVED_PREFIX "sqlite_quorumlite_"
 
 typedef struct {
@@ -21,13 +22,17 @@ typedef struct {
   ql_allocations allocations;
   int profile;
   int allow_transactions;
-  int preparing;        /* in ql_prepare: the statement was written by the user, not by SQLite itself */
-  int host_control;     /* in ql_prepare with QL_PREPARE_HOST_CONTROL */
-  uint32_t statement_kind;      /* of the last ql_prepare */
-  uint32_t settings_changed;    /* one bit for each setting, since the last ql_conn_reset */
+  /* Set during ql_prepare: the statement was written by the user, not by SQLite itself. */
+  int preparing;
+  int host_control;     /* set during ql_prepare with QL_PREPARE_HOST_CONTROL */
+  uint32_t statement_kind;      /* QL_STATEMENT_* of the last ql_prepare */
+  /* One bit for each setting that was changed since the last ql_conn_reset. */
+  uint32_t settings_changed;
   sqlite3_int64 earlier_rowid;  /* last_insert_rowid() at the last ql_conn_next_statement */
   sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
-  int has_fts_settings; /* FTS5 has changed its settings, which it keeps in the connection also after a rollback */
+  /* Set if FTS5 has changed its settings, which it keeps in the connection even after a
+  ** rollback. */
+  int has_fts_settings;
   uint32_t temp_pages_max; /* 0: temporary objects are refused */
   int has_temp;            /* a statement that creates a temporary object was compiled */
   int is_temp_limited;     /* the temporary database has temp_pages_max as its limit */
@@ -45,13 +50,15 @@ static inline ql_allocations *ql_allocations_of(ql_conn *conn) { return conn ? &
 /* The value of changes() for this request. */
 sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db);
 
-/* The last rowid that was inserted since ql_conn_next_statement or ql_conn_reset; 0 if there is none. */
+/* The last rowid that was inserted since ql_conn_next_statement or ql_conn_reset; 0 if there is
+** none. */
 sqlite3_int64 ql_conn_inserted_rowid(sqlite3 *db);
 
 /* Runs SQL without the restrictions of the profile. */
 int ql_conn_exec(ql_conn *conn, const char *sql);
 
-/* Applies temp_pages_max if the temporary database is in use. Not earlier, because it opens that database. */
+/* Applies temp_pages_max once the temporary database is in use. Applying it earlier would open that
+** database. */
 int ql_conn_limit_temp(ql_conn *conn);
 
 /* settings.c */

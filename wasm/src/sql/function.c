@@ -4,12 +4,13 @@
 #include "sql/connection.h"
 #include "sql/watchdog.h"
 
-/* The run that has called the host last. */
+/* The state of the run that last called a function of the host. ql_function_stopped restores it. */
 static struct ql_run_state calling_run;
 
 static void call_host(sqlite3_context *context, uint32_t part, int argc, sqlite3_value **argv) {
   calling_run = ql_current_run;
-  /* The host may use other connections, and its frames cannot be unwound together with SQLite's. */
+  /* The watchdog must not unwind this call: the host may use other connections, and its stack
+  ** frames cannot be unwound together with SQLite's. */
   QL_CRITICAL_SECTION();
   QL_RUN(0);
   ql_import_call_function((uint32_t)(uintptr_t)sqlite3_user_data(context) + part, context, argc, argv);

@@ -1,4 +1,5 @@
-/* The time zone of the host, for the modifiers `localtime` and `utc`. The C library for WebAssembly knows only UTC. */
+/* Gives SQLite the time zone of the host, for the date modifiers `localtime` and `utc`. The C
+** library for WebAssembly knows only UTC. */
 #ifdef __wasm__
 #define _POSIX_C_SOURCE 200809L
 #include <time.h>

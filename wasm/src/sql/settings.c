@@ -8,7 +8,8 @@ const ql_setting ql_settings[QL_SETTING_COUNT] = {
     {"defer_foreign_keys", 0},
     {"recursive_triggers", 0},
     {"legacy_alter_table", 0},
-    /* Dumps set it. Restricted connections are in defensive mode, in which writes to sqlite_schema still fail. */
+    /* Allowed because SQL dumps set it. Restricted connections are in defensive mode, in which
+    ** writes to sqlite_schema still fail. */
     {"writable_schema", 0},
 };
 

@@ -1,17 +1,20 @@
-/* Reads the arguments of a full-text table as its module does, to tell which shadow tables it has: see shadow-tables.h. Arguments
-** that the module refuses need no care, because such a table cannot be opened. */
+/* Parses the arguments of a full-text table as its module does, to tell which shadow tables it has:
+** see shadow-tables.h. Arguments that the module refuses need no handling, because such a table
+** cannot be opened. */
 #include "sql/shadow-tables.h"
 
 #include <string.h>
 
 #include "sqlite3.h"
 
-/* Before it are the names of the module, the database and the table. */
+/* The index in argv of the first argument. The names of the module, the database and the table come
+** before it. */
 #define FIRST_ARGUMENT 3
 
 static int is(const char *text, const char *word) { return sqlite3_stricmp(text, word) == 0; }
 
-/* FTS5 allows any prefix of the name of an option, and takes the first option in this order that has it. */
+/* FTS5 accepts any prefix of an option's name, and takes the first option in this order that begins
+** with it. */
 enum { CONTENT, CONTENTLESS_DELETE, CONTENTLESS_UNINDEXED, CONTENT_ROWID, COLUMNSIZE, OTHER_OPTION, COLUMN };
 static const char *const fts5_options[] = {"content", "contentless_delete", "contentless_unindexed", "content_rowid", "columnsize"};
 
@@ -23,12 +26,13 @@ static int fts5_kind_of(const char *argument) {
   return kind;
 }
 
-/* See sqlite3Fts5ConfigParse and sqlite3Fts5StorageOpen. */
+/* Whether an FTS5 table has the shadow table with this suffix. This mirrors sqlite3Fts5ConfigParse
+** and sqlite3Fts5StorageOpen. */
 static int fts5_has(int argc, char *const *argv, const char *suffix) {
   int stores_content = 1, stores_sizes = 1, stores_unindexed = 0, has_unindexed = 0;
   for (int i = FIRST_ARGUMENT; i < argc; i++) {
     int kind = fts5_kind_of(argv[i]);
-    /* The value of a switch is 0 or 1, which may be quoted. */
+    /* The value of a boolean option is 0 or 1, which may be quoted. */
     int is_on = strchr(argv[i], '1') != 0;
     if (kind == CONTENT) stores_content = 0;
     if (kind == COLUMNSIZE) stores_sizes = is_on;
@@ -46,7 +50,8 @@ static int fts4_has_option(int argc, char *const *argv, const char *option) {
   return 0;
 }
 
-/* See fts3InitVtab. The only value of `matchinfo` is fts3. */
+/* Whether an FTS4 table has the shadow table with this suffix. This mirrors fts3InitVtab. The only
+** valid value of `matchinfo` is fts3, which omits `docsize`. */
 static int fts4_has(int argc, char *const *argv, const char *suffix) {
   if (is(suffix, "content")) return !fts4_has_option(argc, argv, "content=");
   return is(suffix, "docsize") ? !fts4_has_option(argc, argv, "matchinfo=") : 1;
@@ -55,6 +60,7 @@ static int fts4_has(int argc, char *const *argv, const char *suffix) {
 int ql_has_shadow_table(int argc, char *const *argv, const char *suffix) {
   if (is(argv[0], "fts5")) return fts5_has(argc, argv, suffix);
   if (is(argv[0], "fts4")) return fts4_has(argc, argv, suffix);
-  /* FTS3 creates its table `stat` only when it needs it, but uses any table of that name. An R-tree has all of its tables. */
+  /* FTS3 has no table `docsize`. It creates its table `stat` only when it needs it, but uses any
+  ** table of that name. An R-tree always has all of its tables. */
   return !(is(argv[0], "fts3") && is(suffix, "docsize"));
 }

@@ -7,12 +7,12 @@
 
 enum { CELL_NULL, CELL_INT32, CELL_INT64, CELL_DOUBLE, CELL_TEXT, CELL_BLOB };
 
-#define CELL_BYTES_MAX 12u /* of a cell that is neither text nor blob */
+#define CELL_BYTES_MAX 12u /* the largest cell that is neither text nor blob */
 #define OUTPUT_KEPT (1u << 20)
 #define ROW_LIMIT_DEFAULT (64u << 20)
 
 static ql_buffer output;
-/* Used if there is no memory for an output. */
+/* Holds the header of a result if there is no memory for the output buffer. */
 static uint8_t bare_output[QL_OUTPUT_HEADER];
 static uint32_t row_limit = ROW_LIMIT_DEFAULT;
 
@@ -42,7 +42,8 @@ static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
   return code;
 }
 
-/* SQLite notices a schema change of another connection only when a statement reads the database. */
+/* Makes SQLite load the current schema, and reports whether it has changed. SQLite notices a schema
+** change by another connection only when a statement reads the database. */
 static int refresh_schema(sqlite3 *db, int *changed) {
   sqlite3_stmt *probe;
   int code = sqlite3_prepare_v2(db, "SELECT 1 FROM sqlite_schema LIMIT 0", -1, &probe, 0);
@@ -52,8 +53,10 @@ static int refresh_schema(sqlite3 *db, int *changed) {
   return sqlite3_finalize(probe);
 }
 
-/* After a failed read, a virtual table may keep wrong state beyond the rollback: FTS5 takes its totals as zero, and would commit
-** them with the next write. So a writer ends its transaction, and discards the schema with its virtual tables. */
+/* Cleans up after a page could not be read, and returns the code of that failure. A virtual table
+** may keep wrong state beyond the rollback: FTS5 takes its totals as zero, and would commit them
+** with the next write. So a writable connection ends its transaction, and discards the schema with
+** its virtual tables. */
 static int end_after_failed_read(sqlite3 *db) {
   ql_conn *conn = ql_conn_of(db);
   if (conn && conn->file->writable) {
@@ -72,8 +75,10 @@ static int step(sqlite3_stmt *stmt) {
   return end_after_failed_read(sqlite3_db_handle(stmt));
 }
 
-/* Dumps have this statement after their tables with AUTOINCREMENT, so the table exists. Defensive mode would refuse its
-** name. Returns the length of the statement, or 0 if the text begins with another one. */
+/* Recognizes the statement with which SQL dumps create sqlite_sequence, so that it can be skipped:
+** defensive mode would refuse that name. Dumps have it after their tables with AUTOINCREMENT, so
+** the table exists already. Returns the length of the statement, or 0 if the text begins with
+** another one. */
 static uint32_t sequence_table_length(const char *sql) {
   static const char create[] = "CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq)";
   size_t blanks = strspn(sql, " \t\r\n"), length = sizeof create - 1;
@@ -94,7 +99,8 @@ static int prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
   return code == SQLITE_OK ? compile(db, sql, length, flags, stmt, tail_offset) : code;
 }
 
-/* After a failed read, SQLite may compile against an outdated schema, or report that a table does not exist. */
+/* The result is discarded if a page could not be read, because SQLite may then have compiled
+** against an outdated schema, or reported that a table does not exist. */
 int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
                          uint32_t *tail_offset) {
   QL_RUN(ql_allocations_of(ql_conn_of(db)));
@@ -175,7 +181,8 @@ static inline void put_cell(uint32_t tag, const void *payload, uint32_t bytes) {
   uint8_t *at = output.bytes + output.used;
   uint32_t padded = (bytes + 3) & ~3u;
   ql_put_u32(at, tag);
-  /* Fills the padding with zeros: rows are sent to clients unchanged, and must not contain old memory. */
+  /* Fills the padding with zeros: rows are sent to clients unchanged, and must not contain old
+  ** memory. */
   if (padded != bytes) ql_put_u32(at + padded, 0);
   memcpy(at + 4, payload, bytes);
   output.used += 4 + padded;
@@ -185,7 +192,8 @@ static int put_bytes(sqlite3_stmt *stmt, int column, uint32_t type, uint32_t roo
   const void *bytes = type == CELL_TEXT ? (const void *)sqlite3_column_text(stmt, column) : sqlite3_column_blob(stmt, column);
   uint32_t length = (uint32_t)sqlite3_column_bytes(stmt, column);
   if (!bytes) {
-    /* An empty blob has no address. A text without an address could not be converted. */
+    /* An empty blob has no address. For a text, a missing address means that there was no memory to
+    ** convert it. */
     if (type == CELL_TEXT || length > 0) return SQLITE_NOMEM;
     bytes = "";
   }
@@ -232,7 +240,7 @@ static int put_row(sqlite3_stmt *stmt, int columns) {
 
 static int is_doomed(const ql_conn *conn) { return conn && conn->file->doomed; }
 
-/* Reserves the header. */
+/* Empties the output buffer, and reserves its header. */
 static int begin_output(void) {
   ql_buffer_clear(&output, OUTPUT_KEPT);
   int code = ql_buffer_reserve(&output, QL_OUTPUT_HEADER);

@@ -1,11 +1,12 @@
-/* See watchdog.h. */
+/* Stops SQLite in the middle of a statement, and frees the stopped connection. See watchdog.h. */
 #include "sql/watchdog.h"
 
 #include "sql/connection.h"
 #include "memory/heap.h"
 #include "base/wasm-imports.h"
 
-/* Some tens to hundreds of microseconds. */
+/* The loop iterations between two calls of the host's watchdog. They take some tens to hundreds of
+** microseconds. */
 #define FUEL 32768
 
 QL_PER_INSTANCE volatile struct ql_run_state ql_current_run;

@@ -1,5 +1,6 @@
-/* Notes the tables that a statement may write while SQLite compiles it, with its triggers and the actions of foreign keys.
-** The host keeps them with the statement, so a run costs nothing here. */
+/* Notes the tables that a statement may write, including through triggers and foreign key actions,
+** while SQLite compiles it. The host keeps the names with the statement, so running it costs
+** nothing here. */
 #include <string.h>
 
 #include "sql/connection.h"
@@ -35,7 +36,7 @@ void ql_written_note(ql_written *written, int action, const char *table, const c
     case SQLITE_FUNCTION:
     case SQLITE_TRANSACTION:
     case SQLITE_SAVEPOINT:
-    case SQLITE_PRAGMA: /* the authorizer knows those that write */
+    case SQLITE_PRAGMA: /* authorizer.c notes the PRAGMAs that write */
       return;
 
     case SQLITE_INSERT:
@@ -43,12 +44,14 @@ void ql_written_note(ql_written *written, int action, const char *table, const c
     case SQLITE_DELETE:
       if (schema && sqlite3_stricmp(schema, "temp") == 0) return;
       if (sqlite3_strnicmp(table, OWN_PREFIX, sizeof OWN_PREFIX - 1) == 0) return;
-      /* The schema, or statistics, which change the order of rows without ORDER BY. */
+      /* A write to the schema or the statistics counts for any table. Statistics can change the
+      ** order of rows without ORDER BY. */
       if (sqlite3_strnicmp(table, "sqlite_", 7) == 0) break;
       note_table(written, table);
       return;
   }
-  /* Also VACUUM, which attaches a database each time that it runs. */
+  /* Every other action counts for any table. That includes VACUUM, which attaches a database each
+  ** time it runs. */
   ql_written_note_any(written);
 }
 

@@ -1,5 +1,6 @@
-/* One store takes the content of another: its root, and the pages that this lacks. Both share the content of these pages, which
-** never changes after it was hashed: a commit creates new page versions. (A repair writes the same content again.) */
+/* Lets one store take the content of another: its root on disk, and the pages in memory that the
+** root lacks. Both stores share the content of these pages, which never changes after it was
+** hashed, since a commit creates new page versions. (A repair writes the same content again.) */
 #include "memory/heap.h"
 #include "sharing/sharing.h"
 
@@ -36,7 +37,8 @@ int ql_store_adopt(ql_store *target, ql_store *source) {
     return SQLITE_NOMEM;
   }
   ql_stage_drop(target);
-  /* The root gets a version that is never published, and hides all older pages. Those are evicted like any others. */
+  /* The root gets a version that is never published. It hides all older pages of the target, which
+  ** are later evicted like any others. */
   if (root) {
     root->version = root->floor = target->next_version++;
     ql_root_link(target, root);

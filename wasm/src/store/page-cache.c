@@ -1,22 +1,23 @@
-/* Loads pages that are missing, and evicts others by the CLOCK algorithm (Corbato, "A paging experiment with the Multics system").
-** Pages are evicted only between calls of SQLite. Within one, loading stops a little above the limit, so a scan replaces few
-** pages. */
+/* Loads pages that are missing, and evicts others by the CLOCK algorithm (Corbato, "A paging
+** experiment with the Multics system"). Pages are evicted only between calls of SQLite. Within one,
+** loading stops a little above the limit, so a scan replaces few pages. */
 #include <string.h>
 
 #include "base/bytes.h"
 #include "sharing/sharing.h"
 
-/* The share of the limit by which loads may exceed it until the next eviction. */
+/* Until the next eviction, loads may exceed the memory limit by 1 / SLACK_SHARE of it. */
 #define SLACK_SHARE 16u
 
 static uint64_t limit_bytes = UINT64_MAX / 2;
 static double misses, evictions;
-/* The hand of the clock. */
+/* The hand of the CLOCK algorithm: the store and page at which the next eviction continues. */
 static ql_store *hand_store;
 static uint32_t hand_pgno = 1;
-/* What was in use when nothing more could be evicted; 0: there may be something. It spares each call the search. */
+/* The memory that was in use when nothing more could be evicted, or 0 if there may be something to
+** evict. It saves repeating a futile search at each call. */
 static uint64_t exhausted_bytes;
-/* A page that could not be read, until the host is told. */
+/* The last page that could not be read, until the host fetches it with ql_damage_take. */
 static ql_store *damaged_store;
 static uint32_t damaged_pgno;
 
@@ -38,7 +39,8 @@ void ql_cache_forget(ql_store *store) {
   hand_pgno = 1;
 }
 
-/* Returns 0 if the slot has several versions, or one that is not on disk for all who see it. */
+/* Evicts the page of a slot, and returns 1. Returns 0 if the slot has several versions, or if a pin
+** that sees the page could not read it from its root on disk. */
 static int evict(ql_store *store, ql_slot *slot) {
   ql_page_version *page = slot->committed;
   if (!page || page != slot->newest || page->older || page->version > store->root->version) return 0;
@@ -50,7 +52,8 @@ static int evict(ql_store *store, ql_slot *slot) {
   return 1;
 }
 
-/* The page gets the version of the newest root: older pins do not see it, and for all others it has not changed since. */
+/* Adds a page that was read from the newest root to the table, if there is room. The page gets the
+** version of that root: older pins do not see it, and for all others it has not changed since. */
 static void add_page(ql_store *store, uint32_t pgno, const uint8_t *data, uint64_t hash) {
   if (ql_page_table_bytes() >= limit_bytes + limit_bytes / SLACK_SHARE || ql_slot_reserve(store, pgno) != SQLITE_OK) return;
   ql_slot *slot = ql_slot_find(store, pgno);
@@ -92,7 +95,8 @@ uint32_t ql_load_pages(ql_store *store, uint32_t from, uint32_t count) {
   return 0;
 }
 
-/* Moves the hand to the end of its store, or until `*excess` bytes are freed. */
+/* Evicts pages while it moves the CLOCK hand to the end of its store, or until `*excess` bytes are
+** freed. */
 static void sweep(ql_store *store, int64_t *excess) {
   while (store->root && (hand_pgno = ql_next_chunked_page(store, hand_pgno)) != 0) {
     ql_chunk *chunk = ql_chunk_find(store, hand_pgno);
@@ -113,7 +117,8 @@ static void sweep(ql_store *store, int64_t *excess) {
 int ql_evict_pages(double bytes) {
   double before = evictions;
   int64_t excess = (int64_t)bytes;
-  /* The rest of the present turn, one that clears the references, and one more. */
+  /* The hand finishes its current round, makes one that clears the reference bytes, and then one
+  ** more. */
   for (int turns = 0; excess > 0 && ql_store_first();) {
     if (!hand_store && ++turns > 2) break;
     if (!hand_store) hand_store = ql_store_first();
@@ -135,7 +140,8 @@ int32_t ql_maintain_pages(void) {
     if (pgno > 0 && pgno <= store->committed.page_count) load(store, pgno);
   }
   if (ql_page_table_bytes() > limit_bytes) ql_limbo_collect();
-  /* A reader that is suspended in its epoch keeps evicted pages. If they counted, each call would evict as many again. */
+  /* A reader that is suspended in its epoch keeps evicted pages from being freed. They do not count
+  ** here, or each call would evict as many again. */
   uint64_t used = ql_page_table_bytes(), allowed = limit_bytes + ql_pages_cost(ql_limbo_pages());
   if (used > allowed && may_evict(used)) ql_evict_pages((double)(used - allowed));
   return damaged_store ? -1 : (int32_t)ql_dirty_pages();

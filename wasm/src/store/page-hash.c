@@ -1,10 +1,11 @@
-/* XXH3 with 64 bits (https://github.com/Cyan4973/xxHash, XXH3_64bits_withSeed) of one page, seeded with the page number. The seed
-** makes equal pages have different hashes, so that the XOR over all pages, the store's checksum, detects swapped pages. Any
-** implementation of XXH3 can verify a checksum. XXH3 multiplies 32 by 32 bits, which WebAssembly's vectors support: it takes a
-** quarter of the time of XXH64.
+/* XXH3 with 64 bits (https://github.com/Cyan4973/xxHash, XXH3_64bits_withSeed) of one page, seeded
+** with the page number. The seed makes equal pages have different hashes, so that the XOR over all
+** pages, the store's checksum, detects swapped pages. Any implementation of XXH3 can verify a
+** checksum. XXH3 multiplies 32 by 32 bits, which WebAssembly's vectors support: it takes a quarter
+** of the time of XXH64.
 **
-** A page has 64 stripes of 64 bytes, in blocks of 16. Each stripe uses the secret 8 bytes further on, and each block except the last
-** ends with a scramble. */
+** A page has 64 stripes of 64 bytes, in blocks of 16. Each stripe uses the secret 8 bytes further
+** on, and each block except the last ends with a scramble. */
 #include "store/page-hash.h"
 
 #include "base/bytes.h"
@@ -57,8 +58,8 @@ static void seed_secret(uint64_t seed, uint8_t *secret) {
 
 #ifdef __wasm_simd128__
 
-/* Adds the products of four lanes and 32 bytes of a stripe. Shuffles limit the speed, and an extended product
-** needs two. So the halves of two vectors are sorted together. */
+/* Adds the products for 32 bytes of a stripe to four lanes. Shuffles limit the speed, and an
+** extended multiplication needs two of them. So the halves of two vectors are shuffled together. */
 static inline void add_products(v128_t *lanes, const uint8_t *secret, v128_t data0, v128_t data1) {
   v128_t key0 = wasm_v128_xor(data0, wasm_v128_load(secret)), key1 = wasm_v128_xor(data1, wasm_v128_load(secret + 16));
   v128_t low = wasm_i32x4_shuffle(key0, key1, 0, 2, 4, 6), high = wasm_i32x4_shuffle(key0, key1, 1, 3, 5, 7);
@@ -109,7 +110,7 @@ static void scramble(uint64_t *lanes, const uint8_t *secret) {
   }
 }
 
-/* XOR of both halves of the 128-bit product. */
+/* Returns the XOR of both halves of the 128-bit product of `a` and `b`. */
 static uint64_t fold_product(uint64_t a, uint64_t b) {
   uint64_t a0 = a & 0xffffffffu, a1 = a >> 32, b0 = b & 0xffffffffu, b1 = b >> 32;
   uint64_t low = a0 * b0, cross = a1 * b0 + (low >> 32), other = a0 * b1 + (cross & 0xffffffffu);

@@ -1,4 +1,5 @@
-/* The page table: chunks of slots, which are created on demand, and the page versions of each slot. */
+/* The page table: chunks of slots, which are created on demand, and the page versions of each
+** slot. */
 #include <string.h>
 
 #include "base/check.h"
@@ -6,7 +7,7 @@
 #include "memory/page-slab.h"
 #include "sharing/sharing.h"
 
-/* With the headers of the allocators. */
+/* The memory of a page, a page version and a chunk, including the overhead of the allocators. */
 #define PAGE_COST (QL_PAGE_SIZE + 64u)
 #define PAGE_VERSION_COST 64u
 #define CHUNK_COST 608u
@@ -147,8 +148,9 @@ uint32_t ql_next_chunked_page(const ql_store *store, uint32_t pgno) {
   return 0;
 }
 
-/* SQLite also overwrites pages that it has not read. Their hashes are in the page map, so they are not read here either.
-** QL_HOLE, QL_UNREADABLE. */
+/* Looks up the hash of a page at the version `mark`. SQLite also overwrites pages that it has not
+** read. Their hashes are in the page map on disk, so their content is not read here either. May
+** return QL_HOLE or QL_UNREADABLE. */
 static int hash_at(ql_store *store, const ql_mark *mark, uint32_t pgno, uint64_t *hash) {
   *hash = 0;
   if (pgno > mark->page_count) return QL_HOLE;

@@ -18,7 +18,8 @@ int ql_pin_changes(ql_pin *pin, double since, uint32_t from, uint32_t max_scan, 
   uint32_t pgno = from ? from : 1, records = 0, scanned = 0;
   while ((pgno = ql_next_chunked_page(store, pgno)) != 0 && scanned < max_scan && records < max_records) {
     scanned++;
-    /* Pages that were loaded count only if all are asked for. */
+    /* Skips a chunk without a commit after `since`. Pages that were only loaded from disk are
+    ** listed only if `since` is negative, which asks for all. */
     if (since >= 0 && (double)ql_chunk_find(store, pgno)->changed_at <= since) {
       pgno = (pgno / QL_CHUNK_PAGES + 1) * QL_CHUNK_PAGES;
       continue;

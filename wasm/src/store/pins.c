@@ -1,4 +1,5 @@
-/* Pinned versions. The pins of a store are a list in ascending order; most stores have one or two. */
+/* Pins, which keep a version of a store readable. The pins of a store are a list in ascending order
+** of versions; most stores have one or two. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "memory/heap.h"

@@ -1,5 +1,5 @@
-/* The roots of a store: versions of it on disk. The host interprets their bytes. They are a chain, the newest first, and an older
-** one stays while a pin uses it. */
+/* The roots of a store, each of which names a version of it on disk. Only the host interprets their
+** bytes. The roots form a chain, the newest first, and an older one stays while a pin uses it. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -91,7 +91,7 @@ static uint32_t count_changed(const ql_store *store, uint64_t since) {
 
 int ql_root_add(ql_store *store, double version, const uint8_t *bytes) {
   if (version < 0 || version > (double)store->committed.version) return QL_NO_VERSION;
-  /* The store has adopted other content since that version. */
+  /* The store has adopted other content since that version, so this root is obsolete. */
   if (store->root && (double)store->root->version > version) return SQLITE_OK;
   ql_root *root = ql_root_new(bytes);
   if (!root) return SQLITE_NOMEM;

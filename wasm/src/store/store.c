@@ -1,4 +1,4 @@
-/* The stores of this module: created by name, found by name, dropped. */
+/* Creates, finds and drops the stores of this module. */
 #include "store/store.h"
 
 #include <string.h>

@@ -1,16 +1,20 @@
-/* A store: one database as a multi-version page table.
+/* A store: one database as a multi-version page table. C is its committed version, and S >= C its
+** newest speculative version.
 **
 **   slot of page 7:  newest ----> [v12 spec] -> [v11 spec] -> [v9] -> [v4, kept for a pin]
 **                    committed ------------------------------^
 **
-** A page version is visible at version v if it is the newest one with a version <= v. Page versions above C belong to the list of
-** their ql_version until it is published or aborted. When a newer version of a page is published, the older one is visible only to
-** pins in between. Without such a pin, it is freed immediately. Otherwise it is in the keep list of the newest pin that sees it, and
-** moves to the next older one when that pin is released. So an old reader keeps only the pages that it can see.
+** A page version is visible at version v if it is the newest one with a version <= v. Page versions
+** above C belong to the list of their ql_version until it is published or aborted. When a newer
+** version of a page is published, the older one is visible only to pins in between. Without such a
+** pin, it is freed immediately. Otherwise it is in the keep list of the newest pin that sees it,
+** and moves to the next older one when that pin is released. So an old reader keeps only the pages
+** that it can see.
 **
-** The table is a cache of a database on disk. A *root* is one version of it there, and root(v) is the newest root that is not newer
-** than v. A page that has no version <= v in the table is read from root(v). So a page version may leave the table if it is the
-** oldest of its slot, and root(v) contains it for every v that sees it. */
+** The table is a cache of a database on disk. A *root* is one version of it there, and root(v) is
+** the newest root that is not newer than v. A page that has no version <= v in the table is read
+** from root(v). So a page version may leave the table if it is the oldest of its slot, and root(v)
+** contains it for every v that sees it. */
 #ifndef QL_STORE_H
 #define QL_STORE_H
 
@@ -18,7 +22,8 @@
 
 #include "quorumlite.h"
 
-/* Few, because there may be thousands of small databases, or pages that are scattered over a large one. */
+/* The number of slots in a chunk of the page table. It is small, because there may be thousands of
+** small databases, or cached pages that are scattered over a large one. */
 #define QL_CHUNK_PAGES 64u
 
 typedef struct ql_page_version ql_page_version;
@@ -28,11 +33,16 @@ typedef struct ql_file ql_file;
 struct ql_page_version {
   uint64_t version;
   uint64_t hash;          /* 0 if the page is deleted */
-  uint64_t base_hash;     /* of the content that it replaces, which need not be in memory; 0 if there is none */
+  /* The hash of the content that this version replaces, which need not be in memory; 0 if there is
+  ** none. */
+  uint64_t base_hash;
   uint8_t *data;          /* 0: the page is deleted from this version on */
-  ql_page_version *older; /* of the same page */
-  ql_page_version *next;  /* in the list of its unpublished version, or in the keep list of a pin */
-  uint32_t pgno;          /* 0: not reachable from its slot any more (aborted, kept for a doomed pin) */
+  ql_page_version *older; /* the previous version of the same page */
+  /* The next in the list of an unpublished ql_version, or in the keep list of a pin. */
+  ql_page_version *next;
+  /* 0 if the page version was aborted, and is only kept for a doomed pin. It is then not reachable
+  ** from its slot. */
+  uint32_t pgno;
   int has_base;
 };
 
@@ -41,19 +51,21 @@ typedef struct {
   ql_page_version *committed;
 } ql_slot;
 
-/* The first member of all but page versions that may have to wait in limbo (sharing.h). */
+/* The link by which unlinked memory waits until no reader thread can use it (the limbo list of
+** sharing.h). It is the first member of chunks, directories and roots. Page versions use `next`
+** instead. */
 typedef struct ql_limbo_link {
   struct ql_limbo_link *next;
 } ql_limbo_link;
 
 typedef struct {
   ql_limbo_link link;
-  uint64_t changed_at; /* no commit after this version has changed one of its pages */
+  uint64_t changed_at; /* no commit after this version has changed a page of the chunk */
   ql_slot slots[QL_CHUNK_PAGES];
   uint8_t referenced[QL_CHUNK_PAGES]; /* set by each use of a page, cleared by the eviction */
 } ql_chunk;
 
-/* Replaced by a copy when it grows. */
+/* The array of a store's chunks. To grow, it is replaced by a larger copy. */
 typedef struct {
   ql_limbo_link link;
   uint32_t count;
@@ -64,8 +76,9 @@ typedef struct ql_root ql_root;
 struct ql_root {
   ql_limbo_link link;
   ql_root *older;
-  uint64_t version; /* the version of the store that it contains */
-  uint64_t floor;   /* page versions below this belong to content that ql_store_adopt has replaced */
+  uint64_t version; /* the version of the store that this root contains */
+  /* Page versions below this belong to content that ql_store_adopt has replaced. */
+  uint64_t floor;
   uint8_t bytes[QL_ROOT_BYTES];
   int is_empty;     /* all pages are holes */
 };
@@ -94,15 +107,18 @@ struct ql_pin {
   ql_mark mark;
   uint32_t references;
   int doomed;
-  int held;        /* one of the references is for readers in other threads: QL_HELD, or QL_HELD_PINNED */
-  uint32_t remote; /* in a reader: number of the pin in the writer's store */
+  /* Nonzero (QL_HELD or QL_HELD_PINNED) if one of the references is held for reader threads. */
+  int held;
+  uint32_t remote; /* in a reader thread: the number of the pin in the writer's store */
   ql_pin *older; /* neighbours in the store's list, ascending by version */
   ql_pin *newer;
-  ql_page_version *kept; /* superseded page versions for which this is the newest pin that sees them */
+  /* The superseded page versions for which this is the newest pin that sees them. */
+  ql_page_version *kept;
 };
 
 #define QL_HELD 1
-#define QL_HELD_PINNED 2 /* set while the pins of readers are examined: a reader still uses this version */
+/* Set while the pins of readers are examined: a reader still uses this version. */
+#define QL_HELD_PINNED 2
 
 #define QL_SHOWN_PINS 128u
 
@@ -131,11 +147,13 @@ typedef struct {
   ql_frame *frames;
   uint8_t wal_header[32];
   ql_version *version;        /* reserved when the WRITE lock is taken */
-  ql_pin *pin;                /* likewise: the owner's pin moves to the new version */
-  ql_page_version *gone;      /* reserved with the commit frame, if the database shrinks */
+  /* Also reserved with the WRITE lock: at the commit, the owner's pin moves to the new version. */
+  ql_pin *pin;
+  /* The deletions of pages if the database shrinks, reserved with the commit frame. */
+  ql_page_version *gone;
 } ql_transaction;
 
-/* The staged fragments of a commit of another store. */
+/* The fragments of another store's commit that ql_stage_part has received so far. */
 typedef struct {
   ql_page_version *pages; /* linked by `next`, and not in any slot */
   uint32_t last_pgno;
@@ -152,7 +170,8 @@ struct ql_store {
   ql_version *oldest;    /* speculative versions, ascending */
   ql_version *newest;
   uint32_t version_count;
-  uint32_t dirty_count; /* committed page versions that the newest root lacks; 0 without a root */
+  /* The number of committed page versions that the newest root lacks; 0 without a root. */
+  uint32_t dirty_count;
   uint32_t max_pages;
   uint32_t max_transaction_pages;
   int limit_reached; /* see ql_conn_take_limit_reached */
@@ -165,12 +184,14 @@ struct ql_store {
   ql_pin *newest_pin;
   ql_file *files;
   int dropped;
-  uintptr_t remote; /* in a reader: address and id of the writer's store. Such a store has no pages here (remote.c) */
+  /* In a reader thread, `remote` and `remote_id` are the address and id of the writer's store. Such
+  ** a store has no pages here (remote.c). */
+  uintptr_t remote;
   uint32_t remote_id;
   ql_transaction transaction;
   /* The fields below keep their meaning when the memory is reused for another store. */
   ql_directory *directory;
-  ql_root *root; /* the newest one; 0: all pages are in the table */
+  ql_root *root; /* the newest root; 0 if all pages are in the table */
   ql_shown shown;
   ql_store *next_shown;
   int is_dead;
@@ -181,7 +202,7 @@ struct ql_store {
 /* Frees a dropped store when it has no connections and pins any more. */
 void ql_store_release(ql_store *store);
 uint32_t ql_store_count(void);
-/* The others follow by `next`. */
+/* Returns the first store in the list of all stores, which is linked by `next`. */
 ql_store *ql_store_first(void);
 
 /* ---- page-table.c */
@@ -196,20 +217,22 @@ static inline ql_slot *ql_slot_find(const ql_store *store, uint32_t pgno) {
   return chunk ? &chunk->slots[pgno % QL_CHUNK_PAGES] : 0;
 }
 
-/* Readers in other threads call it too. It rarely writes, so that they can share the cache line. */
+/* Marks a page as recently used, which delays its eviction. Reader threads call this too. It writes
+** only if the mark is missing, so that the threads can share the cache line. */
 static inline void ql_chunk_reference(ql_chunk *chunk, uint32_t pgno) {
   uint8_t *referenced = &chunk->referenced[pgno % QL_CHUNK_PAGES];
   if (!__atomic_load_n(referenced, __ATOMIC_RELAXED)) __atomic_store_n(referenced, 1, __ATOMIC_RELAXED);
 }
 
-/* root(version), or 0. */
+/* Returns the newest root that is not newer than `version`, or 0. */
 static inline ql_root *ql_root_at(const ql_store *store, uint64_t version) {
   ql_root *root = store->root;
   while (root && root->version > version) root = root->older;
   return root;
 }
 
-/* The page version that is visible at `version`, which may mark a deleted page. 0 if it is not in memory. */
+/* Returns the page version that is visible at `version`, which may mark a deleted page. Returns 0
+** if it is not in memory. */
 static inline ql_page_version *ql_page_at(const ql_store *store, uint32_t pgno, uint64_t version) {
   ql_slot *slot = ql_slot_find(store, pgno);
   if (!slot) return 0;
@@ -219,56 +242,65 @@ static inline ql_page_version *ql_page_at(const ql_store *store, uint32_t pgno, 
   return page && root && page->version < root->floor ? 0 : page;
 }
 
-/* Makes sure that a page version can be linked for this page, while a write of the store is open. SQLITE_NOMEM. */
+/* Creates the slot of a page, so that linking a page version cannot fail later. The slot stays
+** reserved while a write of the store is open. May fail with SQLITE_NOMEM. */
 int ql_slot_reserve(ql_store *store, uint32_t pgno);
 /* Frees the chunk of this page if it is empty, and no write may have reserved a slot in it. */
 void ql_chunk_trim(ql_store *store, uint32_t pgno);
-/* A page version of `pgno`, with memory for its content unless `gone` is set. 0 if there is no memory. */
+/* Allocates a page version of `pgno`, with memory for its content unless `gone` (a deletion) is
+** set. Returns 0 if there is no memory. */
 ql_page_version *ql_page_version_new(uint32_t pgno, int gone);
-/* A page version that shares the content of another store's. 0 if there is no memory. */
+/* Allocates a page version that shares the content of `other`, from another store. Returns 0 if
+** there is no memory. */
 ql_page_version *ql_page_version_share(const ql_page_version *other);
 void ql_page_version_free(ql_page_version *page);
 /* Frees a list linked by `next`. */
 void ql_page_list_free(ql_page_version *page);
 /* Sorts a list linked by `next` by page number. The sort is stable. */
 ql_page_version *ql_page_list_sort(ql_page_version *list);
-/* Reserves the slot of a page version that follows version `base`, and notes what it replaces. SQLITE_NOMEM, QL_UNREADABLE. */
+/* Reserves the slot of a page version that follows version `base`, and notes the hash of the
+** content that it replaces. May fail with SQLITE_NOMEM or QL_UNREADABLE. */
 int ql_page_version_prepare(ql_store *store, const ql_mark *base, ql_page_version *page);
-/* Adds page versions to *list that mark all existing pages of `base` in from..to as deleted. After SQLITE_NOMEM or QL_UNREADABLE
-** the caller frees the list. */
+/* Adds page versions to *list that mark all existing pages of `base` in from..to as deleted. After
+** SQLITE_NOMEM or QL_UNREADABLE the caller frees the list. */
 int ql_gone_list_new(ql_store *store, const ql_mark *base, uint32_t from, uint32_t to, ql_page_version **list);
-/* Number of the first page >= pgno that has a chunk, or 0. */
+/* Returns the first page number >= pgno whose chunk exists, or 0 if there is none. */
 uint32_t ql_next_chunked_page(const ql_store *store, uint32_t pgno);
 void ql_page_table_free(ql_store *store);
 uint32_t ql_page_version_count(void);
-/* Memory of so many pages with their page versions. */
+/* Returns the bytes of memory that `count` pages take, with their page versions. */
 uint64_t ql_pages_cost(uint32_t count);
-/* Memory of the pages, page versions and chunks of all stores. */
+/* Returns the bytes of memory that the pages, page versions and chunks of all stores take. */
 uint64_t ql_page_table_bytes(void);
 
 /* ---- roots.c */
 
-/* A root that is not linked. `bytes` may be 0, for an empty one. 0 if there is no memory. */
+/* Allocates a root, without linking it to a store. `bytes` may be 0, for an empty root. Returns 0
+** if there is no memory. */
 ql_root *ql_root_new(const uint8_t *bytes);
-/* Makes it the newest root. */
+/* Makes `root` the newest root of the store. */
 void ql_root_link(ql_store *store, ql_root *root);
-/* Frees the roots that no version uses. Not within ql_publish, where readers may use a version that has no pin yet. */
+/* Frees the older roots that no pin uses. Must not be called within ql_publish, where readers may
+** use a version that has no pin yet. */
 void ql_roots_collect(ql_store *store);
 void ql_roots_free(ql_store *store);
-/* Whether each pin from `version` up to but not including `until` finds that version of a page in its root. */
+/* Whether every pin of a version in [`version`, `until`) has a root that includes `version`, so
+** that it can read a page of that version from disk. */
 int ql_roots_of_pins_have(const ql_store *store, uint64_t version, uint64_t until);
-/* Reads a page from disk, and verifies it. *data is valid until the next call; `data` may be 0, which only looks up the hash.
-** QL_HOLE, QL_UNREADABLE. */
+/* Reads a page from disk, and verifies it. *data is valid until the next call. If `data` is 0, only
+** the hash is looked up. May return QL_HOLE or QL_UNREADABLE. */
 int ql_root_read(const uint8_t *root, uint32_t pgno, const uint8_t **data, uint64_t *hash);
 void ql_dirty_count_set(ql_store *store, uint32_t count);
 uint32_t ql_dirty_pages(void);
 
 /* ---- page-cache.c */
 
-/* Finds a page that is not in memory at `version`: as ql_root_read. With `load`, adds it to the table if there is room. */
+/* Reads a page that is not in memory from the root of `version`, as ql_root_read does. With `load`,
+** it also adds the page to the table if there is room. */
 int ql_page_miss(ql_store *store, uint32_t pgno, uint64_t version, int load, const uint8_t **data, uint64_t *hash);
 
-/* The content of a page at a version, valid until the next read. QL_HOLE, QL_UNREADABLE. */
+/* Sets *data to the content of a page at a version, which is valid until the next read. May return
+** QL_HOLE or QL_UNREADABLE. */
 static inline int ql_page_read(ql_store *store, uint32_t pgno, uint64_t version, int load, const uint8_t **data) {
   const ql_page_version *page = ql_page_at(store, pgno, version);
   uint64_t hash;
@@ -278,41 +310,45 @@ static inline int ql_page_read(ql_store *store, uint32_t pgno, uint64_t version,
   return page->data ? SQLITE_OK : QL_HOLE;
 }
 
-/* Pages may have become evictable. */
+/* Tells the cache that pages may have become evictable, so that it searches for them again. */
 void ql_cache_wake(void);
-/* Called before a store is dropped. */
+/* Removes the cache's references to a store, before the store is dropped. */
 void ql_cache_forget(ql_store *store);
-/* Pages that were read from disk, and pages that were evicted, since the start. */
+/* The number of pages that were read from disk, and of pages that were evicted, since the start. */
 double ql_cache_misses(void);
 double ql_cache_evictions(void);
 
 /* ---- version.c */
 
 ql_version *ql_version_new(void);
-/* Links a page version, whose hash is known, as part of `version`, which must be the next one after S. */
+/* Links a page version, whose hash is known, as part of `version`, which must be the next one after
+** the newest speculative version. */
 void ql_version_link(ql_store *store, ql_version *version, ql_page_version *page);
 /* Assigns the next version number. Nothing can fail from here to ql_version_seal. */
 void ql_version_begin(ql_store *store, ql_version *version);
-/* Makes the version S. */
+/* Completes `version`, and makes it the store's newest speculative version. */
 void ql_version_seal(ql_store *store, ql_version *version, uint32_t page_count);
-/* Frees page versions that were superseded at `until`, or keeps them for the pins that see them. */
+/* Frees a page version that was superseded at version `until`, or keeps it for the pins that still
+** see it. */
 void ql_page_retire(ql_store *store, ql_page_version *page, uint64_t until);
 
 /* ---- pins.c */
 
-/* Pins a version. `reserved` is used if a new pin object is needed, and freed otherwise. 0 if there is no
-** memory. */
+/* Pins a version. `reserved` is used if a new pin object is needed, and freed otherwise. Returns 0
+** if there is no memory. */
 ql_pin *ql_pin_acquire(ql_store *store, const ql_mark *mark, ql_pin *reserved);
 ql_pin *ql_pin_new(void);
 
-/* ---- remote.c: stores of a reader, whose pages another instance has */
+/* ---- remote.c: the stores of a reader thread, whose pages are in the writer's memory */
 
-/* Pins the writer's committed version, and makes it this store's. SQLITE_NOMEM, SQLITE_PROTOCOL (too many pins),
-** SQLITE_ABORT_ROLLBACK (the writer's store was dropped). */
+/* Pins the writer's committed version, and makes it the committed version of this store too. May
+** fail with SQLITE_NOMEM, SQLITE_PROTOCOL (too many pins) or SQLITE_ABORT_ROLLBACK (the writer's
+** store was dropped). */
 int ql_remote_pin(ql_store *store, ql_pin **out);
 void ql_remote_unpin(const ql_store *store, uint32_t pin);
-/* Copies bytes of a page as seen by the pin. QL_HOLE (they are zeros), QL_UNREADABLE, SQLITE_INTERRUPT,
-** SQLITE_ABORT_ROLLBACK, SQLITE_ERROR_SNAPSHOT (the snapshot was evicted). */
+/* Copies bytes of a page as seen by the pin. May return QL_HOLE (the bytes are zeros),
+** QL_UNREADABLE, SQLITE_INTERRUPT, SQLITE_ABORT_ROLLBACK (the store was dropped) or
+** SQLITE_ERROR_SNAPSHOT (the snapshot was evicted). */
 int ql_remote_read(const ql_pin *pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes);
 
 /* ---- restore.c */
@@ -322,16 +358,19 @@ int ql_is_page1(const uint8_t *page);
 
 /* ---- transaction.c: the write transaction of a store */
 
-/* Reserves the memory that the commit needs. SQLITE_NOMEM. `base`: number of frames in the owner's WAL. */
+/* Begins a write transaction, and reserves the memory that its commit needs. `base` is the number
+** of frames in the owner's WAL. May fail with SQLITE_NOMEM. */
 int ql_transaction_begin(ql_store *store, ql_file *owner, uint32_t base);
 /* Discards the frames, and releases the WRITE lock. */
 void ql_transaction_rollback(ql_store *store);
-/* Frames up to `frame_count` (the transaction's own) become version S. Cannot fail. */
+/* Makes the first `frame_count` frames of the transaction the newest speculative version. Cannot
+** fail. */
 void ql_transaction_commit(ql_store *store, uint32_t frame_count, uint32_t page_count);
 
 /* ---- vfs.c: open files of connections */
 
-/* Dooms all files that have read a version above `version`. */
+/* Dooms all files that have read a version above `version`, or that hold the WRITE lock: they can
+** then only be closed. An open write transaction is rolled back. */
 void ql_files_doom(ql_store *store, uint64_t version);
 
 #endif

@@ -1,13 +1,15 @@
-/* The write transaction: collects frames until SQLite releases the WRITE lock, and then creates a version or
-** discards them. Releasing the lock cannot report an error, so everything is reserved before: version and pin
-** with the lock, a page version, its slot and the hash of its base with each frame, and the deletions of a shrinking database with the
-** commit frame. */
+/* The write transaction of a store. It collects WAL frames until SQLite releases the WRITE lock,
+** and then creates a version from them or discards them. Releasing the lock cannot report an error,
+** so everything that the commit needs is reserved earlier:
+** - with the lock, the version and its pin;
+** - with each frame, a page version, its slot, and the hash of the content that it replaces;
+** - with the commit frame, the deletions of a shrinking database. */
 #include "base/check.h"
 #include "memory/heap.h"
 #include "store/page-hash.h"
 #include "store/store.h"
 
-/* Number of frames whose memory is reused by the next transaction. */
+/* The array of frames is kept for the next transaction if it has at most this capacity. */
 #define FRAMES_KEPT 1024u
 
 int ql_transaction_begin(ql_store *store, ql_file *owner, uint32_t base) {
@@ -45,7 +47,8 @@ void ql_transaction_commit(ql_store *store, uint32_t frame_count, uint32_t page_
   ql_version_begin(store, version);
   for (uint32_t i = 0; i < transaction->frame_count; i++) {
     ql_page_version *page = transaction->frames[i].page;
-    /* Unused: rolled back to a savepoint, or spilled and then removed by a shrinking database. */
+    /* A frame is unused if it was rolled back to a savepoint, or if its page was spilled and the
+    ** database has shrunk below it since. */
     if (i >= frame_count || page->pgno > page_count) {
       ql_page_version_free(page);
       continue;

@@ -19,7 +19,8 @@ void ql_version_link(ql_store *store, ql_version *version, ql_page_version *page
   int is_repeated = below && below->version == version->mark.version;
   version->mark.checksum ^= page->hash ^ (is_repeated ? below->hash : page->base_hash);
   if (is_repeated) {
-    /* Written twice in one transaction, for example after a cache spill: the later content counts. */
+    /* The page was written twice in one transaction, for example after a cache spill. The later
+    ** content counts. */
     uint8_t *stale = below->data;
     below->data = page->data;
     below->hash = page->hash;
@@ -51,7 +52,7 @@ void ql_version_seal(ql_store *store, ql_version *version, uint32_t page_count) 
   store->speculative = version->mark;
 }
 
-/* The newest pin that sees versions below `until`. */
+/* Returns the newest pin whose version is below `until`, or 0. */
 static ql_pin *pin_below(const ql_store *store, uint64_t until) {
   ql_pin *pin = store->newest_pin;
   while (pin && pin->mark.version >= until) pin = pin->older;
@@ -72,7 +73,9 @@ static void page_drop(ql_store *store, ql_page_version *page) {
 void ql_page_retire(ql_store *store, ql_page_version *page, uint64_t until) {
   ql_pin *pin = pin_below(store, until);
   int is_seen = pin && pin->mark.version >= page->version;
-  /* A reader would find an older version in the slot before it asks its root. */
+  /* A page version that pins still see may be dropped if they can read it from their roots. But it
+  ** has to be the oldest in its slot, or a reader would find an older version there before it asks
+  ** its root. */
   if (!is_seen || (page->pgno && !page->older && ql_roots_of_pins_have(store, page->version, until))) {
     page_drop(store, page);
     return;
@@ -89,8 +92,8 @@ static void publish_oldest(ql_store *store) {
   store->version_count--;
   ql_mark superseded = store->committed;
   store->committed = version->mark;
-  /* The pages are linked before the mark is published, because a reader that uses the new mark must find them.
-  ** Only then are readers with the old mark outdated. */
+  /* The pages are linked before the mark is published, because a reader that uses the new mark must
+  ** find them. Only then are readers with the old mark outdated. */
   uint32_t dirty_count = store->dirty_count;
   for (ql_page_version *page = version->pages; page; page = page->next) {
     if (store->root && (!page->older || page->older->version <= store->root->version)) dirty_count++;
@@ -131,7 +134,8 @@ uint32_t ql_abort(ql_store *store) {
       next = page->next;
       ql_slot *slot = ql_slot_find(store, page->pgno);
       slot->newest = slot->committed;
-      /* Not reachable any more, but the holder of a doomed pin may have its address. */
+      /* The page version is not reachable any more, but the holder of a doomed pin may still have
+      ** its address. */
       page->pgno = 0;
       page->older = 0;
       ql_page_retire(store, page, end);
@@ -140,7 +144,8 @@ uint32_t ql_abort(ql_store *store) {
   }
   store->newest = 0;
   store->version_count = 0;
-  /* The committed content gets a new change id: the next commit must differ from all aborted ones. */
+  /* The committed content gets a new change id: the next commit must differ from all aborted
+  ** ones. */
   store->committed.change_id = store->next_version - 1;
   store->speculative = store->committed;
   ql_store_show(store);

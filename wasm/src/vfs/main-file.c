@@ -1,4 +1,5 @@
-/* The database file for SQLite: the pages of the pinned version, read-only. SQLite writes only to the WAL. */
+/* The main database file as SQLite sees it: the pages of the pinned version. It is read-only, since
+** SQLite writes only to the WAL. */
 #include <string.h>
 
 #include "memory/heap.h"
@@ -27,7 +28,8 @@ static int main_close(sqlite3_file *base) {
   return SQLITE_OK;
 }
 
-/* Reads a page of a remote store. When SQLite opens the file, it reads the beginning of page 1 without a lock. */
+/* Reads a page of a remote store. When SQLite opens the file, it reads the beginning of page 1
+** without a lock. */
 static int read_remote(ql_file *file, uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
   ql_pin *pin = file->pin;
   int code = pin ? SQLITE_OK : ql_remote_pin(file->store, &pin);
@@ -52,7 +54,8 @@ int ql_file_read_page(const ql_file *file, uint32_t pgno, const uint8_t **data) 
   return code == QL_HOLE ? SQLITE_OK : code;
 }
 
-/* SQLite reads whole pages or parts of one. */
+/* Reads from a store in this instance. SQLite reads a whole page or a part of one, never across
+** pages. */
 static int read_local(const ql_file *file, uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
   if (pgno > mark_of(file)->page_count || within + bytes > QL_PAGE_SIZE) {
     memset(out, 0, bytes);
@@ -77,7 +80,8 @@ static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 off
 
 static int main_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {
   (void)base, (void)in, (void)bytes, (void)offset;
-  return SQLITE_IOERR_WRITE; /* only checkpoints and rollback journals write here, and neither is used */
+  /* Only checkpoints and rollback journals write here, and neither is used. */
+  return SQLITE_IOERR_WRITE;
 }
 
 static int main_truncate(sqlite3_file *base, sqlite3_int64 size) {
@@ -97,8 +101,8 @@ static int main_file_size(sqlite3_file *base, sqlite3_int64 *out) {
 
 static int main_lock(sqlite3_file *base, int level) {
   (void)base;
-  /* In WAL mode, SQLite requests more than SHARED only for a checkpoint at close or a change of the journal
-  ** mode. */
+  /* In WAL mode, SQLite requests more than SHARED only for a checkpoint at close or a change of the
+  ** journal mode. */
   return level >= SQLITE_LOCK_RESERVED ? SQLITE_BUSY : SQLITE_OK;
 }
 

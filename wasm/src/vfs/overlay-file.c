@@ -1,5 +1,6 @@
-/* The database file of a write thread: see "Write threads" in quorumlite.h. SQLite uses a rollback journal on it, because the index
-** of a WAL grows with each frame. */
+/* The database file of a write thread. It is an overlay: written pages go to a scratch file, and
+** all others come from a pinned version. See "Write threads" in quorumlite.h. SQLite uses a
+** rollback journal on it, because the index of a WAL would grow with each frame. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -17,22 +18,24 @@
 #define JOURNAL_FORMAT 1
 #define WAL_FORMAT 2
 
-/* The page at 1 GiB, which SQLite never writes. */
+/* The lock-byte page at 1 GiB, which SQLite never writes. */
 #define LOCK_PAGE (0x40000000u / QL_PAGE_SIZE + 1)
 
 static struct {
-  ql_pin *pin;           /* the version below it */
+  ql_pin *pin;           /* the version that provides the pages that are not written */
   ql_scratch_file pages; /* each written page at its own offset */
   ql_buffer written;     /* one bit for each page number */
   uint32_t written_count;
   uint32_t page_count;
   uint32_t pages_max;
   uint32_t written_max;
-  uint32_t exceeded; /* QL_LIMIT_DATABASE or QL_LIMIT_TRANSACTION. It stays set, because SQLite may be unable to roll back */
+  /* The limit that was exceeded: QL_LIMIT_DATABASE, QL_LIMIT_TRANSACTION or 0. It stays set,
+  ** because SQLite may be unable to roll back. */
+  uint32_t exceeded;
   int is_attached;
   int is_file; /* `pages` is a whole database file: see ql_overlay_use_file */
   uint32_t encoded_through; /* the highest page number that ql_overlay_encode has passed */
-  uint64_t checksum;        /* after the last part */
+  uint64_t checksum;        /* the database's checksum after the last encoded part */
 } overlay;
 
 static int is_written(uint64_t pgno) {
@@ -53,7 +56,8 @@ static int mark_written(uint32_t pgno) {
   return SQLITE_OK;
 }
 
-/* QL_HOLE and zeros for a page that the pinned version does not have. */
+/* Reads from the pinned version. For a page that it does not have, writes zeros and returns
+** QL_HOLE. */
 static int read_pinned(uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
   QL_CRITICAL_SECTION();
   if (pgno <= overlay.pin->mark.page_count) return ql_remote_read(overlay.pin, (uint32_t)pgno, within, out, bytes);
@@ -71,7 +75,7 @@ static int overlay_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 
   return ql_read_result(code);
 }
 
-/* SQLite writes whole pages. */
+/* Writes a page to the scratch file. SQLite writes only whole pages to a database file. */
 static int overlay_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
   if (bytes != QL_PAGE_SIZE) return SQLITE_IOERR_WRITE;
@@ -104,7 +108,8 @@ static int overlay_file_size(sqlite3_file *base, sqlite3_int64 *out) {
   return SQLITE_OK;
 }
 
-/* SQL must see the same journal mode in every thread, and must not change it. */
+/* Answers PRAGMA journal_mode with "wal", because SQL must see the same mode in every thread, and
+** must not change it. */
 static int overlay_file_control(sqlite3_file *base, int op, void *arg) {
   (void)base;
   char **pragma = arg;
@@ -134,7 +139,7 @@ int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, uint32_t written_max, int
   code = ql_scratch_open(&overlay.pages);
   QL_RUN(&conn->allocations);
   if (code == SQLITE_OK) code = ql_conn_exec(conn, "PRAGMA temp_store=FILE");
-  /* A defensive connection ignores the second one. */
+  /* Defensive mode is off for a moment, because SQLite would ignore journal_mode=OFF in it. */
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 0, (int *)0);
   if (code == SQLITE_OK && !has_journal) code = ql_conn_exec(conn, "PRAGMA main.journal_mode=OFF");
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, conn->profile != QL_PROFILE_INTERNAL, (int *)0);
@@ -180,7 +185,8 @@ void ql_overlay_info(uint8_t *out) {
 static uint8_t page[QL_PAGE_SIZE] __attribute__((aligned(16)));
 static uint8_t before[QL_PAGE_SIZE] __attribute__((aligned(16)));
 
-/* Reads the page that the parts replace into `before`, and takes it out of the checksum. QL_HOLE if there is none. */
+/* Reads the previous content of a page into `before`, and takes it out of the checksum. With
+** `on_blank`, the previous content is that of a new database. Returns QL_HOLE if there is none. */
 static int replace_page(uint32_t pgno, int on_blank) {
   int code = pgno == 1 ? SQLITE_OK : QL_HOLE;
   if (!on_blank) code = read_pinned(pgno, 0, before, QL_PAGE_SIZE);
@@ -190,12 +196,14 @@ static int replace_page(uint32_t pgno, int on_blank) {
   return code;
 }
 
-/* Makes page 1 of a file that of the next version. Open connections find the new schema by its cookie. */
+/* Adapts page 1 of a loaded file, so that it can follow the pinned version. It gets a higher schema
+** cookie, by which open connections notice the new schema. */
 static int adapt_page1(void) {
   int code = read_pinned(1, 0, before, QL_PAGE_SIZE);
   if (code != SQLITE_OK) return code;
   uint32_t cookie = ql_get_be32(before + SCHEMA_COOKIE_AT), own = ql_get_be32(page + SCHEMA_COOKIE_AT);
-  /* A file must not make the cookie wrap around to one that a connection still has. */
+  /* A huge cookie in the file is ignored: it could wrap around to a value that a connection still
+  ** has. */
   if (own > cookie && own <= INT32_MAX) cookie = own;
   ql_put_be32(page + SCHEMA_COOKIE_AT, cookie + 1);
   ql_put_be32(page + PAGE_COUNT_AT, overlay.page_count);
@@ -210,7 +218,7 @@ static int encode_page(uint32_t pgno, int on_blank, uint8_t **end) {
   if (code == SQLITE_OK && pgno == 1 && overlay.is_file) code = adapt_page1();
   if (code != SQLITE_OK) return code;
   if (pgno == 1) {
-    /* Every node would refuse the commit. */
+    /* Every node would refuse a commit whose page 1 has a wrong page count. */
     if (ql_get_be32(page + PAGE_COUNT_AT) != overlay.page_count) return SQLITE_CORRUPT;
     memset(page + FORMATS_AT, WAL_FORMAT, 2);
   }
@@ -241,7 +249,8 @@ int ql_overlay_encode(int on_blank, uint32_t pages_max, uint8_t *entry) {
     overlay.checksum = on_blank ? ql_hash_page(1, before) : overlay.pin->mark.checksum;
   }
   ql_put_u64(entry + 16, overlay.checksum);
-  /* The first part has the final page count, so it removes the pages above. */
+  /* The first part already has the final page count, so the pages above it leave the checksum
+  ** now. */
   for (uint32_t pgno = overlay.pin->mark.page_count; is_first && !on_blank && pgno > overlay.page_count; pgno--) {
     int code = replace_page(pgno, 0);
     if (code != SQLITE_OK && code != QL_HOLE) return code;

@@ -1,4 +1,5 @@
-/* Journals, sorts and temporary databases of a write thread. The host keeps their bytes, and chooses where. */
+/* The scratch files of a write thread, which hold journals, sorts and temporary databases. The host
+** stores their bytes, and chooses where. */
 #include <string.h>
 
 #include "base/wasm-imports.h"
@@ -36,7 +37,7 @@ static int scratch_file_size(sqlite3_file *base, sqlite3_int64 *out) {
   return SQLITE_OK;
 }
 
-/* Syncs and locks: the file has one user, and does not outlive it. */
+/* Syncs and locks do nothing, because the file has one user, and does not outlive it. */
 static int scratch_ignore(sqlite3_file *base, int argument) {
   (void)base, (void)argument;
   return SQLITE_OK;

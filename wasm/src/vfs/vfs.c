@@ -1,5 +1,5 @@
-/* The VFS: opens database files and WALs of stores. Only a write thread has temporary files and rollback journals: other
-** connections keep temporary data in memory (TEMP_STORE=2). */
+/* The VFS: opens database files and WALs of stores. Only a write thread has temporary files and
+** rollback journals: other connections keep temporary data in memory (TEMP_STORE=2). */
 #include "vfs/vfs.h"
 
 #include <string.h>
@@ -50,7 +50,8 @@ static int open_wal(const char *name, ql_wal_file *wal) {
   return SQLITE_OK;
 }
 
-/* "scratch:" and a size in bytes: an ordinary database file of any layout, which the host converts. */
+/* Opens a file whose name is "scratch:" and a size in bytes. It is an ordinary database file of any
+** layout, which the host stores and has SQLite convert. */
 static int open_host_file(const char *size, ql_scratch_file *file) {
   int code = ql_scratch_open(file);
   for (; *size; size++) file->size = file->size * 10 + (*size - '0');
@@ -75,8 +76,8 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync) {
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out) {
   (void)vfs, (void)flags;
   size_t length = strlen(name);
-  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. Other files have none.
-  ** No rollback journal outlives its transaction. */
+  /* The WAL of a store always exists, because SQLite needs it to open the database in WAL mode.
+  ** Other database files have no WAL, and no rollback journal outlives its transaction. */
   *out = length >= 4 && strcmp(name + length - 4, "-wal") == 0 &&
          sqlite3_database_file_object(name)->pMethods == &ql_main_methods;
   return SQLITE_OK;
@@ -98,7 +99,7 @@ static int vfs_randomness(sqlite3_vfs *vfs, int bytes, char *out) {
 
 static int vfs_sleep(sqlite3_vfs *vfs, int microseconds) {
   (void)vfs;
-  return microseconds; /* There is one thread, so waiting would not help */
+  return microseconds; /* there is one thread, so waiting would not help */
 }
 
 static int vfs_current_time_ms(sqlite3_vfs *vfs, sqlite3_int64 *out) {

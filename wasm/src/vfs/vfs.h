@@ -6,7 +6,8 @@
 #include "sql/watchdog.h"
 
 #define QL_SHM_REGION_BYTES 32768
-/* Pages in memory between two checks of the deadline: a tenth of a millisecond or more. */
+/* A statement checks its deadline after this many page reads. For pages in memory, they take a
+** tenth of a millisecond or more. */
 #define QL_READS_PER_POLL 256u
 
 /* A connection's database file. */
@@ -15,21 +16,22 @@ struct ql_file {
   ql_store *store;
   ql_file *prev; /* neighbours among the store's files */
   ql_file *next;
-  ql_file *sibling; /* the next in the ring of the database files of its connection */
+  ql_file *sibling; /* the next in the ring of the connection's database files */
   int is_frozen;    /* keeps its pin until it is closed */
-  int speculative; /* reads S instead of C */
+  /* Whether the file reads the newest speculative version instead of the committed one. */
+  int speculative;
   int writable;
   int doomed;      /* has read a version that was aborted: it can only be closed */
-  uint64_t seen;   /* the highest version that it has read */
-  ql_pin *pin;     /* set while it holds a read lock or the WRITE lock */
-  uint64_t change_id; /* identifies the content that its wal-index header describes */
+  uint64_t seen;   /* the highest version that the file has read */
+  ql_pin *pin;     /* set while the file holds a read lock or the WRITE lock */
+  uint64_t change_id; /* identifies the content that the wal-index header describes */
   uint16_t shared_locks;
   uint32_t reads;
-  uint8_t **regions; /* its private wal-index */
+  uint8_t **regions; /* the regions of the file's private wal-index */
   uint32_t region_count;
 };
 
-/* Its -wal file. */
+/* A connection's -wal file. */
 typedef struct {
   sqlite3_file base;
   ql_file *main;
@@ -45,24 +47,30 @@ typedef struct {
 /* Whether this file holds its store's WRITE lock. */
 static inline int ql_file_writes(const ql_file *file) { return file->store->transaction.owner == file; }
 
-/* Number of open database files of all stores, and the function that is called when one is closed. */
+/* Number of open database files of all stores, and the function that is called when one is
+** closed. */
 uint32_t ql_file_count(void);
 void ql_file_closed(void);
 
-/* The database file that is opened next belongs to the connection of `main`. 0: to a new connection. */
+/* Makes the database files that are opened next belong to the connection of `main`, for ATTACH.
+** With 0, each belongs to a new connection. */
 void ql_files_attach_to(ql_file *main);
 
-/* Closes all database files of a connection, without SQLite. */
+/* Closes all database files of a connection that the watchdog has stopped, without calling
+** SQLite. */
 void ql_files_abandon(ql_file *main);
 
 /* The file of a connection's main database; 0 if another VFS opened it. */
 ql_file *ql_file_of(sqlite3 *conn);
 
-/* A page of the file's version in this instance, valid until the next read. A hole has zeros. SQLITE_INTERRUPT, QL_UNREADABLE. */
+/* Sets *data to a page of the version that the file reads, from a store in this instance. It is
+** valid until the next read. A hole reads as zeros. May fail with SQLITE_INTERRUPT or
+** QL_UNREADABLE. */
 int ql_file_read_page(const ql_file *file, uint32_t pgno, const uint8_t **data);
 
-/* Returns the code of a read for SQLite, after noting a failure that has to end the statement. The pager discards its cache only
-** after an I/O error, which it must if the read was part of a rollback. */
+/* Converts the code of a read for SQLite, and notes a failure that has to end the statement. An
+** interrupt becomes an I/O error too: SQLite's pager discards its cache only after an I/O error,
+** and it must do so if the read was part of a rollback. */
 static inline int ql_read_result(int code) {
   if (code != SQLITE_INTERRUPT && code != QL_UNREADABLE) return code;
   ql_current_run.read_failure = code;
@@ -72,10 +80,11 @@ static inline int ql_read_result(int code) {
 extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
 extern const sqlite3_io_methods ql_wal_methods;  /* wal-file.c */
 extern const sqlite3_io_methods ql_scratch_methods; /* scratch-file.c */
+/* overlay-file.c: in a write thread, these methods replace those of the database file. */
 extern sqlite3_io_methods ql_overlay_methods;
-uint32_t ql_overlay_pages_max(void);       /* overlay-file.c: replace those of a database file */
+uint32_t ql_overlay_pages_max(void);       /* the size limit of the overlay, in pages */
 
-/* SQLITE_CANTOPEN outside a write thread. */
+/* Opens a new scratch file. Fails with SQLITE_CANTOPEN outside a write thread. */
 int ql_scratch_open(ql_scratch_file *file);
 
 /* ---- wal-index.c */
@@ -84,14 +93,17 @@ int ql_shm_map(sqlite3_file *file, int region, int bytes, int extend, void volat
 int ql_shm_lock(sqlite3_file *file, int offset, int n, int flags);
 void ql_shm_barrier(sqlite3_file *file);
 int ql_shm_unmap(sqlite3_file *file, int delete_flag);
-/* Pins C until the file is closed, or this is called again. Sets *has_moved unless the file had pinned that version. */
+/* Pins the committed version until the file is closed, or this is called again. Sets *has_moved
+** unless the file had already pinned that version. */
 int ql_shm_freeze(ql_file *file, int *has_moved);
-/* Releases pin and write transaction when the file is closed. */
+/* Releases the file's pin and rolls back its write transaction, when the file is closed. */
 void ql_shm_release(ql_file *file);
-/* The page of a frame (counted from 1) according to the wal-index; 0 if it is unknown. */
+/* Returns the page number of a WAL frame (counted from 1) according to the wal-index, or 0 if it is
+** unknown. */
 uint32_t ql_frame_page(const ql_file *file, uint32_t frame);
 
-/* The result of all operations after the store was dropped or a version that the file has read was aborted. */
+/* The result of all operations after the store was dropped or a version that the file has read was
+** aborted. */
 #define QL_FILE_DOOMED SQLITE_ABORT_ROLLBACK
 
 #endif

@@ -1,7 +1,8 @@
-/* The WAL file for SQLite (https://sqlite.org/fileformat2.html#the_write_ahead_log): a header of 32 bytes, then
-** frames of 24 + 4096 bytes. Only frames of the running transaction are stored; its commit moves their pages
-** into the page table. Frames of earlier commits of the same connection are read from the page table: the newest
-** frame of a page is equal to the page at the pinned version. */
+/* The WAL file for SQLite (https://sqlite.org/fileformat2.html#the_write_ahead_log): a header of 32
+** bytes, then frames of 24 + 4096 bytes. Only frames of the running transaction are stored; its
+** commit moves their pages into the page table. Frames of earlier commits of the same connection
+** are read from the page table: the newest frame of a page is equal to the page at the pinned
+** version. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -20,8 +21,9 @@ static int wal_close(sqlite3_file *base) {
   return SQLITE_OK;
 }
 
-/* The address of byte `within` of frame `index` (from 0), and the number of bytes after it in the frame; 0 if
-** the frame does not exist, or if *code is set. */
+/* Returns the address of byte `within` of frame `index` (from 0), and sets *available to the bytes
+** that can be read there. Returns 0 if the frame does not exist, or after an error, which is stored
+** in *code. */
 static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t within, uint32_t *available, int *code) {
   const ql_transaction *transaction = &file->store->transaction;
   int in_header = within < FRAME_HEADER;
@@ -34,7 +36,8 @@ static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t wit
   }
   uint32_t pgno = index < NO_FRAME ? ql_frame_page(file, (uint32_t)index + 1) : 0;
   if (!pgno || !file->pin) return 0;
-  /* Checksums of committed frames are only used for those of later frames, which are never verified. */
+  /* The header of a committed frame reads as zeros. SQLite uses its checksum only to compute those
+  ** of later frames, which are never verified. */
   if (in_header) return no_header + within;
   const uint8_t *data;
   *code = ql_file_read_page(file, pgno, &data);
@@ -95,8 +98,8 @@ static int append_frame(ql_store *store) {
   return SQLITE_OK;
 }
 
-/* Reserves the memory for linking the frame's page, and for deletions if this is the commit frame of a shrinking
-** database. */
+/* Reserves the memory for linking the frame's page, and for deletions if this is the commit frame
+** of a shrinking database. */
 static int prepare_frame(ql_store *store, const ql_frame *frame) {
   uint32_t pgno = ql_get_be32(frame->header), page_count = ql_get_be32(frame->header + 4);
   if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return reach_limit(store, QL_LIMIT_DATABASE);
@@ -115,7 +118,7 @@ static int prepare_frame(ql_store *store, const ql_frame *frame) {
 static int write_header(ql_transaction *transaction, const uint8_t *from, uint32_t at, uint32_t n) {
   memcpy(transaction->wal_header + at, from, n);
   if (at > 0) return SQLITE_OK;
-  /* SQLite restarts the WAL. */
+  /* A write at offset 0 means that SQLite restarts the WAL. */
   transaction->base = 0;
   for (uint32_t i = 0; i < transaction->frame_count; i++) ql_page_version_free(transaction->frames[i].page);
   transaction->frame_count = 0;

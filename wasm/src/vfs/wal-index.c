@@ -1,22 +1,28 @@
-/* The wal-index. SQLite shares it between all connections. Here each connection has its own, whose header tells SQLite which
-** version it reads.
+/* The wal-index. SQLite normally shares it between all connections. Here each connection has its
+** own, whose header tells SQLite which version it reads.
 **
-** Header of a version (48 bytes, twice; https://sqlite.org/walformat.html#the_wal_index_file_format):
-**    0 u32 3007000          16 u32 mxFrame: 0, the WAL is empty     32 u32 salt 1: upper half of the change id
-**    4 u32 0                20 u32 page count                       36 u32 salt 2: 0
-**    8 u32 change id        24 u32 frame checksum: 0                40 u64 checksum of bytes 0..39
-**   12 u8  initialised: 1   28 u32 frame checksum: 0
-**   13 u8  0 (little-endian), 14 u16 4096
+** The header of a version has 48 bytes, and is stored twice
+** (https://sqlite.org/walformat.html#the_wal_index_file_format):
+**    0 u32 3007000                        20 u32 page count
+**    4 u32 0                              24 u32 frame checksum: 0
+**    8 u32 change id                      28 u32 frame checksum: 0
+**   12 u8  initialised: 1                 32 u32 salt 1: upper half of the change id
+**   13 u8  0 (little-endian)              36 u32 salt 2: 0
+**   14 u16 4096                           40 u64 checksum of bytes 0..39
+**   16 u32 mxFrame: 0, the WAL is empty
 ** then 96 u32 nBackfill, 100 u32[5] read marks, 128 u32 nBackfillAttempted.
 **
-** SQLite keeps its page cache and schema while these 48 bytes are equal, so different content must have different bytes. The
-** change id is the version number, which is never reused, and ql_abort assigns a new one to C. At a commit, SQLite increments the
-** change id itself, which gives the number of the new version. So the writer's header stays correct, and its cache valid.
+** SQLite keeps its page cache and schema while these 48 bytes are equal, so different content must
+** have different bytes. The change id is the version number, which is never reused, and ql_abort
+** assigns a new one to the committed version. At a commit, SQLite increments the change id itself,
+** which gives the number of the new version. So the writer's header stays correct, and its cache
+** valid.
 **
-** After a commit, frames in the WAL (wal-file.c) are read from the same page table as the database file, so checkpoints have
-** nothing to copy. The frame numbers of a writer grow until its index has nearly filled a region. Then the frames are marked as
-** checkpointed (nBackfill = mxFrame), and SQLite restarts the WAL with its next transaction. Doing this at every commit would
-** clear 32 KiB of index each time, a seventh of the time of a small commit. */
+** After a commit, frames in the WAL (wal-file.c) are read from the same page table as the database
+** file, so checkpoints have nothing to copy. The frame numbers of a writer grow until its index has
+** nearly filled a region. Then the frames are marked as checkpointed (nBackfill = mxFrame), and
+** SQLite restarts the WAL with its next transaction. Doing this at every commit would clear 32 KiB
+** of index each time, a seventh of the time of a small commit. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "memory/heap.h"
@@ -29,7 +35,9 @@
 #define BACKFILL_AT 96
 #define READ_MARKS_AT 100
 #define BACKFILL_ATTEMPTED_AT 128
-#define FIRST_PAGE_NUMBER_AT 136 /* after 34 words, so region 0 has 34 frames less than the 4096 of other regions */
+/* The page numbers of the frames begin after 34 words of headers. So region 0 has 34 frames less
+** than the 4096 of other regions. */
+#define FIRST_PAGE_NUMBER_AT 136
 #define FRAMES_PER_REGION 4096u
 #define RESTART_FROM_FRAME 3584u
 
@@ -109,8 +117,9 @@ uint32_t ql_frame_page(const ql_file *file, uint32_t frame) {
   return ql_get_u32(file->regions[region] + word % FRAMES_PER_REGION * 4);
 }
 
-/* A read lock pins the current version, and writes it to the wal-index. If the version has changed, SQLite
-** detects the new header, releases the lock and tries again (WAL_RETRY), as in its own protocol. */
+/* A read lock pins the current version, and writes it to the wal-index. If the version has changed,
+** SQLite detects the new header, releases the lock and tries again (WAL_RETRY), as in its own
+** protocol. */
 static int lock_read(ql_file *file, uint16_t locks) {
   if (file->doomed) return QL_FILE_DOOMED;
   QL_ASSERT(file->region_count > 0);
@@ -144,7 +153,7 @@ int ql_shm_freeze(ql_file *file, int *has_moved) {
   ql_pin *pin = store->remote ? 0 : ql_pin_take(store, 0);
   int code = store->remote ? ql_remote_pin(store, &pin) : pin ? SQLITE_OK : SQLITE_NOMEM;
   if (code != SQLITE_OK) return code;
-  /* A store has one pin for each version. */
+  /* A store has one pin for each version, so another pin means another version. */
   if (pin != file->pin) *has_moved = 1;
   unpin(file);
   file->pin = pin;
@@ -165,14 +174,16 @@ static int lock_write(ql_file *file) {
   if (!file->writable || !file->speculative) return SQLITE_READONLY;
   if (store->transaction.owner) return SQLITE_BUSY;
   QL_ASSERT(file->pin);
-  /* Compares also the change id: SQLite increments the one in its header, and ql_abort assigns a new one to S. */
+  /* The change id is compared too: at a commit SQLite increments the one in its header, and
+  ** ql_abort assigns a new one to the store's newest version. */
   if (file->pin->mark.version != store->speculative.version || file->change_id != store->speculative.change_id) {
     return SQLITE_BUSY_SNAPSHOT;
   }
   return ql_transaction_begin(store, file, ql_get_u32(file->regions[0] + MX_FRAME_AT));
 }
 
-/* The WRITE lock is released after a commit or a rollback. It was a commit if SQLite has changed the header. */
+/* The WRITE lock is released after a commit or a rollback. It was a commit if SQLite has changed
+** the header. */
 static void unlock_write(ql_file *file) {
   ql_store *store = file->store;
   if (ql_file_writes(file)) {
@@ -222,7 +233,8 @@ int ql_shm_lock(sqlite3_file *base, int offset, int n, int flags) {
     unlock_write(file);
     return SQLITE_OK;
   }
-  /* Checkpoints and recovery are not needed. The read marks are private, so each connection may lock them. */
+  /* Checkpoints and recovery are not needed. The read marks are private, so each connection may
+  ** lock them. */
   int refused = (flags & SQLITE_SHM_LOCK) && (offset == CHECKPOINT_LOCK || offset == RECOVER_LOCK);
   return refused ? SQLITE_BUSY : SQLITE_OK;
 }
