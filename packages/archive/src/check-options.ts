@@ -1,4 +1,4 @@
-// The rules for all options, and the defaults of the archiver.
+// The validation rules for all options of this package, and the defaults of the archiver.
 
 import { isDate } from 'node:util/types'
 import { KEY_SOURCE_RULE } from '@quorumlite/transport'
@@ -7,7 +7,7 @@ import type * as api from './api/options.ts'
 import { durationMsOf, parseDuration } from './api/parse-time.ts'
 import { locate } from './stores/store-location.ts'
 
-/** What a node is configured with. */
+/** The option `archive` of a node. */
 export interface ArchiveSettings extends Pick<
   api.ArchiverOptions,
   'url' | 'every' | 'ltxEvery' | 'keep' | 'verifyEvery' | 'credentials' | 'keys' | 'singleArchiver'
@@ -17,10 +17,12 @@ export interface ArchiveSettings extends Pick<
    * history of another one, as after the loss of all disks.
    *
    * - `'refuse'` (default): the start fails with ARCHIVE_IN_USE.
-   * - `'restore'`: one node restores the latest state, and the others join it. They wait for a store
-   *   that is down. With an empty archive they found an empty cluster, so this can always be set.
-   * - `'start-anew'`: they found an empty cluster, which is archived beside the other one. Set it for
-   *   one start only. That also ends the error ARCHIVE_IN_USE in the status of a running cluster.
+   * - `'restore'`: one node restores the latest state, and the others join it. They wait for a
+   *   store that is down. With an empty archive they found an empty cluster, so this can always be
+   *   set.
+   * - `'start-anew'`: they found an empty cluster, which is archived beside the other one. Set it
+   *   for one start only. That also ends the error ARCHIVE_IN_USE in the status of a running
+   *   cluster.
    */
   readonly ifExists?: 'refuse' | 'restore' | 'start-anew' | undefined
   /**
@@ -167,13 +169,22 @@ export const RULES: Readonly<Record<Call, OptionRule>> = {
   retireKey: rule.object<api.RetireKeyOptions>({ ...STORE, ...PROGRESS, keys: keyFile }),
 }
 
-/** Checks the settings that are the option `name` of another call. Sends nothing. @throws OptionError */
+/**
+ * Validates archive settings that another call has received as its option `name`. Sends no request
+ * to the store.
+ *
+ * @throws OptionError
+ */
 export function checkArchiveOptions(settings: ArchiveSettings, name = 'archive'): void {
   checkOption(name, settings, rule.required(rule.object(SETTINGS)))
   intervalsOf(settings, `${name}.`)
 }
 
-/** @throws OptionError */
+/**
+ * Returns the intervals of the settings in milliseconds, with defaults.
+ *
+ * @throws OptionError
+ */
 export function intervalsOf(settings: ArchiveSettings, prefix = ''): Intervals {
   const everyMs = parseDuration(settings.every ?? '1s')
   const ltxEveryMs = parseDuration(settings.ltxEvery ?? Math.max(everyMs, 60_000))

@@ -37,7 +37,8 @@ export async function decryptArchive(
   const copy = async (key: string): Promise<void> => {
     if (!key.startsWith(NODES_FOLDER)) await copier.copy(key, keyInDirectory(key))
   }
-  // The catalogs are listed first, so the copy has everything that they name.
+  // Catalogs are listed before the other objects, so the copy has every object that a copied
+  // catalog refers to.
   for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
   copier.checkDamage(
     `the copy in ${directory} is incomplete`,

@@ -17,8 +17,8 @@ import { openStore } from './stores/open-store.ts'
 import { Scope } from './waiting.ts'
 
 /**
- * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed, and
- * that `keys` fits it.
+ * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed,
+ * and that `keys` fits it.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE;
  * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
@@ -30,7 +30,10 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
   checkOptions(options, RULES.open)
   const clock = options.clock ?? systemClock
 
-  /** Requests that were sent ahead end with the call. */
+  /**
+   * Validates the options of one method call, and runs `work` with a store of its own. Read-ahead
+   * requests that are still running are aborted when the call ends.
+   */
   async function call<Given extends { readonly signal?: AbortSignal | undefined }, Result>(
     given: Given,
     rule: OptionRule,

@@ -1,5 +1,6 @@
-// Deletes what no state after a given time needs. Catalogs go first, so that an interruption leaves
-// only objects that nothing names. The next run finds those.
+// Retention: deletes the objects that no state after a given time needs. Catalogs are deleted
+// first, so that an interruption leaves only objects that no catalog refers to. The next run
+// deletes those.
 
 import type { Moment } from './api/results.ts'
 import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
@@ -9,11 +10,14 @@ import { mapAhead } from './waiting.ts'
 export interface Period {
   readonly nowMs: number
   readonly keepMs: number
-  /** A longer interval without a catalog or an idle mark is taken for the jump of a wrong clock, and ages nothing. */
+  /**
+   * An interval without a catalog or an idle mark that is longer than this, and than `keepMs`, is
+   * taken for the jump of a wrong clock. It does not count towards the age of a state.
+   */
   readonly jumpMsMin: number
 }
 
-/** For `jumpMsMin` without an archiver: backups by hand may be months apart. */
+/** The value of `jumpMsMin` when no archiver runs, since manual backups may be months apart. */
 export const MANUAL_JUMP_MS_MIN: number = 365 * 86_400_000
 const KEYS_PER_CALL = 1_000
 
@@ -50,8 +54,8 @@ export async function pruneTimeline(
 }
 
 /**
- * The position of the last catalog that is at least `keepMs` old, or -1. An idle cluster gets no new
- * catalogs, so only its idle marks show that the time has really passed.
+ * Returns the array index of the last catalog that is at least `keepMs` old, or -1. An idle cluster
+ * gets no new catalogs, so only its idle marks show that the time has really passed.
  */
 function lastOlderThan(
   catalogs: readonly Moment[],
@@ -72,15 +76,17 @@ function lastOlderThan(
 }
 
 /**
- * A restore needs only the last mark of each index. Of the others, `lastOlderThan` needs so many that
- * no interval between them looks like the jump of a clock.
+ * Returns the idle marks that can be deleted. A restore needs only the last mark of each index.
+ * `lastOlderThan` needs enough of the others that no interval between them looks like the jump of a
+ * clock.
  */
 function obsoleteMarks(marks: readonly Moment[], oldest: Moment, { keepMs }: Period): Moment[] {
   let keptMs = -Infinity
   return marks.filter(({ index, timeMs }, i) => {
     const next = marks[i + 1]
     if (index < oldest.index) return true
-    // No catalog before this one is left, whose age would matter.
+    // At the oldest index, only the last mark is needed, because no earlier catalog is left whose
+    // age would matter.
     if (index === next?.index && (index === oldest.index || next.timeMs - keptMs <= keepMs / 2))
       return true
     keptMs = timeMs

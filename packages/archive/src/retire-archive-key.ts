@@ -13,9 +13,12 @@ import { listEncryptedKeys, readHeader } from './encryption/stored-headers.ts'
 import { openStore } from './stores/open-store.ts'
 import { mapAhead, pause, Scope } from './waiting.ts'
 
-/** After this time, every writer has seen a new seal, and has finished the upload that it had begun before. */
+/**
+ * After this time, every writer has seen a new seal, and has finished the upload that it had begun
+ * before.
+ */
 const WRITERS_SETTLE_MS = SEAL_AGE_MS_MAX + 3_000
-/** The second pass normally finds nothing. */
+/** The most passes over the archive. The second pass normally finds no object with the old key. */
 const PASSES_MAX = 5
 
 /**
@@ -53,7 +56,8 @@ export async function retireArchiveKey(
     const hint = `Give all nodes and archivers ${file}, with its keys in this order. Then repeat the command.`
     throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
   }
-  // Copies of the archive, and earlier versions of its objects, still need the key.
+  // The key is moved to a file of its own, because copies of the archive and earlier versions of
+  // its objects still need it.
   const { key, others } = await findOldKey(file, keyId)
   const retiredFile = `${file}.retired-${keyId}`
   await createPrivateFile(retiredFile, encodeKeyFile([key]))
@@ -61,7 +65,7 @@ export async function retireArchiveKey(
   return { ...copier.totals, retiredFile }
 }
 
-/** Resolves with the number of objects that had the key. */
+/** Encrypts all objects that use the key again, with the newest key. Resolves with their number. */
 async function encryptAgain(
   store: EncryptedStore,
   keyId: string,

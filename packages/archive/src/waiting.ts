@@ -8,7 +8,10 @@ export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal?.aborted) throw new QuorumliteError('ABORTED', 'the work on the archive was aborted')
 }
 
-/** Lets tasks wait for conditions on a state, which calls `notify` after each change. */
+/**
+ * Lets tasks wait for conditions on shared state. The code that changes the state calls `notify`
+ * after each change.
+ */
 export class Condition {
   readonly #clock: Clock
   readonly #signal: AbortSignal
@@ -54,7 +57,10 @@ export function nextTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.setImmediate(resolve))
 }
 
-/** A signal that aborts with its parent, with `abort`, and at the end of its block. */
+/**
+ * Owns an abort signal. The signal aborts when the parent signal does, when `abort` is called, or
+ * when the scope is disposed of.
+ */
 export class Scope implements Disposable {
   readonly #controller = new AbortController()
   readonly #parent: AbortSignal | undefined
@@ -62,7 +68,8 @@ export class Scope implements Disposable {
 
   constructor(parent: AbortSignal | undefined) {
     this.#parent = parent
-    // Each request in flight listens. With 0, Node 20 throws when undici reads the limit.
+    // Each request in flight adds a listener, so the limit is lifted. The value 0 would mean the
+    // same, but makes Node 20 throw when undici reads the limit.
     setMaxListeners(Infinity, this.signal)
     parent?.addEventListener('abort', this.abort)
     if (parent?.aborted) this.abort()
@@ -78,7 +85,10 @@ export class Scope implements Disposable {
   }
 }
 
-/** Yields the results in order, while up to `count` calls run. */
+/**
+ * Maps the items with up to `count` concurrent calls, and yields the results in the order of the
+ * items.
+ */
 export async function* mapAhead<Item, Result>(
   items: Iterable<Item> | AsyncIterable<Item>,
   count: number,
@@ -87,7 +97,8 @@ export async function* mapAhead<Item, Result>(
   const running: Promise<Result>[] = []
   for await (const item of items) {
     const result = map(item)
-    // The failure is thrown in its turn, or not at all if the loop ends before.
+    // This prevents an unhandled rejection. A failure is thrown when its result is due, or never if
+    // the consumer stops before.
     result.catch(() => undefined)
     running.push(result)
     if (running.length >= count) yield await running.shift()!

@@ -26,7 +26,10 @@ export class ArchiveError extends QuorumliteError {
   override readonly name: string = 'ArchiveError'
   /** ARCHIVE_DAMAGED: the missing, truncated or altered objects, as paths below the URL. */
   readonly objects: readonly string[]
-  /** The nearest states that need none of them. Other objects may turn out to be damaged, too. */
+  /**
+   * The restorable states that are nearest to the requested one, and need none of the damaged
+   * objects. A restore of them may still find other objects damaged.
+   */
   readonly nearest: NearestStates
 
   constructor(code: ErrorCode, message: string, facts: ArchiveErrorFacts = {}) {
@@ -37,7 +40,10 @@ export class ArchiveError extends QuorumliteError {
   }
 }
 
-/** `problem` completes a sentence about the object, such as "is missing". */
+/**
+ * Creates the ARCHIVE_DAMAGED error for one object. `problem` completes a sentence about the
+ * object, such as "is missing".
+ */
 export function damaged(key: string, problem: string, cause?: unknown): ArchiveError {
   const facts = { objects: [key], ...(cause !== undefined && { cause }) }
   return new ArchiveError('ARCHIVE_DAMAGED', `${key} ${problem}`, facts)

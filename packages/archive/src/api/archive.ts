@@ -16,9 +16,9 @@ import type {
 } from './results.ts'
 
 /**
- * What an archiver or `backup` has written to a URL. It needs no cluster, and holds no resources.
- * Each call sees the archive as it is then. All can throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED,
- * ARCHIVE_KEY_UNKNOWN, FORMAT_VERSION and ABORTED.
+ * Read access to what an archiver or `backup` has written to a URL. This object needs no cluster,
+ * and holds no resources. Each call sees the archive as it is then. All methods can throw
+ * ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_KEY_UNKNOWN, FORMAT_VERSION and ABORTED.
  *
  * @example
  * const archive = await openArchive('s3://backups/shop')
@@ -52,12 +52,16 @@ export interface Archive {
    */
   restoreInto(client: Client, name: string, options?: RestoreIntoOptions): Promise<RestoredDatabase>
 
-  /** All databases at one position. @throws as {@link Archive.restoreFile} */
+  /**
+   * Opens all databases as they were at one log position, to restore a whole cluster.
+   *
+   * @throws as {@link Archive.restoreFile}
+   */
   readCluster(options?: ReadClusterOptions): Promise<ArchivedCluster>
 
   /**
-   * Reads every object that a restore may need, checks that none is missing, and restores the latest
-   * state of each database to a scratch file.
+   * Reads every object that a restore may need, checks that none is missing, and restores the
+   * latest state of each database to a scratch file.
    *
    * @throws ArchiveError ARCHIVE_DAMAGED with all damaged objects; NOT_IN_ARCHIVE if it is empty
    */

@@ -10,8 +10,8 @@ export type Duration = number | string
  *
  * - A `Date`: the state with all commits up to that millisecond, by the clock of the leader.
  * - A log position, as in the result of a write: the state with that write and none after it.
- * - A text: `'2026-11-02T14:05:00Z'`, `'2026-11-02 14:05'` (local time), `'10 minutes ago'`, `'#4711'`
- *   (a log index) or `'latest'`.
+ * - A text: `'2026-11-02T14:05:00Z'`, `'2026-11-02 14:05'` (local time), `'10 minutes ago'`,
+ *   `'#4711'` (a log index) or `'latest'`.
  */
 export type RestorePoint =
   | Date
@@ -32,36 +32,37 @@ export type ArchiveKeys = { readonly file: string } | string | Uint8Array
 
 export interface StoreOptions {
   /**
-   * Encrypts and authenticates the archive: see docs/archive-encryption.md. An archive has keys from
-   * its start or never, and cannot be read without them. Default: it is not encrypted.
+   * The keys that encrypt and authenticate the archive: see docs/archive-encryption.md. An archive
+   * is either encrypted from its start or never, and an encrypted one cannot be read without its
+   * keys. Default: the archive is not encrypted.
    */
   readonly keys?: ArchiveKeys | undefined
   /**
-   * For `s3:`. A function is called before each request, so it can renew temporary credentials, and
-   * should cache them. The providers of the AWS SDK fit. Default: `AWS_ACCESS_KEY_ID`,
-   * `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`; without them, the profile (`AWS_PROFILE`), or the
-   * role of the pod, container or instance.
+   * The credentials for an `s3:` URL. A function is called before each request, so it can renew
+   * temporary credentials, and should cache them. The providers of the AWS SDK fit. Default:
+   * `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`; without them, the profile
+   * (`AWS_PROFILE`), or the role of the pod, container or instance.
    */
   readonly credentials?: S3Credentials | (() => S3Credentials | Promise<S3Credentials>) | undefined
   /** Sends the requests to S3. The default honours `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
-  /** For tests. */
+  /** Replaces the system clock, so that tests can control time. */
   readonly clock?: Clock | undefined
 }
 
 export interface WriterOptions {
   /**
-   * States that nothing else writes to this URL meanwhile: no second archiver, and no backup. The nodes
-   * of one cluster count as one archiver. A store without conditional writes and a directory without
-   * hard links are refused without it, because they cannot keep two writers from overwriting parts of
-   * the log. Other stores keep that protection. Default: false.
+   * States that nothing else writes to this URL meanwhile: no second archiver, and no backup. The
+   * nodes of one cluster count as one archiver. A store without conditional writes and a directory
+   * without hard links are refused without it, because they cannot keep two writers from
+   * overwriting parts of the log. Other stores keep that protection. Default: false.
    */
   readonly singleArchiver?: boolean | undefined
 }
 
 export interface ProgressOptions {
   readonly onProgress?: ((progress: ArchiveProgress) => void) | undefined
-  /** Ends the work with ABORTED. */
+  /** Aborting this signal ends the operation with ABORTED. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -71,7 +72,10 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
    * `?endpoint=https://HOST` or set `AWS_ENDPOINT_URL`; likewise `region` or `AWS_REGION`.
    */
   readonly url: string
-  /** How often new commits are uploaded: about as much is lost with all nodes. At least 10 ms; default: `'1s'`. */
+  /**
+   * How often new commits are uploaded. If all nodes are lost, the writes of about this much time
+   * are lost with them. At least 10 ms; default: `'1s'`.
+   */
   readonly every?: Duration | undefined
   /**
    * How often changed databases get an LTX file. Litestream restores only these states, and a
@@ -79,39 +83,54 @@ export interface ArchiverOptions extends StoreOptions, WriterOptions {
    * least `every`; default: `'1m'`.
    */
   readonly ltxEvery?: Duration | undefined
-  /** How far back any state can be restored. An overwritten value is deleted a quarter of that later. `'forever'` deletes nothing. Default: `'30d'`. */
+  /**
+   * How far back in time any state can be restored. An overwritten value leaves the archive about
+   * 1.3 times this period after the change. `'forever'` deletes nothing. Default: `'30d'`.
+   */
   readonly keep?: Duration | undefined
   /**
    * How often the archiver reads all objects that the latest state needs, slowly, and writes again
-   * what is damaged. Each time it downloads about the compressed size of all databases. With `'never'`
-   * it still checks in each round that files exist. Default: `'1d'`.
+   * what is damaged. Each time it downloads about the compressed size of all databases. With
+   * `'never'` it still checks in each round that files exist. Default: `'1d'`.
    */
   readonly verifyEvery?: Duration | undefined
   /**
    * Accepts that the URL has the history of an unrelated cluster, or one that this cluster has lost
-   * because it was started from older copies of its disks. The store remembers that, so once is enough.
-   * Nothing is deleted. Default: the status has the error ARCHIVE_IN_USE, and the archiver continues.
+   * because it was started from older copies of its disks. The store remembers that, so once is
+   * enough. Nothing is deleted. Default: the status has the error ARCHIVE_IN_USE, and the archiver
+   * continues.
    */
   readonly startAnew?: boolean | undefined
   /**
-   * The names that running nodes have given to `checkArchive`. If the store lacks one, the status
-   * has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEvery`.
+   * Returns the names that the running nodes have passed to `checkArchive`. If the store lacks one
+   * of these names, the status has the error ARCHIVE_NOT_SHARED. The function is called once in
+   * each `ltxEvery`.
    */
   readonly sharedWith?: (() => Promise<readonly string[]> | readonly string[]) | undefined
-  /** Called once in each `every`, and when something was written or has failed. */
+  /**
+   * Receives the archiver's status once in each `every` interval, and when something was written or
+   * has failed.
+   */
   readonly onStatus?: ((status: ArchiverStatus) => void) | undefined
   /** Stops the archiver. */
   readonly signal: AbortSignal
-  /** How long it may then take to upload the writes that were acknowledged before, in milliseconds. With 0 it neither uploads nor checks them. Default: 10,000. */
+  /**
+   * How long the archiver may take after `signal` to upload the writes that were acknowledged
+   * before, in milliseconds. With 0 it neither uploads nor checks them. Default: 10,000.
+   */
   readonly drainMs?: number | undefined
 }
 
 export interface BackupOptions extends StoreOptions, ProgressOptions {
-  /** Takes what one node has, without a majority. The last acknowledged writes may be missing. */
+  /**
+   * Backs up the state of a single node if the cluster has no majority. The last acknowledged
+   * writes may then be missing.
+   */
   readonly stale?: boolean | undefined
   /**
-   * Afterwards deletes what no state of this long a past needs, as `Archive.prune` does. It also makes
-   * snapshots due by their age, so that overwritten values leave. Default: nothing is deleted.
+   * After the backup, deletes the objects that no state within this period needs, as
+   * `Archive.prune` does. The period also decides when a database gets a new snapshot, so that
+   * overwritten values eventually leave the archive. Default: nothing is deleted.
    */
   readonly keep?: Duration | undefined
   /**
@@ -121,27 +140,33 @@ export interface BackupOptions extends StoreOptions, ProgressOptions {
   readonly quick?: boolean | undefined
   /** The node that sends the pages. Default: a follower. */
   readonly readFrom?: ReadFrom | undefined
-  /** How long the cluster may send nothing, in milliseconds. A node writes a checkpoint first. Default: 60,000. */
+  /**
+   * How long the cluster may send nothing, in milliseconds. A node writes a checkpoint first.
+   * Default: 60,000.
+   */
   readonly timeoutMs?: number | undefined
 }
 
 export interface CheckOptions extends StoreOptions, WriterOptions {
-  /** A name that only this node has, of letters, digits, dots and dashes: see `sharedWith` of the archiver. */
+  /**
+   * A name that only this node has, of letters, digits, dots and dashes: see `sharedWith` of the
+   * archiver.
+   */
   readonly node?: string | undefined
   readonly signal?: AbortSignal | undefined
 }
 
 export interface TimelineOptions {
   /**
-   * The `id` of a timeline, its `timelineId` or `clusterId`, or a prefix of one. A recovery or
-   * restore of a cluster begins a new timeline. Default: all, or for a restore the one that has the
-   * state.
+   * Selects a timeline by its `id`, `timelineId` or `clusterId`, or by a prefix of one of them. A
+   * recovery or restore of a cluster begins a new timeline. Default: all timelines, or for a
+   * restore the one that has the requested state.
    */
   readonly timeline?: string | undefined
 }
 
 export interface RestoreOptions extends TimelineOptions, ProgressOptions {
-  /** Default: the latest state, and for a dropped database its last one. */
+  /** The state to restore. Default: the latest state, and for a dropped database its last one. */
   readonly at?: RestorePoint | undefined
 }
 
@@ -153,12 +178,17 @@ export interface RestoreFileOptions extends RestoreOptions {
 }
 
 export interface ScratchOptions {
-  /** Has one database at a time while it is verified. Default: the system's directory for temporary files. */
+  /**
+   * The directory for temporary files, which holds one database at a time while that is verified.
+   * Default: the system's directory for temporary files.
+   */
   readonly scratchDirectory?: string | undefined
 }
 
 export interface RestoreIntoOptions extends RestoreFileOptions, ScratchOptions {
-  /** Its name in the cluster. Default: the same. */
+  /**
+   * The name that the database gets in the cluster. Default: the name that it has in the archive.
+   */
   readonly as?: string | undefined
 }
 
@@ -167,9 +197,12 @@ export interface ReadClusterOptions extends RestoreOptions, ScratchOptions {}
 export interface VerifyOptions extends TimelineOptions, ProgressOptions, ScratchOptions {}
 
 export interface PruneOptions extends TimelineOptions {
-  /** Every state of this long a past remains restorable, and the last state of each timeline. */
+  /**
+   * Every state within this period before now remains restorable, and so does the last state of
+   * each timeline.
+   */
   readonly keep: Duration
-  /** Only counts. */
+  /** Counts the objects that would be deleted, and deletes nothing. */
   readonly dryRun?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -177,7 +210,7 @@ export interface PruneOptions extends TimelineOptions {
 export interface DecryptOptions extends StoreOptions {
   readonly keys: ArchiveKeys
   readonly onProgress?: ((progress: RewriteProgress) => void) | undefined
-  /** Ends the work with ABORTED. */
+  /** Aborting this signal ends the operation with ABORTED. */
   readonly signal?: AbortSignal | undefined
 }
 

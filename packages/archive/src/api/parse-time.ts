@@ -12,7 +12,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 ]
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i
 
-/** NaN if it is none. */
+/** Converts a duration to milliseconds. Returns NaN if the value is not a duration. */
 export function durationMsOf(duration: unknown): number {
   if (typeof duration === 'number') return duration
   if (duration === 'forever') return Infinity
@@ -21,7 +21,11 @@ export function durationMsOf(duration: unknown): number {
   return Number(match[1]) * (UNITS.find(([unit]) => unit.test(match[2]!))?.[1] ?? NaN)
 }
 
-/** In milliseconds; `'forever'` is Infinity. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Converts a duration to milliseconds. `'forever'` becomes Infinity.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function parseDuration(duration: Duration): number {
   const ms = durationMsOf(duration)
   if (ms >= 0) return ms
@@ -30,7 +34,11 @@ export function parseDuration(duration: Duration): number {
   })
 }
 
-/** Undefined stands for the latest state. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Parses the text form of a `RestorePoint`. Returns undefined for the latest state.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function parseRestorePoint(
   text: string,
   nowMs: number = Date.now(),
@@ -47,7 +55,10 @@ export function parseRestorePoint(
   })
 }
 
-/** As `2026-11-02T14:05:00.000Z (#4711)`. Each part is valid as `at`. */
+/**
+ * Formats a moment like `2026-11-02T14:05:00.000Z (#4711)`. Both the time and the index are valid
+ * values for the option `at`.
+ */
 export function describeMoment({ index, timeMs }: Moment): string {
   return `${new Date(timeMs).toISOString()} (#${index})`
 }

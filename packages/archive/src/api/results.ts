@@ -16,67 +16,86 @@ export interface RestorableRange {
 }
 
 export interface ArchiveProgress {
-  /** A restore into a running cluster ends with the phases of an import. */
+  /** The current phase. A restore into a running cluster ends with the phases of an import. */
   readonly phase: 'copying' | 'restoring' | 'verifying' | ImportProgress['phase']
   readonly bytes: number
-  /** While an archive is verified, an estimate. */
+  /** The size of the whole work. While an archive is verified, this is an estimate. */
   readonly bytesTotal: number
 }
 
 export interface ArchiverStatus {
-  /** `starting` and `bridging`: the latest commits can be restored only when the running round has ended. */
+  /**
+   * With `following`, commits can be restored as soon as they are uploaded. With `starting` and
+   * `bridging`, the latest commits can be restored only after the running round has written its LTX
+   * files and its catalog.
+   */
   readonly state: 'starting' | 'bridging' | 'following'
   /** The directory below the URL: `CLUSTER-TIMELINE`. Undefined until the cluster has answered. */
   readonly timeline: string | undefined
-  /** How long the oldest commit that cannot be restored yet has waited, in milliseconds; 0 if there is none. */
+  /**
+   * How long the oldest commit that cannot be restored yet has waited, in milliseconds; 0 if there
+   * is none.
+   */
   readonly lagMs: number
-  /** From the oldest to the newest state that can be restored. There may be gaps between them. */
+  /** The range from the oldest to the newest state that can be restored. It may contain gaps. */
   readonly range: RestorableRange | undefined
   /**
    * When the archiver began its last complete check of all objects that the latest state needs, in
    * milliseconds since 1970. Undefined until one has ended.
    */
   readonly verifiedAtMs: number | undefined
-  /** What fails now. The archiver keeps trying. */
+  /** The error of whatever is failing at present. The archiver keeps trying. */
   readonly error: QuorumliteError | undefined
   /** The latest failure, also if it has ended. */
   readonly lastError: { readonly error: QuorumliteError; readonly timeMs: number } | undefined
-  /** `refused`: the credentials cannot delete, so the archive grows until `prune` is called with others. */
+  /**
+   * Whether the archiver deletes old states. `refused` means that its credentials may not delete,
+   * so the archive grows until `prune` is called with other credentials.
+   */
   readonly retention: 'on' | 'off' | 'refused'
-  /** Commits that wait in memory. */
+  /** The size of the commits that wait in memory for their upload. */
   readonly pendingBytes: number
-  /** This and the following count from the start of this archiver. */
+  /** This counter and the following ones count from the start of this archiver. */
   readonly objectsWritten: number
   readonly bytesWritten: number
   readonly failures: number
-  /** Intervals whose commits the nodes no longer had. */
+  /** How often the archive had to skip commits, because the nodes no longer had them. */
   readonly gaps: number
 }
 
 /** Where a state is in an archive. */
 export interface ArchivedState extends Moment {
-  /** `CLUSTER-TIMELINE` */
+  /** The timeline's folder in the archive: `CLUSTER-TIMELINE`. */
   readonly timeline: string
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly timelineId: string
 }
 
 export interface BackupResult extends ArchivedState {
   readonly databases: readonly StoredDatabase[]
-  /** What an earlier backup has written is not written again. */
+  /**
+   * The bytes that this backup has uploaded. What an earlier backup has written is not written
+   * again.
+   */
   readonly bytesWritten: number
 }
 
 export interface ArchivedTimeline {
-  /** `CLUSTER-TIMELINE`. A history that has diverged from an earlier one ends with `-2`, `-3` and so on. */
+  /**
+   * The timeline's folder: `CLUSTER-TIMELINE`. For a history that has diverged from an earlier one,
+   * it ends with `-2`, `-3` and so on.
+   */
   readonly id: string
-  /** Hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string
   readonly timelineId: string
-  /** The oldest first; at most the last 1,000. Between two, the archiver did not run or could not write. */
+  /**
+   * The ranges of states that can be restored, oldest first; at most the last 1,000. Between two
+   * ranges, the archiver did not run or could not write.
+   */
   readonly ranges: readonly RestorableRange[]
-  /** By name, then by age. With the last 10,000 that were dropped. */
+  /** The databases, sorted by name and then by age. The last 10,000 dropped ones are included. */
   readonly databases: readonly ArchivedDatabase[]
 }
 
@@ -84,41 +103,50 @@ export interface ArchivedDatabase {
   readonly id: number
   readonly name: string
   readonly dropped: boolean
-  /** The ranges of its timeline in which it existed. */
+  /** The restorable ranges of the timeline during which the database existed. */
   readonly ranges: readonly RestorableRange[]
-  /** Its size at the last round, or when it was created or dropped after that. */
+  /**
+   * The size of the database in the last catalog, or at its creation or drop if that came later.
+   */
   readonly bytes: number
-  /** For `litestream restore`. Undefined until it has an LTX file, after its drop, and in an encrypted archive. */
+  /**
+   * The URL to pass to `litestream restore`. Undefined until the database has an LTX file, after
+   * its drop, and in an encrypted archive.
+   */
   readonly litestreamUrl: string | undefined
 }
 
 export interface RestoredDatabase extends ArchivedState {
   readonly id: number
   readonly name: string
-  /** The number of its commits. */
+  /** The number of commits that the database had in the restored state. */
   readonly sequence: number
-  /** In pages of 4096 bytes. */
+  /** The size of the database, in pages of 4096 bytes. */
   readonly pageCount: number
-  /** As `databases()` reported it in that state. */
+  /** The checksum of the database, as `databases()` reported it in the restored state. */
   readonly checksum: string
-  /** Its own size limit in pages; 0: none. */
+  /** The database's own size limit in pages, or 0 if it has none. */
   readonly pagesMax: number
-  /** Damaged objects that the restore has done without. The state is the requested one. */
+  /**
+   * The damaged objects that the restore has worked around. The restored state is still the
+   * requested one.
+   */
   readonly damaged: readonly string[]
 }
 
 /**
- * All databases at one position, for the first node of a new cluster. Principals, tokens, the policy
- * and the default size limit are those of the last round up to there: a change starts a round.
+ * All databases at one log position, from which the first node of a new cluster is built.
+ * Principals, tokens, the policy and the default size limit come from the last catalog up to that
+ * position. The archiver writes a new catalog whenever one of them changes.
  */
 export interface ArchivedCluster
   extends
     ArchivedState,
     Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'>,
     AsyncDisposable {
-  /** By ascending id; without drafts and provisional ones. */
+  /** The databases by ascending id, without drafts and provisional databases. */
   readonly databases: readonly StoredDatabase[]
-  /** Damaged objects that the restore has done without so far. */
+  /** The damaged objects that the restore has worked around so far. */
   readonly damaged: readonly string[]
   /**
    * The pages of one database as the nodes had them, ascending, without holes. No batch is empty.
@@ -137,7 +165,10 @@ export interface VerifyResult {
   readonly bytes: number
   /** Databases whose latest state was restored and has its checksum. */
   readonly databases: number
-  /** The ids of the keys with which these objects are encrypted, sorted. Empty for a plain archive. */
+  /**
+   * The ids of the keys with which the verified objects are encrypted, sorted. Empty for an archive
+   * without encryption.
+   */
   readonly keys: readonly string[]
 }
 
@@ -148,7 +179,10 @@ export interface RewriteProgress {
 }
 
 export interface RetiredKey extends RewriteProgress {
-  /** The file that has the key now. Delete it when no copy of the archive needs the key any more. */
+  /**
+   * The file to which the retired key was moved. Delete it when no copy of the archive needs the
+   * key any more.
+   */
   readonly retiredFile: string
 }
 

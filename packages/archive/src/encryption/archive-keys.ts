@@ -41,13 +41,21 @@ export async function addArchiveKey(file: string): Promise<string> {
   return key.id
 }
 
-/** The ids of the keys, the oldest first. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Returns the ids of the keys, oldest first.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export async function listArchiveKeys(keys: ArchiveKeys): Promise<string[]> {
   checkOption('keys', keys, rule.required(KEY_SOURCE_RULE))
   return (await loadArchiveKeys(keys)).map(({ id }) => id)
 }
 
-/** At least one key, the oldest first. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Reads the keys, oldest first. There is at least one.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export async function loadArchiveKeys(source: ArchiveKeys): Promise<ArchiveKey[]> {
   return (await loadKeys(ARCHIVE_KEY, source)).map(toKey)
 }

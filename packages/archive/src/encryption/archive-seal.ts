@@ -1,5 +1,6 @@
-// Ties a set of keys to one archive: finds the id of the archive, opens the headers of its objects,
-// and keeps the seal in README.txt, by which writers learn that their keys are out of date.
+// Ties a set of keys to one archive: finds the id of the archive, authenticates the headers of its
+// objects, and maintains the seal. The seal is an encrypted object header in README.txt. It names a
+// key, so a writer that lacks this key learns that its key file is out of date.
 
 import type { Clock } from '@quorumlite/runtime'
 import { ArchiveError, damaged } from '../api/archive-error.ts'
@@ -29,7 +30,7 @@ export class ArchiveSeal {
   #search: Promise<string | undefined> | undefined
   #writer: { readonly state: Promise<WriterState>; readonly atMs: number } | undefined
 
-  /** `store` is the one below the encryption. */
+  /** `store` is the underlying store, which holds the ciphertext. */
   constructor(store: ObjectStore, source: ArchiveKeys, clock: Clock) {
     this.#store = store
     this.#source = source
@@ -37,10 +38,10 @@ export class ArchiveSeal {
   }
 
   /**
-   * Resolves with undefined while the archive is empty.
+   * Resolves with the id of the archive, or with undefined while the archive is empty.
    *
-   * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED; ARCHIVE_DAMAGED if the store
-   * has the objects of several archives
+   * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED; ARCHIVE_DAMAGED if the
+   *   store has the objects of several archives
    */
   async archiveId(): Promise<string | undefined> {
     if (this.#archiveId) return this.#archiveId
@@ -49,12 +50,17 @@ export class ArchiveSeal {
     return (this.#archiveId ??= found)
   }
 
-  /** @throws ArchiveError ARCHIVE_DAMAGED unless the header was made for this name in this archive; as `archiveId` */
+  /**
+   * Authenticates the header of an object, and returns the cipher for its content.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED unless the header was made for this name in this archive;
+   *   as `archiveId`
+   */
   async open({ key, header }: StoredHeader): Promise<ObjectCipher> {
     const archiveId = await this.archiveId()
     if (!header) throw damaged(key, 'is not encrypted, or its header is truncated or altered')
     if (header.archiveId !== archiveId) throw damaged(key, 'belongs to another archive')
-    // The key may have been added to the file since that was read.
+    // The key may have been added to the key file since the file was last read.
     if (!this.#keyOf(header)) await this.#loadKeys()
     if (!this.#keyOf(header)) throw keyUnknown(key, header.keyId, this.#keys)
     const cipher = this.#tryOpen({ key, header })
@@ -63,7 +69,8 @@ export class ArchiveSeal {
   }
 
   /**
-   * Seals an empty archive, and one whose README.txt is lost.
+   * Returns the key and the seal with which to write. If the archive is empty, or its README.txt is
+   * lost, the seal is written first.
    *
    * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN if the archive has moved on to a key that this
    * writer lacks; as `archiveId`
@@ -86,7 +93,7 @@ export class ArchiveSeal {
   async #readWriterState(): Promise<WriterState> {
     await this.#loadKeys()
     if (!(await this.archiveId())) await this.#writeSeal(createArchiveId(), false)
-    // If another writer was first, the id is that of its seal.
+    // If another writer has sealed the archive first, this yields the id from that writer's seal.
     const archiveId = await this.archiveId()
     if (!archiveId) throw damaged(README_KEY, 'is missing')
     const stored = await readHeader(this.#store, README_KEY)
@@ -105,7 +112,10 @@ export class ArchiveSeal {
     return header
   }
 
-  /** README.txt alone is not believed: it could be replaced together with a timeline of another archive. */
+  /**
+   * Finds the archive's id in README.txt and in samples of its objects. README.txt alone is not
+   * trusted, because an attacker could replace it together with a timeline of another archive.
+   */
   async #findArchiveId(): Promise<string | undefined> {
     await this.#loadKeys()
     const url = this.#store.urlOf('')

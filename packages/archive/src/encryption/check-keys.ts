@@ -10,7 +10,8 @@ import { README, README_KEY } from './readme-object.ts'
 import { readHeader, sampleHeaders, type StoredHeader } from './stored-headers.ts'
 
 /**
- * Writes nothing. Resolves with whether the store has an archive, or at least its README.txt.
+ * Checks that the given keys, or their absence, fit the archive. Writes nothing. Resolves with
+ * whether the store has an archive, or at least its README.txt.
  *
  * @throws QuorumliteError ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN, ARCHIVE_NOT_ENCRYPTED
  */
@@ -20,7 +21,11 @@ export async function checkKeys(store: ObjectStore): Promise<boolean> {
   return refuseSealed(store, readme ? [readme] : await sampleHeaders(store))
 }
 
-/** As `checkKeys`, for a store that was opened with keys. @throws ArchiveError NOT_IN_ARCHIVE if it is empty */
+/**
+ * Runs `checkKeys` on a store that was opened with keys, and returns that store.
+ *
+ * @throws ArchiveError NOT_IN_ARCHIVE if the store is empty
+ */
 export async function requireEncrypted(store: ObjectStore): Promise<EncryptedStore> {
   assert(store instanceof EncryptedStore)
   if (await checkKeys(store)) return store
@@ -28,21 +33,25 @@ export async function requireEncrypted(store: ObjectStore): Promise<EncryptedSto
   throw new ArchiveError('NOT_IN_ARCHIVE', `${store.urlOf('')} has no archive`, { hint })
 }
 
-/** As `checkKeys`, for a writer. The first writer decides whether an archive is encrypted. */
+/**
+ * Checks the keys as `checkKeys` does, and writes README.txt if it is missing. The first writer
+ * thereby decides whether the archive is encrypted.
+ */
 export async function claimArchive(store: ObjectStore): Promise<void> {
   if (store instanceof EncryptedStore) {
     await store.seal.forWriting()
     return
   }
-  // The objects are examined also if README.txt has no seal, since it may be damaged.
+  // Other objects are examined even if README.txt has no seal, because README.txt may be damaged.
   refuseSealed(store, await sampleHeaders(store))
   if (!(await readHeader(store, README_KEY))) await store.create(README_KEY, README)
   await checkKeys(store)
 }
 
 /**
- * The seal has the key with which the archive was begun, or the newest one at the last retirement.
- * A later key shows only in the objects that it has encrypted.
+ * Checks that the keys include those of the newest catalogs. Checking the seal is not enough: it
+ * names the key with which the archive was begun, or the key that was newest when a key was last
+ * retired. A later key shows only in the objects that it has encrypted.
  *
  * @throws QuorumliteError ARCHIVE_KEY_UNKNOWN
  */
@@ -50,12 +59,16 @@ export async function checkNewestKeys(store: ObjectStore): Promise<void> {
   if (!(store instanceof EncryptedStore)) return
   for await (const folder of store.list('')) {
     const id = folder.slice(0, -1)
-    // The listing authenticates its first and its last catalog.
+    // Listing the catalogs authenticates the first and the last one, which fails for an unknown
+    // key.
     if (TIMELINE_ID.test(id)) await new Layout(store, id).listCatalogs()
   }
 }
 
-/** Returns whether there are any objects. */
+/**
+ * Throws ARCHIVE_KEYS_MISSING if one of the sampled objects is encrypted. Otherwise returns whether
+ * there are any objects.
+ */
 function refuseSealed(store: ObjectStore, samples: readonly StoredHeader[]): boolean {
   const header = samples.find((sample) => sample.header)?.header
   if (header) throw keysMissing(store.urlOf(''), header.keyId)

@@ -16,14 +16,20 @@ import {
 import { README_KEY, sealedReadme } from './readme-object.ts'
 import { isEncryptedKey, readHeader } from './stored-headers.ts'
 
-/** With the cipher of its object at hand, a range takes one request instead of two. */
+/**
+ * The size of the cache of ciphers. If the cipher of an object is cached, reading a range of it
+ * takes one request instead of two.
+ */
 const CIPHERS_MAX = 4_096
-/** A month has 86,400 catalogs and idle marks. */
+/**
+ * The size of the cache of authenticated object names. For comparison, a month of archiving
+ * produces 86,400 catalogs and idle marks.
+ */
 const AUTHENTIC_KEYS_MAX = 250_000
 
 /**
- * Encrypts the objects of another store, and returns only bytes that a holder of the keys has written
- * under that name in this archive. Listings are not authenticated: see `authenticate`.
+ * Encrypts the objects of another store, and returns only bytes that a holder of the keys has
+ * written under that name in this archive. Listings are not authenticated: see `authenticate`.
  *
  * Besides the errors of a store, its calls throw ARCHIVE_KEY_UNKNOWN and ARCHIVE_NOT_ENCRYPTED, and
  * INVALID_ARGUMENT if the key file cannot be read.
@@ -58,7 +64,7 @@ export class EncryptedStore implements ObjectStore {
     if (key === README_KEY)
       return this.inner.create(key, sealedReadme((await this.seal.forWriting()).seal), options)
     if (!isEncryptedKey(key)) return this.inner.create(key, body, options)
-    // A stream can be sent only once, so its name is examined first.
+    // A stream can be sent only once, so the check for a forged object comes before the upload.
     if (!isUint8Array(body)) {
       const replace = options.replace || (await this.#isForged(key))
       return this.#write(key, body, { ...options, replace })
@@ -124,7 +130,8 @@ export class EncryptedStore implements ObjectStore {
     let number = 0
     for await (const chunk of inPieces(body, CHUNK_BYTES, CHUNK_BYTES))
       yield Buffer.concat(cipher.seal(number++, chunk))
-    // A retirement that began during a long upload does not see this object, so it must not appear.
+    // The retirement of a key that began during this upload does not see this object, and would not
+    // encrypt it again. The upload then has to fail.
     const { keyId } = (await this.seal.forWriting()).seal
     if (keyId === sealBefore.keyId || keyId === cipher.header.keyId) return
     const message = `a key of ${this.urlOf('')} was retired during an upload`
@@ -132,7 +139,10 @@ export class EncryptedStore implements ObjectStore {
     throw new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint })
   }
 
-  /** Reads the chunks that cover the content from `offset` to before `end`. `attempt` gets the cipher that is used. */
+  /**
+   * Yields the plain content from `offset` up to `end` (exclusive), by reading the chunks that
+   * cover it. Stores the cipher that it uses in `attempt`.
+   */
   async *#decrypt(
     key: string,
     offset: number,
@@ -142,7 +152,8 @@ export class EncryptedStore implements ObjectStore {
     const first = Math.floor(offset / CHUNK_BYTES)
     const afterLast = Math.max(first + 1, Math.ceil(end / CHUNK_BYTES))
     const positionOf = (number: number): number => CIPHER_HEADER_BYTES + number * SEALED_CHUNK_BYTES
-    // The header comes with the first chunk.
+    // A read from the first chunk gets the header in the same request. Other reads need the cipher
+    // beforehand.
     if (first > 0) attempt.cipher = this.#ciphers.get(key) ?? (await this.#readCipher(key))
     const from = first > 0 ? positionOf(first) : 0
     const stored = this.inner.read(key, { offset: from, length: positionOf(afterLast) - from })
@@ -187,7 +198,10 @@ export class EncryptedStore implements ObjectStore {
   }
 }
 
-/** Cuts a stream into pieces of exactly these lengths. It ends with a shorter piece, which may be empty. */
+/**
+ * Cuts a stream into one piece of `firstBytes` and further pieces of `laterBytes`. The last piece
+ * is shorter, and may be empty.
+ */
 async function* inPieces(
   stream: AsyncIterable<Uint8Array>,
   firstBytes: number,

@@ -1,5 +1,6 @@
-// These errors are not ARCHIVE_DAMAGED, and no ArchiveError: a writer repairs or skips a damaged
-// object, and must do neither with one that it only lacks the key for.
+// The errors for missing and wrong keys. They are deliberately neither ARCHIVE_DAMAGED nor
+// instances of ArchiveError: a writer repairs or skips a damaged object, and must do neither with
+// an object for which it only lacks the key.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveKey } from './archive-keys.ts'
@@ -10,7 +11,11 @@ export function keysMissing(what: string, keyId: string): QuorumliteError {
   return new QuorumliteError('ARCHIVE_KEYS_MISSING', message)
 }
 
-/** For the decoders of plain objects. @throws QuorumliteError ARCHIVE_KEYS_MISSING */
+/**
+ * Lets the decoders of plain objects reject an encrypted one, instead of reporting it as damaged.
+ *
+ * @throws QuorumliteError ARCHIVE_KEYS_MISSING
+ */
 export function refuseEncrypted(key: string, start: Uint8Array): void {
   const header = parseHeader(key, start)
   if (header) throw keysMissing(key, header.keyId)

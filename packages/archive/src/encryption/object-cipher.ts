@@ -14,10 +14,13 @@ import { crc32 } from 'node:zlib'
 import { unknownFormat } from '@quorumlite/wire'
 import type { ArchiveKey } from './archive-keys.ts'
 
-/** What a header states. It can be believed only after `ObjectCipher.open` has accepted it. */
+/**
+ * The fields of an encrypted object's header. They can be trusted only after `ObjectCipher.open`
+ * has accepted the header.
+ */
 export interface ObjectHeader {
   readonly keyId: string
-  /** Random, and the same in all objects of one archive. */
+  /** A random id, which is the same in all objects of one archive. */
   readonly archiveId: string
   readonly bytes: Buffer
 }
@@ -37,8 +40,8 @@ export function createArchiveId(): string {
 }
 
 /**
- * Returns undefined unless the bytes begin with an intact header. Its checksum keeps a flipped bit
- * from looking like a key that the reader lacks.
+ * Parses the header of an encrypted object. Returns undefined unless the bytes begin with an intact
+ * header. The header's checksum keeps a flipped bit from looking like a key that the reader lacks.
  *
  * @throws QuorumliteError FORMAT_VERSION
  */
@@ -52,12 +55,15 @@ export function parseHeader(name: string, start: Uint8Array): ObjectHeader | und
   return { keyId, archiveId: bytes.toString('hex', OFFSETS.archiveId, OFFSETS.salt), bytes }
 }
 
-/** Encrypts or decrypts one object. Its key is derived from a random salt, so no nonce is used twice. */
+/**
+ * Encrypts or decrypts one object. Its key is derived from a random salt, so no nonce is used
+ * twice.
+ */
 export class ObjectCipher {
   readonly header: ObjectHeader
   readonly #key: Buffer
 
-  /** For a new object. */
+  /** Creates the header and the cipher for a new object. */
   static create(name: string, key: ArchiveKey, archiveId: string): ObjectCipher {
     const bytes = randomBytes(CIPHER_HEADER_BYTES)
     bytes.write(MAGIC)
@@ -69,7 +75,9 @@ export class ObjectCipher {
     return new ObjectCipher({ keyId: key.id, archiveId, bytes }, derived.key)
   }
 
-  /** Returns undefined unless a holder of the key has made this header for an object of this name. */
+  /**
+   * Returns undefined unless a holder of the key has made this header for an object of this name.
+   */
   static open(name: string, key: ArchiveKey, header: ObjectHeader): ObjectCipher | undefined {
     const derived = derive(name, key, header.bytes)
     const isAuthentic = timingSafeEqual(
@@ -108,7 +116,10 @@ export class ObjectCipher {
   }
 }
 
-/** The key of the chunks and the tag of the header both depend on the name and on all fields of the header. */
+/**
+ * The key of the chunks and the tag of the header both depend on the name and on all fields of the
+ * header.
+ */
 function derive(name: string, key: ArchiveKey, header: Buffer): { key: Buffer; tag: Buffer } {
   const salt = header.subarray(OFFSETS.salt, OFFSETS.tag)
   const info = createHash('sha256').update(header.subarray(0, OFFSETS.salt)).update(name).digest()

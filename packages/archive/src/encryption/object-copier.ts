@@ -28,7 +28,7 @@ export class ObjectCopier {
     return { ...this.#totals }
   }
 
-  /** An object that retention has deleted since it was listed is left out. */
+  /** Copies one object. An object that retention has deleted since it was listed is skipped. */
   async copy(key: string, targetKey: string = key): Promise<void> {
     try {
       const options = { ...(await this.#optionsFor(key)), replace: true }
@@ -51,7 +51,10 @@ export class ObjectCopier {
     throw new ArchiveError('ARCHIVE_DAMAGED', message, { objects, hint })
   }
 
-  /** An LTX file needs its time for Litestream, and its size for the parts of an upload. */
+  /**
+   * Returns the options for creating the copy. An LTX file needs its time, which Litestream reads,
+   * and its size, which determines the parts of a multipart upload.
+   */
   async #optionsFor(key: string): Promise<CreateOptions> {
     if (!key.endsWith('.ltx')) return {}
     const start = await readBytes(this.#source, key, { offset: 0, length: HEADER_BYTES })

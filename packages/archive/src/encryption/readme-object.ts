@@ -1,6 +1,6 @@
 // README.txt is the first object of every archive. In an encrypted archive it ends with a seal: the
 // header of an encrypted object, in base64. Only one writer can create the object, so nodes that
-// start at the same time with different keys, or with none, cannot both take the archive for theirs.
+// start at the same time with different keys, or with none, cannot both claim the archive.
 
 import type { ObjectHeader } from './object-cipher.ts'
 
@@ -17,7 +17,7 @@ export function sealedReadme({ bytes }: ObjectHeader): Buffer {
   return Buffer.concat([README, Buffer.from(`${note}\nSeal: ${bytes.toString('base64')}\n`)])
 }
 
-/** The bytes of the header; none if the text has no seal. */
+/** Returns the header bytes of the seal in README.txt, or an empty buffer if there is no seal. */
 export function sealOf(readme: Buffer): Buffer {
   return Buffer.from(/^Seal: (\S+)$/m.exec(readme.toString('latin1'))?.[1] ?? '', 'base64')
 }

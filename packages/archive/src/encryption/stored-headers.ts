@@ -1,4 +1,5 @@
-// Finds the objects of an archive and reads their headers, in the store below the encryption.
+// Finds the objects of an archive and reads their encryption headers. These functions work on the
+// underlying store, which holds the ciphertext.
 
 import { unlessMissing } from '../api/archive-error.ts'
 import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/layout.ts'
@@ -14,15 +15,23 @@ export interface StoredHeader {
 
 /** The deepest folder of a timeline is `db/NAME~ID/ltx/0/`. */
 const FOLDER_DEPTH_MAX = 4
-/** A few, since the first object may be damaged, or retention may be deleting it. */
+/**
+ * Several objects are sampled, because the first may be damaged, or retention may be deleting it.
+ */
 const SAMPLES_PER_TIMELINE = 3
 
-/** Other objects below the URL, such as those that test the store, have no data and stay plain. */
+/**
+ * Whether an encrypted archive encrypts the object with this name. The other objects below the URL
+ * contain no user data, and stay plain.
+ */
 export function isEncryptedKey(key: string): boolean {
   return key.startsWith(NODES_FOLDER) || key.startsWith(ACCEPTED_FOLDER) || isInTimeline(key)
 }
 
-/** Resolves with undefined if the object is missing. */
+/**
+ * Reads the encryption header of an object, or the seal of README.txt. Resolves with undefined if
+ * the object is missing.
+ */
 export async function readHeader(
   store: ObjectStore,
   key: string,
@@ -33,7 +42,10 @@ export async function readHeader(
   return start && { key, header: parseHeader(key, isReadme ? sealOf(start) : start) }
 }
 
-/** The headers of the first objects of each timeline. They tell how an archive is encrypted if README.txt is lost. */
+/**
+ * The headers of the first objects of each timeline. They tell how an archive is encrypted if
+ * README.txt is lost.
+ */
 export async function sampleHeaders(store: ObjectStore): Promise<StoredHeader[]> {
   const samples: StoredHeader[] = []
   for await (const folder of store.list('')) {
@@ -47,7 +59,10 @@ export async function sampleHeaders(store: ObjectStore): Promise<StoredHeader[]>
   return samples
 }
 
-/** The keys of all objects that an encrypted archive encrypts. The catalogs of a timeline come before its other objects. */
+/**
+ * The keys of all objects that an encrypted archive encrypts. The catalogs of a timeline come
+ * before its other objects.
+ */
 export async function* listEncryptedKeys(store: ObjectStore): AsyncGenerator<string> {
   for await (const folder of store.list(''))
     if (isEncryptedKey(folder)) yield* listBelow(store, folder)
@@ -55,7 +70,7 @@ export async function* listEncryptedKeys(store: ObjectStore): AsyncGenerator<str
 
 async function* listBelow(store: ObjectStore, folder: string, depth = 0): AsyncGenerator<string> {
   for await (const name of store.list(folder)) {
-    // S3 allows such names. In a path or a URL they would lead to another folder.
+    // S3 allows empty names, `.` and `..`. In a path or a URL they would lead to another folder.
     if (/^\.{0,2}\/?$/.test(name)) continue
     if (!name.endsWith('/')) yield folder + name
     else if (depth < FOLDER_DEPTH_MAX) yield* listBelow(store, folder + name, depth + 1)

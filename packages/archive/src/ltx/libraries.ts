@@ -1,4 +1,5 @@
-// Loaded on first use, so that importing this package costs little, and works without the addon.
+// The libraries for compression and checksums are loaded on first use, so that importing this
+// package costs little, and works without the native addon.
 
 import { QuorumliteError } from '@quorumlite/wire'
 

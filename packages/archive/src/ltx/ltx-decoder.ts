@@ -17,12 +17,15 @@ import {
 
 const BLOCK_OFFSET = PAGE_HEADER_BYTES + FRAME_START.length + 4
 const FILE_CHECKSUM_BYTES = 8
-/** The empty page header, the end of the index, its length, and two checksums. */
+/**
+ * The fixed part of a file's trailer: the empty page header, the end mark of the index, the length
+ * of the index, and two checksums.
+ */
 const TRAILER_BYTES = PAGE_HEADER_BYTES + 1 + 8 + 16
 
 /**
- * Yields the pages of a file that `encodeLtx` has written, a batch for each chunk. They can be
- * trusted only when the loop has ended.
+ * Yields the pages of a file that `encodeLtx` has written, a batch for each chunk. The pages can be
+ * trusted only after the iteration has ended, because the file's checksum comes last.
  *
  * @throws ArchiveError ARCHIVE_DAMAGED
  */
@@ -45,7 +48,9 @@ class LtxDecoder {
   #header: LtxHeader | undefined
   #previous = 0
   #isAfterPages = false
-  /** How many bytes may still follow the pages, so that an endless object is not read to its end. */
+  /**
+   * How many bytes may still follow the pages, so that an endless object is not read to its end.
+   */
   #trailerBytesMax = TRAILER_BYTES
 
   constructor(file: LtxFile, databaseId: number, checksums: LtxChecksums, lz4: Lz4) {
@@ -73,7 +78,7 @@ class LtxDecoder {
     }
     if (!this.#isAfterPages) return pages
     if (this.#bytes.length > this.#trailerBytesMax) throw this.#altered()
-    // The index is needed only for the checksum.
+    // The decoder does not use the page index, but the file's checksum covers it.
     const index = this.#take(this.#bytes.length - FILE_CHECKSUM_BYTES)
     this.#trailerBytesMax -= index.length
     this.#checksums.add(index)
@@ -98,7 +103,10 @@ class LtxDecoder {
     return header
   }
 
-  /** Undefined if the frame is not complete yet. */
+  /**
+   * Consumes and decodes the next page. Returns undefined if its LZ4 frame has not arrived
+   * completely.
+   */
   #takePage(): Buffer | undefined {
     const bytes = this.#bytes
     const word = bytes.readUInt32LE(BLOCK_OFFSET - 4)
@@ -129,7 +137,10 @@ class LtxDecoder {
   }
 }
 
-/** The library expects the plain length before a block. It replaces the length of the block. */
+/**
+ * Decompresses an LZ4 block, or returns undefined if it is invalid. The library expects the
+ * uncompressed length before the block, so that is written over the stored length.
+ */
 function uncompress(lengthAndBlock: Buffer, { uncompressSync }: Lz4): Buffer | undefined {
   lengthAndBlock.writeUInt32LE(PAGE_BYTES)
   try {

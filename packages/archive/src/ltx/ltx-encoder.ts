@@ -20,7 +20,10 @@ export interface LtxPage {
 
 const BLOCK_OFFSET = PAGE_HEADER_BYTES + FRAME_START.length + 4
 
-/** Yields an LTX file, a chunk for each batch. The pages ascend. The index takes 10 bytes of memory for each. */
+/**
+ * Yields an LTX file, one chunk for each batch of pages. The page numbers have to ascend. The page
+ * index takes 10 bytes of memory for each page.
+ */
 export async function* encodeLtx(
   header: LtxHeader,
   batches: AsyncIterable<readonly LtxPage[]> | Iterable<readonly LtxPage[]>,
@@ -47,8 +50,8 @@ export async function* encodeLtx(
     offset += length
     yield chunk.subarray(0, length)
   }
-  // An empty page header ends the pages, and the page number 0 the index. Then come its length, and
-  // the checksum of the database.
+  // An empty page header ends the pages, and the page number 0 ends the index. The length of the
+  // index and the checksum of the database follow.
   const end = Buffer.concat([Buffer.alloc(PAGE_HEADER_BYTES), ...index, Buffer.alloc(1 + 8 + 8)])
   end.writeBigUInt64BE(BigInt(end.length - PAGE_HEADER_BYTES - 16), end.length - 16)
   checksums.add(end)
@@ -56,7 +59,11 @@ export async function* encodeLtx(
   yield checksums.ofFile()
 }
 
-/** The library's function for frames takes four times as long as that for blocks, and 64 KiB for each. */
+/**
+ * Writes a page header and the page as an LZ4 frame, and returns their length. The frame is
+ * assembled here, because the library's function for frames takes four times as long as the one for
+ * blocks, and allocates 64 KiB for each frame.
+ */
 function encodePage(
   to: Buffer,
   pgno: number,
@@ -68,7 +75,7 @@ function encodePage(
   to.writeUInt16BE(0, 4)
   checksums.add(to.subarray(0, PAGE_HEADER_BYTES))
   checksums.add(page)
-  // It begins with the plain length.
+  // The library's output begins with the uncompressed length, which a frame does not have.
   const compressed = compressSync(Buffer.from(page.buffer, page.byteOffset, PAGE_BYTES)).subarray(4)
   const block = compressed.length < PAGE_BYTES ? compressed : page
   to.set(FRAME_START, PAGE_HEADER_BYTES)

@@ -1,5 +1,6 @@
-// What encoder and decoder share of LTX version 3: https://github.com/superfly/ltx. Pages are LZ4
-// frames, which all releases of Litestream 0.5 read.
+// The parts of the file format LTX, version 3, that encoder and decoder share:
+// https://github.com/superfly/ltx. Pages are stored as LZ4 frames, which all releases of Litestream
+// 0.5 read.
 
 import { PAGE_BYTES } from '@quorumlite/wire'
 import type { IHasher } from 'hash-wasm'
@@ -11,23 +12,32 @@ export interface LtxHeader {
   /** The size of the database after this file. */
   readonly pageCount: number
   readonly timeMs: number
-  /** In the field for the id of a node, which Litestream does not use. */
+  /**
+   * The id of the database is stored in the header's field for a node id, which Litestream does not
+   * use.
+   */
   readonly databaseId: number
 }
 
 export const HEADER_BYTES = 100
 export const PAGE_HEADER_BYTES = 6
-/** Three varints of the index. */
+/** An entry of the page index consists of three varints: page number, offset and length. */
 export const INDEX_ENTRY_BYTES_MAX: number = 5 + 8 + 2
 /** SQLite never uses the page at 1 GiB, and an LTX file must not have it. */
 export const LOCK_PAGE: number = 2 ** 30 / PAGE_BYTES + 1
-/** Magic number, independent blocks of up to 64 KiB, a checksum of the content. Then comes the length of the block. */
+/**
+ * The header of each LZ4 frame: the magic number, and the flags for independent blocks of up to 64
+ * KiB and for a checksum of the content. The length of the block follows it.
+ */
 export const FRAME_START: Buffer = Buffer.from('04224d186440a7', 'hex')
-/** The end mark and the checksum. */
+/** An LZ4 frame ends with an end mark and the checksum of its content. */
 export const FRAME_END_BYTES = 8
-/** In the length of a block: it is not compressed. */
+/** This bit in the length of an LZ4 block means that the block is not compressed. */
 export const STORED_FLAG: number = 2 ** 31
-/** The file has no checksums of the database: those of LTX would need all its pages. */
+/**
+ * This header flag says that the file has no checksums of the database. Computing those of LTX
+ * would need all pages of the database.
+ */
 const NO_CHECKSUM_FLAG = 2
 
 export function encodeHeader(header: LtxHeader): Buffer {
@@ -50,10 +60,13 @@ export function decodeHeader(bytes: Buffer): LtxHeader {
 }
 
 let hashers: Promise<[IHasher, IHasher]> | undefined
-/** The checksum whose state the shared CRC instance has. */
+/** The file whose running checksum is currently loaded in the shared CRC instance. */
 let current: LtxChecksums | undefined
 
-/** The checksums of one file. All files share two instances of WebAssembly, since each takes 128 KiB and a compilation. */
+/**
+ * The checksums of one file. All files share two instances of WebAssembly, since each takes 128 KiB
+ * and a compilation.
+ */
 export class LtxChecksums {
   readonly #crc: IHasher
   readonly #xxh32: IHasher
@@ -75,7 +88,10 @@ export class LtxChecksums {
     this.#resume().update(bytes)
   }
 
-  /** CRC-64/ISO with the top bit set, big-endian. Nothing can be added afterwards. */
+  /**
+   * Returns the checksum of the file: CRC-64/ISO with the top bit set, big-endian. No bytes can be
+   * added afterwards.
+   */
   ofFile(): Buffer {
     const sum = Buffer.from(this.#resume().digest('binary'))
     current = undefined

@@ -1,4 +1,6 @@
-// A catalog: the state of the cluster at the end of a round, and where the pages of each database are.
+// A catalog is the object that ends a round of the archiver. It records the state of the cluster at
+// one log index, and which LTX files hold the pages of each database. Every restore starts from a
+// catalog.
 
 import type { Catalog, StoredDatabase } from '@quorumlite/client'
 import {
@@ -34,32 +36,47 @@ export interface ArchiveCatalog
   extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals'> {
   /** The catalog that its writer started from. */
   readonly parent: CatalogName | undefined
-  /** The name of a segment, at `index` or before. The log is complete from there to `index`. */
+  /**
+   * The name (start index) of a segment that begins at `index` or before. The log has no gap from
+   * there to `index`.
+   */
   readonly segment: number
-  /** By ascending id; with provisional ones, without drafts. */
+  /** The databases by ascending id, including provisional ones, but without drafts. */
   readonly databases: readonly CatalogEntry[]
-  /** An id up to this one that `databases` lacks will not appear again. */
+  /**
+   * The highest database id given out so far. An id up to this one that `databases` lacks will not
+   * appear again.
+   */
   readonly lastDatabaseId: number
-  /** The keys in hexadecimal. */
+  /** The access tokens, with their keys in hexadecimal. */
   readonly tokens: readonly (Omit<TokenState, Keys> & Record<Keys, string>)[]
-  /** The last one ends here. */
+  /** The ranges of restorable states. The last range ends at this catalog. */
   readonly ranges: readonly RestorableRange[]
   readonly dropped: readonly Lifetime[]
   readonly clockSteps: readonly ClockStep[]
-  /** The Raft term of this state, by which a writer recognizes its own history. */
+  /** The start of the Raft term of this state, by which a writer recognizes its own history. */
   readonly termStart?: TermStart | undefined
   readonly verification?: Verification | undefined
 }
 
-/** How far the archivers have read the objects again. Times are by the clock of an archiver. */
+/**
+ * The progress of the background verification, which reads the stored objects again. Times are by
+ * the clock of an archiver.
+ */
 export interface Verification {
   /** When the last complete pass began. */
   readonly verifiedAtMs?: number | undefined
-  /** The running pass has read the databases up to this id; with -1 not even the segments. */
+  /**
+   * The pass that is running. It has checked the databases up to `throughId`; -1 means that it has
+   * not checked the segments yet, which come first.
+   */
   readonly pass?: { readonly beganMs: number; readonly throughId: number } | undefined
 }
 
-/** Two consecutive states, of which the second has an earlier time: a clock was wrong before or after. */
+/**
+ * Two consecutive states, of which the second has an earlier time, because a leader's clock was
+ * wrong for one of them.
+ */
 export interface ClockStep {
   readonly before: Moment
   readonly after: Moment
@@ -76,18 +93,30 @@ export interface CatalogEntry extends StoredDatabase {
 export interface Base extends Pick<StoredDatabase, 'sequence' | 'pageCount' | 'checksum'> {
   /** The database still had this state at this index. */
   readonly index: number
-  /** The name of the first segment that later states may need. It stays before an open draft. */
+  /**
+   * The name (start index) of the first segment that later states may need. While a draft of the
+   * database is open, this stays before the start of the draft.
+   */
   readonly segment: number
-  /** First page and count of each range. */
+  /**
+   * The ranges of pages that were allocated but never written, each as its first page and its
+   * length.
+   */
   readonly holes: readonly (readonly [pgno: number, count: number])[]
-  /** In base64, if an imported file had more than zeros in it. LTX files cannot have it. */
+  /**
+   * The content of SQLite's lock page in base64, if an imported file had more than zeros in it. LTX
+   * files must not contain that page.
+   */
   readonly lockPage?: string | undefined
   readonly snapshotTxid: number
   readonly snapshotBytes: number
-  /** The files after the snapshot. */
+  /** The number of incremental LTX files after the snapshot. */
   readonly increments: number
   readonly incrementBytes: number
-  /** When the first increment was written. From then on, the snapshot has values that were overwritten. */
+  /**
+   * When the first increment was written. From then on, the snapshot has values that were
+   * overwritten.
+   */
   readonly firstIncrementMs?: number | undefined
 }
 
@@ -96,11 +125,11 @@ export interface Lifetime {
   readonly name: string
   readonly pageCount: number
   readonly created: Moment
-  /** The state before its drop. */
+  /** For a dropped database, the last state in which it existed. */
   readonly last?: Moment | undefined
 }
 
-/** The parts of the state that only a catalog has, and no segment. */
+/** Returns the cluster-wide settings, which are stored only in catalogs and not in segments. */
 export function settingsOf(
   state: Catalog,
 ): Pick<ArchiveCatalog, 'databasePagesMax' | 'policy' | 'principals' | 'tokens'> {
@@ -125,7 +154,10 @@ export async function readCatalog(layout: Layout, name: CatalogName): Promise<Ar
   return catalog
 }
 
-/** Several times what a writer keeps of ranges, dropped databases and steps of the clock. */
+/**
+ * The longest list that a reader accepts. It is several times the number of ranges, dropped
+ * databases or clock steps that a writer keeps.
+ */
 const LISTED_MAX = 100_000
 const NAME_FIELDS = { index: COUNT, timeMs: TIME, generation: integer(1) }
 const VERIFIER = text(/^[\da-f]{64}$/)
@@ -141,7 +173,7 @@ const BASE = refine(
     index: COUNT,
     segment: COUNT,
     holes: array(HOLE as Shape<[number, number]>, DATABASE_PAGES_MAX),
-    // The 4096 bytes of a page.
+    // The pattern matches the 4096 bytes of a page in base64.
     lockPage: optional(text(/^[\w+/]{5462}==$/)),
     snapshotTxid: integer(1),
     snapshotBytes: COUNT,

@@ -1,4 +1,4 @@
-// A commit as the nodes encode it: "Commits" in docs/formats.md.
+// The layout of a commit as the nodes encode it. See "Commits" in docs/formats.md.
 
 import { DATABASE_PAGES_MAX, PAGE_BYTES, unknownFormat } from '@quorumlite/wire'
 

@@ -1,8 +1,8 @@
-// One URL can have several histories, each in a folder of its own. A recovery or a restore continues
-// an earlier history on purpose, so the later folder simply succeeds it. Two other kinds come from a
-// mishap as often as not, and are called foreign to each other: that of an unrelated cluster, and that
-// of the same cluster after it was started from older copies of its disks. The archiver reports a
-// foreign history until an operator has accepted it.
+// One URL can have several histories, each in a folder of its own. A recovery or a restore
+// continues an earlier history on purpose, so the later folder simply succeeds it. Two other kinds
+// of history often result from a mistake, and are called foreign: the history of an unrelated
+// cluster, and that of the same cluster after it was started from older copies of its disks. The
+// archiver reports a foreign history until an operator has accepted it.
 
 import { unlessDamaged } from '../api/archive-error.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
@@ -42,7 +42,10 @@ export async function isAccepted(a: Layout, b: Layout): Promise<boolean> {
   return (await readBytes(a.store, acceptanceKey(a, b)).catch(unlessDamaged)) !== undefined
 }
 
-/** For unrelated clusters the key names their families, so that it also covers their successors. */
+/**
+ * The name of the object that records the acceptance of two histories. For unrelated clusters it
+ * names their families, so that it also covers the clusters that are later restored from them.
+ */
 function acceptanceKey(a: Layout, b: Layout): string {
   const names = a.family === b.family ? [a.id, b.id] : [a.family, b.family]
   return ACCEPTED_FOLDER + names.toSorted().join('_')

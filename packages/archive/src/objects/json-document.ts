@@ -1,6 +1,7 @@
-// Catalogs and tables of contents are JSON in gzip. They state their format and their key, so that
-// one in the place of another is noticed. Whoever can write to the store can choose their bytes, so
-// decoding is bounded, and the result is checked against a shape.
+// Catalogs, and the tables of contents of segments, are stored as gzipped JSON documents. Each
+// states its format and its object key, so that a document stored under another key is noticed. An
+// attacker who can write to the store can choose their bytes, so the memory for decoding is
+// bounded, and the result is checked against a shape.
 
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { StoredDatabase } from '@quorumlite/client'
@@ -20,9 +21,15 @@ import { ShapeError, type Shape } from './shape.ts'
 const ARCHIVE_FORMAT = 1
 /** A catalog with 10,000 databases, as many dropped ones, and 100,000 tokens has about 40 MiB. */
 export const JSON_BYTES_MAX: number = 64 << 20
-/** The estimate for that catalog is about 170 MiB. The rest is enough for 500,000 ranges of holes. */
+/**
+ * The most memory that a parsed document may take, by the estimate of `isTooLarge`. The catalog
+ * described above needs about 170 MiB. The rest is enough for 500,000 ranges of holes.
+ */
 const PARSED_BYTES_MAX = 256 << 20
-/** About what V8 was measured to allocate, at worst, for the value that each of these characters begins or ends. */
+/**
+ * For each JSON punctuation character, roughly the most that V8 was measured to allocate for the
+ * value that it begins or ends.
+ */
 const PARSED_BYTES = new Uint8Array(256)
 for (const [char, bytes] of Object.entries({ '{': 56, '[': 80, ':': 96, ',': 40, '"': 12 }))
   PARSED_BYTES[char.charCodeAt(0)] = bytes
@@ -73,7 +80,10 @@ function parse(key: string, bytes: Uint8Array): unknown {
   }
 }
 
-/** The length of a text does not bound JSON.parse: three characters, `{},`, take about 100 bytes. */
+/**
+ * Whether the document is too long, or would take too much memory when parsed. Its length alone is
+ * a poor bound, because the three characters `{},` take about 100 bytes.
+ */
 function isTooLarge(json: Buffer): boolean {
   if (json.length <= PARSED_BYTES_MAX / Math.max(...PARSED_BYTES)) return false
   let bytes = 0
@@ -81,7 +91,7 @@ function isTooLarge(json: Buffer): boolean {
   return json.length > JSON_BYTES_MAX || bytes > PARSED_BYTES_MAX
 }
 
-// The shapes that both kinds of documents have.
+// The shapes that catalogs and the tables of contents of segments share.
 
 export const COUNT: Shape<number> = shape.integer(0)
 export const PAGE_COUNT: Shape<number> = shape.integer(0, DATABASE_PAGES_MAX)
@@ -90,7 +100,7 @@ export const TIME: Shape<number> = shape.where(
   'a time',
   (it) => typeof it === 'number' && Math.abs(it) < TIME_MS_MAX,
 )
-/** The name of a database becomes a part of keys and paths. */
+/** Database names are validated because they become parts of object keys and paths. */
 export const NAME: Shape<string> = shape.where('a valid name', (it) =>
   isValidDatabaseName(it as string),
 )

@@ -1,4 +1,5 @@
-// The names of the objects of one timeline. Numbers have 16 hex digits, so that names sort as they do.
+// Builds, lists and parses the names of the objects of one timeline. Numbers in names have 16 hex
+// digits, so that the names sort in numeric order.
 
 import { CLUSTER_FAMILY_BYTES } from '@quorumlite/wire'
 import type { ArchivedState, Moment } from '../api/results.ts'
@@ -6,14 +7,17 @@ import { isAuthentic, type ObjectStore } from '../stores/object-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
 
 export interface CatalogName extends Moment {
-  /** One more than that of the catalog which its writer started from. */
+  /** One more than the generation of the catalog that its writer started from. */
   readonly generation: number
 }
 
 export interface LtxName {
-  /** Has all pages. */
+  /** A snapshot has all pages of the database. Other files have only the changed pages. */
   readonly isSnapshot: boolean
-  /** The file leads from the state before `minTxid` to that of `maxTxid`. A TXID is a sequence + 1. */
+  /**
+   * The file leads from the state before `minTxid` to the state of `maxTxid`. A TXID, LTX's
+   * transaction id, is the database's commit sequence number plus 1.
+   */
   readonly minTxid: number
   readonly maxTxid: number
 }
@@ -23,9 +27,11 @@ export interface LtxFile extends LtxName {
 }
 
 export interface CatalogListing {
-  /** Ascending. */
+  /** The catalogs, by ascending log index. */
   readonly catalogs: CatalogName[]
-  /** At each of these times, the log had no entry after that index. Ascending. */
+  /**
+   * The idle marks, ascending. Each records that at its time the log had no entry after its index.
+   */
   readonly idleMarks: Moment[]
 }
 
@@ -37,7 +43,10 @@ interface Identified {
 /** A cluster has one Raft group for now. */
 export const GROUP = 1
 export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}(-[1-9]\d{0,5})?$/
-/** Each node leaves its name here, so that the archiver can tell whether all share the store. */
+/**
+ * Each node writes its name into this folder, so that the archiver can tell whether all nodes use
+ * the same store.
+ */
 export const NODES_FOLDER = 'nodes/'
 /** The objects here record that an operator knows of two histories: see histories.ts. */
 export const ACCEPTED_FOLDER = 'accepted/'
@@ -53,11 +62,14 @@ const LTX = new RegExp(`^${HEX}-${HEX}\\.ltx$`)
 
 export class Layout {
   readonly store: ObjectStore
-  /** `CLUSTER-TIMELINE`, or for a branch `CLUSTER-TIMELINE-N` */
+  /** The timeline's folder: `CLUSTER-TIMELINE`, or for a branch `CLUSTER-TIMELINE-N`. */
   readonly id: string
   readonly clusterId: string
   readonly timelineId: string
-  /** 1, unless the cluster has diverged from an earlier history of this timeline: see own-history.ts. */
+  /**
+   * The number of the branch. It is 1 unless the cluster has diverged from an earlier history of
+   * this timeline: see own-history.ts.
+   */
   readonly branch: number
   /** The end of the cluster id, which a cluster shares with all that were restored from it. */
   readonly family: string
@@ -75,7 +87,7 @@ export class Layout {
     this.#catalog = `${id}/catalog/${GROUP}/`
   }
 
-  /** What a caller is told of a state of this timeline. */
+  /** Describes a state of this timeline in the form of the public API. */
   stateAt({ index, timeMs }: Moment): ArchivedState {
     const { id: timeline, clusterId, timelineId } = this
     return { timeline, clusterId, timelineId, index, timeMs }
@@ -89,7 +101,7 @@ export class Layout {
     return `${this.#catalog}${hex(index)}-${hex(timeMs)}-${hex(generation)}.json.gz`
   }
 
-  /** For a message about a catalog of which only the index is known. */
+  /** Returns a wildcard name for a catalog of which only the index is known, for error messages. */
   catalogPattern(index: number): string {
     return `${this.#catalog}${hex(index)}-*.json.gz`
   }
@@ -107,7 +119,10 @@ export class Layout {
     return `${this.database(database)}/${level}${hex(minTxid)}-${hex(maxTxid)}.ltx`
   }
 
-  /** The indexes after which segments begin, from `from` on. */
+  /**
+   * Lists the names of the segments from `from` on. A segment's name is the log index after which
+   * it begins.
+   */
   async *listSegments(from: number): AsyncGenerator<number> {
     for await (const name of this.store.list(this.#log, hex(from))) {
       const [after] = numbersOf(SEGMENT, name)
@@ -116,8 +131,9 @@ export class Layout {
   }
 
   /**
-   * For a writer, which continues from the last catalog. In an encrypted archive the first and the
-   * last catalog are authentic; authenticating all would take too long after a failover.
+   * Lists the catalogs for a writer, which continues from the last one. In an encrypted archive,
+   * only the first and the last catalog are authenticated, because authenticating all would take
+   * too long after a failover.
    */
   async listCatalogs(fromIndex = 0): Promise<CatalogListing> {
     const listing = await this.listUncheckedCatalogs(fromIndex)
@@ -129,7 +145,10 @@ export class Layout {
     return listing
   }
 
-  /** For retention, whose decisions depend on every name. In an encrypted archive all are authentic. */
+  /**
+   * Lists the catalogs and idle marks for retention, whose decisions depend on every name. In an
+   * encrypted archive, all of them are authenticated.
+   */
   async listAuthenticCatalogs(): Promise<CatalogListing> {
     const listing = await this.listUncheckedCatalogs()
     if (!this.store.authenticate) return listing
@@ -139,7 +158,10 @@ export class Layout {
     }
   }
 
-  /** For a reader, which must not overlook a damaged catalog. Any of these names may be forged. */
+  /**
+   * Lists the catalogs and idle marks for a reader, which must not overlook a damaged catalog. The
+   * names are not authenticated, so any of them may be forged.
+   */
   async listUncheckedCatalogs(fromIndex = 0): Promise<CatalogListing> {
     const listing: CatalogListing = { catalogs: [], idleMarks: [] }
     for await (const name of this.store.list(this.#catalog, hex(fromIndex))) {
@@ -167,7 +189,10 @@ export class Layout {
     }
   }
 
-  /** Also finds the files of an archive that was copied from the other kind of store. */
+  /**
+   * Lists the LTX files of a database. It looks in the folders for both directories and S3, since
+   * the archive may have been copied from the other kind of store.
+   */
   async listLtx(database: Identified): Promise<LtxFile[]> {
     const root = `${this.database(database)}/`
     const files: LtxFile[] = []
@@ -196,7 +221,10 @@ export class Layout {
   }
 }
 
-/** The name that an object of either kind of store has in a directory, where Litestream looks for it. */
+/**
+ * Converts the key of an object to the one that it has in a directory store. Litestream expects
+ * other folder names there than in S3.
+ */
 export function keyInDirectory(key: string): string {
   return key.replace(/(?<=~\d+\/)000([09])\//, 'ltx/$1/')
 }
@@ -214,7 +242,10 @@ function hex(number: number): string {
   return number.toString(16).padStart(16, '0')
 }
 
-/** Empty unless a writer could have made the name: a larger number would not lead back to it. */
+/**
+ * Parses the hexadecimal numbers in an object's name. Returns none if the name does not match, or
+ * if a number is no safe integer and so could not be turned back into that name.
+ */
 function numbersOf(pattern: RegExp, name: string): number[] {
   const numbers = (pattern.exec(name)?.slice(1) ?? []).map((digits) => Number.parseInt(digits, 16))
   return numbers.every(Number.isSafeInteger) ? numbers : []

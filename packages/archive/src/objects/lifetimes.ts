@@ -2,14 +2,20 @@ import type { Moment, RestorableRange } from '../api/results.ts'
 import type { ArchiveCatalog, Lifetime } from './catalog.ts'
 import type { LogEvent } from './segment.ts'
 
-/** A restore into a cluster loads a database under such a name, copies it, and drops it. */
+/**
+ * `restoreInto` loads a database under a temporary name with this prefix, copies it to its final
+ * name, and drops it.
+ */
 export const STAGED_PREFIX = 'restoring-'
 
 export function isStaged(name: string): boolean {
   return name.startsWith(STAGED_PREFIX) && /^[\da-f-]{36}$/.test(name.slice(STAGED_PREFIX.length))
 }
 
-/** When each database of a catalog, and of the events after it, was created and dropped. By id. */
+/**
+ * Returns, by database id, when each database was created and dropped, according to a catalog and
+ * the events after it.
+ */
 export function lifetimesOf(
   catalog: ArchiveCatalog | undefined,
   events: readonly LogEvent[],
@@ -24,7 +30,8 @@ export function lifetimesOf(
   for (const { kind, index, timeMs, database } of events) {
     if (!database || database.draftOf !== undefined || index <= (catalog?.index ?? 0)) continue
     const { id, name, pageCount } = database
-    // One that an earlier commit has made visible has more than this one.
+    // A provisional database counts as created when its first commit makes it visible. With a
+    // higher sequence, an earlier commit has done that already.
     const appears = provisional.delete(id) && kind !== 'dropped' && database.sequence <= 1
     const created = (!appears && all.get(id)?.created) || { index, timeMs }
     const last = kind === 'dropped' ? { index: index - 1, timeMs: timeMs - 1 } : undefined
@@ -35,7 +42,7 @@ export function lifetimesOf(
   return all
 }
 
-/** The parts of the ranges from `from` to `to`. */
+/** Returns the parts of the ranges that lie between `from` and `to`. */
 export function clip(
   ranges: readonly RestorableRange[],
   from: Moment,

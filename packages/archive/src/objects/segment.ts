@@ -1,5 +1,6 @@
-// A segment: the commits of all databases in a range of the log. A header, a table of contents, and a
-// section for each database, so that a restore of one database reads little of the others.
+// Encodes and decodes segments. A segment is an object with the commits of all databases in a range
+// of the log. It consists of a header, a table of contents, and a section for each database, so
+// that a restore of one database reads little of the others.
 
 import { crc32, gunzipSync, gzipSync } from 'node:zlib'
 import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
@@ -26,7 +27,7 @@ import { array, boolean, integer, object, oneOf, optional, refine, type Shape } 
 export type LogEvent = Moment &
   (
     | { readonly kind: 'created' | 'dropped'; readonly database: StoredDatabase }
-    /** It has the pages of `sourceId`, which for `adopted` is a draft. */
+    /** The database has taken over the pages of `sourceId`. For `adopted`, that is a draft. */
     | {
         readonly kind: 'copied' | 'adopted'
         readonly database: StoredDatabase
@@ -36,20 +37,26 @@ export type LogEvent = Moment &
   )
 
 export interface SegmentRange {
-  /** The end of the segment before. */
+  /** The state at which the previous segment ends. */
   readonly after: Moment
   readonly through: Moment
-  /** The commits of this range are lost. */
+  /** True if the archive lacks the commits of this range. */
   readonly isGap: boolean
-  /** The Raft term of `through`, or a later one, by which a writer recognizes its own history. */
+  /**
+   * The start of the Raft term of `through`, or of a later term. A writer recognizes its own
+   * history by it.
+   */
   readonly termStart?: TermStart | undefined
 }
 
 export interface Contents extends SegmentRange {
   readonly events: readonly LogEvent[]
-  /** For the last change of each millisecond: index and time, as differences to the pair before, or to `after`. */
+  /**
+   * Pairs of log index and time, for the last change of each millisecond. Each pair is stored as
+   * the difference to the previous pair, and the first as the difference to `after`.
+   */
   readonly times: readonly number[]
-  /** For each section: the id of its database, its length, its CRC-32. */
+  /** Three numbers for each section: the id of its database, its length, and its CRC-32. */
   readonly sections: readonly number[]
 }
 
@@ -69,28 +76,43 @@ export interface Section {
 
 export interface SectionRecord {
   readonly index: number
-  /** 0: `data` is the first page of a new database. Otherwise it is an encoded commit. */
+  /**
+   * The sequence number of the commit that is encoded in `data`. If it is 0, `data` is instead the
+   * first page of a new database.
+   */
   readonly sequence: number
   readonly data: Buffer
 }
 
-/** Nodes follow a leader whose clock is further behind. Smaller steps do not appear in the log. */
+/**
+ * The times in the log go back only if a leader's clock is behind by more than this. The nodes hide
+ * smaller steps.
+ */
 export const CLOCK_STEP_MS_MIN = 60_000
 const MAGIC = 'QLSG'
 const HEADER_BYTES = 12
 const RECORD_HEADER_BYTES = 16
-/** One request gets the table of contents of a few thousand databases. */
+/**
+ * The first read of a segment has this length, which covers the table of contents for a few
+ * thousand databases.
+ */
 const FIRST_READ_BYTES = 32 << 10
-/** Most segments are shorter, and take one request. */
+/** Most segments are shorter than this, and are read in one request. */
 const SHORT_SEGMENT_BYTES = 1 << 20
-/** Compressed without a pause. A section consists of several gzip members if it is longer. */
+/**
+ * The most bytes that are compressed without yielding to the event loop. A longer section consists
+ * of several gzip members.
+ */
 const MEMBER_BYTES = 256 << 10
 /** A writer ends a segment after 16 MiB, so only its last commit can be of the largest size. */
 const BODY_BYTES_MAX = TRANSACTION_BYTES_MAX + (20 << 20)
 /** A writer counts 256 bytes for each change, so it puts at most 65,536 into a segment. */
 const CHANGES_MAX = 1 << 17
 
-/** `pause` is called between pieces of the work. */
+/**
+ * Encodes the changes as a segment. It awaits `pause` between pieces of the work, so that the event
+ * loop can run.
+ */
 export async function encodeSegment(
   key: string,
   range: SegmentRange,
@@ -125,7 +147,12 @@ export async function encodeSegment(
   return { bytes: Buffer.concat([header, table, ...body]), contents }
 }
 
-/** Reads only the table of contents, unless the caller has read that. @throws ArchiveError ARCHIVE_DAMAGED */
+/**
+ * Reads and decodes the table of contents of a segment. `start` is the beginning of the object, if
+ * the caller has read it already.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED
+ */
 export async function readSegment(
   store: ObjectStore,
   key: string,
@@ -188,7 +215,11 @@ export function checkSection({ segment, length, crc }: Section, bytes: Uint8Arra
   if (crc32(bytes) !== crc) throw damaged(segment.key, 'does not match its checksum')
 }
 
-/** The bytes have passed `checkSection`. @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION */
+/**
+ * Decodes the records of a section, whose bytes must have passed `checkSection`.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION
+ */
 export function decodeSection({ segment }: Section, bytes: Uint8Array): SectionRecord[] {
   const { key, after, through } = segment
   const plain = uncompress(key, bytes)
@@ -209,7 +240,7 @@ export function decodeSection({ segment }: Section, bytes: Uint8Array): SectionR
   return records
 }
 
-/** The states after the last change of each millisecond, and at the end. */
+/** Yields the segment's state after the last change of each millisecond, and its final state. */
 export function* momentsOf({ after, through, times }: Contents): Generator<Moment> {
   let { index, timeMs } = after
   for (let at = 0; at < times.length; at += 2) {
@@ -220,7 +251,7 @@ export function* momentsOf({ after, through, times }: Contents): Generator<Momen
   if (index < through.index) yield through
 }
 
-/** Where the time goes back. */
+/** Returns the places in a segment at which the time goes back. */
 export function clockStepsOf(contents: Contents): ClockStep[] {
   const steps: ClockStep[] = []
   let before = contents.after
@@ -277,7 +308,10 @@ function timesOf(after: Moment, changes: readonly CommitEvent[]): number[] {
   return times
 }
 
-/** For a short section, setting up zlib's default tables would take longer than compressing it. */
+/**
+ * Compresses with gzip. Short sections use smaller tables, because setting up zlib's default ones
+ * would take longer than the compression.
+ */
 function compress(bytes: Uint8Array): Buffer {
   const isShort = bytes.length <= 4096
   const sizes = isShort ? { windowBits: 12, memLevel: 5 } : {}

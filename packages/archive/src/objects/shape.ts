@@ -9,7 +9,7 @@ export class ShapeError extends Error {
   path = ''
 }
 
-/** `expected` completes "is not". */
+/** Creates a shape from a predicate. `expected` completes the error message "is not ...". */
 export function where<Value>(expected: string, accepts: (value: unknown) => boolean): Shape<Value> {
   return (value) => {
     if (accepts(value)) return value as Value
@@ -46,7 +46,10 @@ export function array<Item>(item: Shape<Item>, lengthMax: number): Shape<Item[]>
   }
 }
 
-/** The compiler demands a shape for each field of the type, also for an optional one. */
+/**
+ * Creates the shape of an object. The compiler demands a shape for each field of the type, also for
+ * an optional one.
+ */
 export function object<Value>(fields: {
   readonly [Name in keyof Required<Value>]: Shape<Value[Name]>
 }): Shape<Value> {
@@ -62,7 +65,9 @@ export function object<Value>(fields: {
   }
 }
 
-/** Adds a condition between the parts of a value. `problem` completes a sentence about the value. */
+/**
+ * Adds a condition between the parts of a value. `problem` completes a sentence about the value.
+ */
 export function refine<Value>(
   shape: Shape<Value>,
   problem: string,

@@ -1,5 +1,5 @@
-// Checks that the objects which a catalog needs are in the store and intact. Unlike a restore, these
-// checks need no disk: they keep only a hash of eight bytes for each page of one database.
+// Checks that the objects which a catalog needs are in the store and intact. Unlike a restore,
+// these checks need no disk: they keep only a hash of eight bytes for each page of one database.
 
 import { PAGE_BYTES } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
@@ -15,7 +15,11 @@ import { TimelineReader } from './timeline-reader.ts'
 /** Called with the number of bytes that were read. It may delay the next read. */
 export type OnRead = (bytes: number) => Promise<void> | void
 
-/** Reads the catalog, and the segments from the first one that it needs to the last. @throws ArchiveError ARCHIVE_DAMAGED */
+/**
+ * Reads the catalog, and all segments from the first one that it needs to the end of the log.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED
+ */
 export async function checkLog(
   layout: Layout,
   catalog: ArchiveCatalog,
@@ -23,13 +27,18 @@ export async function checkLog(
 ): Promise<void> {
   const reader = TimelineReader.of(layout, catalog)
   await reader.catalog(catalog)
-  // The list is complete first: the archiver may add segments faster than they are read here.
+  // All keys are collected before any segment is read in full, because the archiver may add
+  // segments faster than they are read here.
   const keys: string[] = []
   for await (const { key } of reader.chain(firstSegmentOf(catalog))) keys.push(key)
   for (const key of keys) await onRead((await readWholeSegment(layout.store, key)).bytes)
 }
 
-/** Only lists the files of a database. @throws ArchiveError ARCHIVE_DAMAGED */
+/**
+ * Checks by a listing that the LTX files of a database exist, without reading them.
+ *
+ * @throws ArchiveError ARCHIVE_DAMAGED
+ */
 export async function checkFilesExist(
   layout: Layout,
   catalog: ArchiveCatalog,
@@ -39,7 +48,8 @@ export async function checkFilesExist(
 }
 
 /**
- * Reads the files that a restore would choose, and compares their pages with the checksum of the database.
+ * Reads the files that a restore would choose, and compares their pages with the checksum of the
+ * database.
  *
  * @throws ArchiveError ARCHIVE_DAMAGED
  */

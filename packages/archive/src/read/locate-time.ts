@@ -1,5 +1,6 @@
-// Times follow the order of the log, unless a leader had a wrong clock. The log then has a step back,
-// and often a jump of at least that size before or after it.
+// Finds the place in the log that a requested time means. Times follow the order of the log, unless
+// a leader had a wrong clock. The log then has a step back in time, and often a jump forward of at
+// least that size before or after it, so a time can occur twice or not at all.
 
 import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
@@ -15,10 +16,17 @@ interface Run {
   readonly end: ClockStep | undefined
 }
 
-/** A shorter jump may also have been a pause without writes. A longer one must not make years ambiguous. */
+/**
+ * A jump forward of up to this length may also have been a pause without writes, so a time within
+ * it counts as having occurred. Longer jumps do not count, since one of them could make years
+ * ambiguous.
+ */
 const PAUSE_MS_MAX = 86_400_000
 
-/** @throws ArchiveError ARCHIVE_AMBIGUOUS if the log has the time twice, or the clock has jumped over it */
+/**
+ * @throws ArchiveError ARCHIVE_AMBIGUOUS if the log has the time twice, or the clock has jumped
+ *   over it
+ */
 export async function locateTime(
   reader: TimelineReader,
   steps: readonly ClockStep[],
@@ -68,7 +76,10 @@ export async function locateTime(
   })
 }
 
-/** Whether the interval between two states is the jump that a step back undoes or follows, or one into the future. */
+/**
+ * Whether the interval between two states is a jump of the clock: either the counterpart of the
+ * step back at one end of this run, or a jump into the future.
+ */
 function isJump(from: Moment, to: Moment, { begin, end }: Run, nowMs: number): boolean {
   const spans = (timeMs: number, lengthMs: number): boolean =>
     from.timeMs <= timeMs && timeMs <= to.timeMs && to.timeMs - from.timeMs >= lengthMs

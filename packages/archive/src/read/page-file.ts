@@ -7,16 +7,23 @@ import { hashPage } from '../ltx/page-hash.ts'
 import { COMMIT_HEADER, PAGE_RECORD } from '../objects/encoded-commit.ts'
 
 const { raw: RAW, gone: GONE, headerBytes: RECORD_HEADER_BYTES } = PAGE_RECORD
-/** Where page 1 has the size of the database in pages: https://sqlite.org/fileformat2.html#in_header_database_size */
+/**
+ * Where page 1 has the size of the database in pages:
+ * https://sqlite.org/fileformat2.html#in_header_database_size
+ */
 const HEADER_SIZE_OFFSET = 28
-/** Most commits change the same few pages. */
+/**
+ * The number of changed pages that are kept in memory. Caching pays because most commits change the
+ * same few pages.
+ */
 const CACHED_PAGES_MAX = 2_048
 const BATCH_PAGES = 256
 const ZEROS = Buffer.alloc(PAGE_BYTES)
 
 /**
- * A database that is being restored. Its pages are in a file; memory has a bit for each, and a cache.
- * Single pages are read and written synchronously, which takes a tenth of the time of a promise.
+ * A database that is being restored. Its pages are in a file; memory has a bit for each, and a
+ * cache. Single pages are read and written synchronously, which takes a tenth of the time of a
+ * promise.
  */
 export class PageFile implements Disposable {
   readonly #fd: number
@@ -25,7 +32,10 @@ export class PageFile implements Disposable {
   /** A bit for each page that is not a hole. */
   #present = new Uint8Array(1024)
   #pageCount = 0
-  /** The batches in which a page was written. The others are zeros, and are not read. */
+  /**
+   * The numbers of the batches of `BATCH_PAGES` pages in which some page was written. The other
+   * batches are all zeros, and are not read.
+   */
   readonly #written = new Set<number>()
 
   /** Creates the file, or empties it. Only its owner may read it. */
@@ -37,7 +47,7 @@ export class PageFile implements Disposable {
     return this.#pageCount
   }
 
-  /** New pages are holes. */
+  /** Sets the size of the database. Added pages are holes: they count as never written. */
   resize(pageCount: number): void {
     if (pageCount < this.#pageCount) {
       const nextByte = (pageCount >>> 3) + 1
@@ -50,7 +60,10 @@ export class PageFile implements Disposable {
     this.#pageCount = pageCount
   }
 
-  /** For LTX files, which come before all commits. */
+  /**
+   * Writes whole pages, bypassing the cache. The pages of LTX files must therefore be written
+   * before any commit is applied.
+   */
   write(pages: readonly LtxPage[]): void {
     let count = 0
     for (const [i, { pgno, data }] of pages.entries()) {
@@ -62,14 +75,17 @@ export class PageFile implements Disposable {
     }
   }
 
-  /** After the LTX files, which have holes as zeros, and lack the lock page. */
+  /**
+   * Marks these ranges as holes, and all other pages as present. Call it after the LTX files were
+   * written, since they store holes as zeros and lack the lock page.
+   */
   setHoles(holes: readonly (readonly [number, number])[]): void {
     for (let pgno = 1; pgno <= this.#pageCount; pgno++) this.#mark(pgno, true)
     for (const [start, count] of holes)
       for (let pgno = start; pgno < start + count; pgno++) this.#mark(pgno, false)
   }
 
-  /** The commit has passed `isValidCommit`. */
+  /** Applies an encoded commit, which must have passed `isValidCommit`. */
   applyCommit(commit: Buffer): void {
     this.resize(commit.readUInt32LE(COMMIT_HEADER.pageCount))
     for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
@@ -86,8 +102,9 @@ export class PageFile implements Disposable {
   }
 
   /**
-   * Holes are pages that SQLite has allocated and never written, so they are within the size that
-   * page 1 states. A forged size would otherwise make a file of a terabyte from a few bytes.
+   * Whether the page count fits the size that page 1 states. Holes are pages that SQLite has
+   * allocated and never written, so they lie within that size. Without this check, a forged page
+   * count could make a file of a terabyte from a few bytes.
    */
   hasPlausibleSize(): boolean {
     this.#flush()
@@ -96,7 +113,10 @@ export class PageFile implements Disposable {
     return this.#pageCount <= size.readUInt32BE() + this.#written.size * BATCH_PAGES
   }
 
-  /** Completes the file, and returns the XOR of the hashes of its pages. Undefined if a hole is not zeros. */
+  /**
+   * Completes the file, and returns the XOR of the hashes of its pages. Undefined if a hole is not
+   * zeros.
+   */
   async checksum(onPages: (count: number) => void): Promise<bigint | undefined> {
     this.#flush()
     ftruncateSync(this.#fd, this.#pageCount * PAGE_BYTES)
@@ -115,7 +135,7 @@ export class PageFile implements Disposable {
     return sum
   }
 
-  /** After `checksum`: all but the holes. */
+  /** Yields all pages except holes, in batches. Call it after `checksum`. */
   async *pages(): AsyncGenerator<Page[]> {
     for (const first of this.#writtenBatches()) {
       const count = Math.min(BATCH_PAGES, this.#pageCount - first + 1)
@@ -131,8 +151,8 @@ export class PageFile implements Disposable {
   }
 
   /**
-   * Makes the file durable, in rollback-journal mode as an export, so that it can be opened on a
-   * read-only medium: https://sqlite.org/fileformat2.html#file_format_version_numbers
+   * Syncs the file. Like an export, it is first set to rollback-journal mode, so that it can be
+   * opened on a read-only medium: https://sqlite.org/fileformat2.html#file_format_version_numbers
    */
   async finish(): Promise<void> {
     writeSync(this.#fd, Uint8Array.of(1, 1), 0, 2, 18)
@@ -148,7 +168,7 @@ export class PageFile implements Disposable {
     this.#dirty.clear()
   }
 
-  /** The first page of each, ascending. */
+  /** Returns the first page number of each written batch, ascending. */
   #writtenBatches(): number[] {
     const firsts = [...this.#written].map((batch) => batch * BATCH_PAGES + 1)
     return firsts.filter((first) => first <= this.#pageCount).toSorted((a, b) => a - b)
@@ -197,7 +217,10 @@ export class PageFile implements Disposable {
   }
 }
 
-/** A range of a delta is its offset, its length and its bytes. Returns the length. */
+/**
+ * Copies one range of a delta into the page, and returns its length. A range is encoded as offset,
+ * length and bytes.
+ */
 function copyRange(commit: Buffer, at: number, page: Buffer): number {
   const length = commit.readUInt16LE(at + 2)
   commit.copy(page, commit.readUInt16LE(at), at + 4, at + 4 + length)

@@ -1,3 +1,7 @@
+// Works out the state of the cluster at a requested position, from a catalog and the segments after
+// it, and plans which LTX files and commits restore a database to that state. run-plan.ts executes
+// such a plan.
+
 import type { StoredDatabase } from '@quorumlite/client'
 import { checksumAt } from '@quorumlite/wire'
 import { ArchiveError, isDamage } from '../api/archive-error.ts'
@@ -10,22 +14,27 @@ import { clockStepsOf, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
-/** An index, a time, or with neither the latest state. */
+/** The state that a restore asks for: a log index, a time, or, with neither, the latest state. */
 export interface Target extends Partial<Moment> {
-  /** With a time: the part of the log in which to look for it, if the clock has gone back. */
+  /**
+   * The range of log indexes in which to look for the time. It matters if the clock has gone back.
+   */
   readonly within?: { readonly first: number; readonly last: number }
 }
 
-/** The position in `catalogs` of the last one up to the target; -1 if there is none. */
+/** Returns the array index of the last catalog at or before the target, or -1 if there is none. */
 export function lastCatalogOf(catalogs: readonly CatalogName[], target: Target): number {
   return catalogs.findLastIndex((name) => isUpTo(name, target))
 }
 
 /** How one database is restored. */
 export interface RestorePlan {
-  /** What the result must be. */
+  /** The size and checksum that the restored database must have. */
   readonly database: StoredDatabase
-  /** The database whose LTX files come first: this one, or one that it was copied from. Undefined if the log has its creation. */
+  /**
+   * The database whose LTX files the restore starts from: the restored one, or one that it was
+   * copied from. Undefined if the restore starts from the database's creation in the log.
+   */
   readonly root: CatalogEntry | undefined
   readonly files: readonly LtxFile[]
   readonly steps: readonly Step[]
@@ -33,7 +42,10 @@ export interface RestorePlan {
   readonly catalogKey: string
 }
 
-/** The records of a section that have an index in this range. */
+/**
+ * One step of a restore: apply the records of a section whose index is above `after` and at most
+ * `through`.
+ */
 export interface Step {
   readonly section: Section
   readonly after: number
@@ -44,13 +56,19 @@ export interface Step {
 export class PastState {
   readonly catalog: ArchiveCatalog
   readonly moment: Moment
-  /** After the catalog, up to the moment. */
+  /** The events after the catalog, up to `moment`. */
   readonly events: readonly LogEvent[]
-  /** By id, without drafts. Their pages may have changed since: see `describe`. */
+  /**
+   * The databases by id, without drafts. Their sequence, size and checksum may be outdated by later
+   * commits; `describe` returns the exact ones.
+   */
   readonly databases: Map<number, StoredDatabase>
   readonly #reader: TimelineReader
   readonly #entries: Map<number, CatalogEntry>
-  /** Consecutive. They are extended backwards when a database needs it. */
+  /**
+   * The consecutive segments whose tables of contents are loaded. Earlier ones are added when a
+   * database needs them.
+   */
   #segments: Segment[]
   #firstSegment: number
   #index: LogIndex
@@ -62,7 +80,10 @@ export class PastState {
     return state
   }
 
-  /** The target, or the last state before the obstacle on the way from this catalog to it. */
+  /**
+   * Follows the log from a catalog towards the target. If a gap, damage or the end of the archive
+   * is in the way, it returns the last state before that, and the error as `obstacle`.
+   */
   static async towards(
     reader: TimelineReader,
     name: CatalogName,
@@ -127,13 +148,13 @@ export class PastState {
     }
   }
 
-  /** The state that follows, if the segments that were read have one. */
+  /** The state after `moment`, if the loaded segments have one. */
   get next(): Moment | undefined {
     const last = this.#segments.at(-1)
     return last && [...momentsOf(last)].find(({ index }) => index > this.moment.index)
   }
 
-  /** All up to the end of the segments that were read. */
+  /** All steps back of the clock, up to the end of the loaded segments. */
   get clockSteps(): ClockStep[] {
     const later = this.#segments.flatMap(clockStepsOf)
     return [
@@ -142,13 +163,13 @@ export class PastState {
     ]
   }
 
-  /** Drafts have ids, too. */
+  /** The highest database id given out up to this state, including the ids of drafts. */
   get lastDatabaseId(): number {
     const ids = this.events.map(({ database }) => database?.id ?? 0)
     return ids.reduce((a, b) => Math.max(a, b), this.catalog.lastDatabaseId)
   }
 
-  /** One of `databases`, with its last commit. */
+  /** Returns one of `databases` with the sequence, size and checksum of its last commit. */
   async describe(id: number): Promise<StoredDatabase> {
     const known = this.databases.get(id)!
     for (const step of this.#index.steps(id, this.catalog.index, this.moment.index).toReversed()) {
@@ -163,7 +184,7 @@ export class PastState {
     return known
   }
 
-  /** Reads the tables of contents that these databases need, and returns all that are loaded. */
+  /** Loads the tables of contents that these databases need, and returns all loaded segments. */
   async load(ids: Iterable<number>): Promise<readonly Segment[]> {
     let first = Infinity
     for (const id of ids) first = Math.min(first, this.#firstSegmentOf(id))
@@ -171,7 +192,10 @@ export class PastState {
     return this.#segments
   }
 
-  /** Follows the pages of a database back through drafts and copies. @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_DAMAGED */
+  /**
+   * Follows the pages of a database back through drafts and copies. @throws ArchiveError
+   * NOT_IN_ARCHIVE, ARCHIVE_DAMAGED
+   */
   async plan(databaseId: number): Promise<RestorePlan> {
     const parts: Step[][] = []
     let [id, through] = [databaseId, this.moment.index]
@@ -189,7 +213,8 @@ export class PastState {
       if (!origin) root = entry
       if (!origin || !('sourceId' in origin)) break
       id = origin.sourceId
-      // The source did not change at that index. Leaving it out ends a cycle of forged copies.
+      // The source did not change at the index of the copy. Excluding that index guarantees that
+      // this loop ends, even if forged copies form a cycle.
       through = origin.index - 1
     }
     const steps = parts.flat()
@@ -199,7 +224,10 @@ export class PastState {
     return { database: await this.describe(databaseId), root, files, steps, catalogKey }
   }
 
-  /** Only a database that is behind the catalog, or adopts a draft, needs the log before it. */
+  /**
+   * Returns the first segment before the catalog that a database needs, or Infinity. Only a
+   * database whose LTX files are older than the catalog, or which adopts a draft, needs one.
+   */
   #firstSegmentOf(id: number): number {
     const base = this.#entries.get(id)?.base
     if (!base) return Infinity
@@ -223,7 +251,7 @@ export class PastState {
   }
 }
 
-/** Finds what segments have of one database. */
+/** Looks up the events and sections of a database in a list of segments. */
 class LogIndex {
   readonly #segments: readonly Segment[]
   readonly #origins = new Map<number, LogEvent[]>()
@@ -252,7 +280,10 @@ class LogIndex {
       .map((section) => ({ section, after, through }))
   }
 
-  /** A restore of one database keeps nothing of the others in memory. */
+  /**
+   * Returns the sections of a database. The first lookups scan the segments, so that a restore of
+   * one database keeps nothing of the others in memory. After that, all databases are indexed.
+   */
   #sectionsOf(id: number): Section[] {
     if (this.#sections) return this.#sections.get(id) ?? []
     const isForAll = ++this.#lookups > 8
@@ -270,7 +301,8 @@ function advance(start: Moment, segment: Segment, target: Target): Moment {
   let moment = start
   for (const next of momentsOf(segment)) {
     if (next.index <= start.index) continue
-    // Several changes of one millisecond have one entry in the table.
+    // The table of times has only the last change of each millisecond, so the target index may lie
+    // before this entry.
     if (next.index >= index) return { index, timeMs: next.timeMs }
     if (!isUpTo(next, target)) break
     moment = next

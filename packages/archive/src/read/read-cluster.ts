@@ -19,7 +19,7 @@ type Options = ReadClusterOptions & { readonly clock: Clock; readonly signal: Ab
 
 export const selectAll: Selection = (state) => Promise.resolve([...state.databases.keys()])
 
-/** `onClose` is called when the result is closed. */
+/** Opens all databases at the target state. `onClose` is called when the result is closed. */
 export async function readCluster(
   reader: TimelineReader,
   target: Target,
@@ -39,7 +39,8 @@ export async function readCluster(
         new DirectoryStore(scratch.path, options.signal, { singleArchiver: true }),
       ),
     )
-    // A detour must lead to this position, even if the archive has grown.
+    // A restore that works around damage must reach this same index, even if the archive has grown
+    // since.
     const restorer = new Restorer(reader, { index: state.moment.index })
     const { databasePagesMax, policy, tokens } = state.catalog
     const bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
@@ -112,7 +113,10 @@ async function describeAll(
   return { state, databases: visible }
 }
 
-/** A drop revokes the grants for its name, so that they do not apply to a later database. */
+/**
+ * Returns the catalog's principals without the grants for databases that were dropped since. A drop
+ * revokes the grants for its name, so that they do not apply to a later database.
+ */
 function principalsOf({ catalog, events }: PastState): PrincipalState[] {
   const dropped = new Set(events.map((it) => it.kind === 'dropped' && it.database.name))
   return catalog.principals.map((principal) => ({

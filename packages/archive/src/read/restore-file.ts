@@ -104,7 +104,10 @@ function notFound(
   return before || after ? withNearest(error, { before, after }) : error
 }
 
-/** SQLite would apply the journal of an earlier file to the restored one. */
+/**
+ * Checks that the restored file may be put at `path`. No WAL or journal may be there either,
+ * because SQLite would apply it to the restored file.
+ */
 async function checkFree(path: string, { replace }: RestoreFileOptions): Promise<void> {
   const statOf = (file: string): Promise<Stats | undefined> => stat(file).catch(() => undefined)
   const existing = await statOf(path)

@@ -39,17 +39,18 @@ export async function restoreInto(
     await client.importDatabase(name, source, load)
     return restored
   }
-  // Unlike an import, a copy fails if another client has taken the name meanwhile.
+  // The database is imported under a temporary name and then copied. Unlike an import, a copy fails
+  // if another client has taken the name meanwhile.
   const staged = STAGED_PREFIX + randomUUID()
   await client.createDatabase(staged)
   try {
-    // A limit may have been set below the size of its database.
+    // The archived limit may be below the size of the database, which would fail the import.
     const bytesMax = Math.max(restored.pagesMax * PAGE_BYTES, size)
     if (restored.pagesMax > 0) await client.setSizeLimit(bytesMax, { database: staged })
     await client.importDatabase(staged, source, load)
     await client.copyDatabase(staged, name, call)
   } catch (cause) {
-    // A second error would hide the cause.
+    // A failure of this cleanup is ignored, because it would hide the original error.
     await client.dropDatabase(staged).catch(() => undefined)
     throw cause
   }

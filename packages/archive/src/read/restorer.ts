@@ -5,20 +5,32 @@ import type { CatalogName } from '../objects/layout.ts'
 import { lastCatalogOf, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
-/** The ids of the databases that a restore needs of a state. Undefined if they do not exist in it. */
+/**
+ * Returns the ids of the databases that a restore needs from a state, or undefined if they do not
+ * exist in that state.
+ */
 export type Selection = (state: PastState) => Promise<readonly number[] | undefined>
 
-/** Each may have written a whole database. */
+/**
+ * How often a restore tries other objects after finding damage. The number is small, because each
+ * attempt may write a whole database.
+ */
 const ATTEMPTS_MAX = 8
 
-/** Finds the way to a state around damaged objects, or else the nearest states. */
+/**
+ * Reaches the target state, and works around damaged objects if it can. Otherwise it finds the
+ * nearest states that can be restored, for the error.
+ */
 export class Restorer {
   readonly reader: TimelineReader
   readonly #target: Target
   readonly #last: number
   readonly #existence: (() => Promise<readonly RestorableRange[]>) | undefined
 
-  /** `existence`: when the selected databases existed, if that was not always. */
+  /**
+   * `existence` returns the ranges in which the selected databases existed. Omit it if they always
+   * did.
+   */
   constructor(
     reader: TimelineReader,
     target: Target,
@@ -31,8 +43,8 @@ export class Restorer {
   }
 
   /**
-   * Calls `use` with the target state. If a catalog or an LTX file turns out to be damaged, it is
-   * called again with the same state from an earlier catalog, from which the segments lead there.
+   * Calls `use` with the target state. If a catalog or an LTX file turns out to be damaged, `use`
+   * is called again with the same state, reached from an earlier catalog through more segments.
    *
    * @throws ArchiveError with the nearest states in which the selected databases can be restored
    */
@@ -71,7 +83,10 @@ export class Restorer {
     return this.#nearestOfExistence(select)
   }
 
-  /** For a database that did not exist near the target: its last state before that, and its first one after. */
+  /**
+   * For a database that did not exist near the target: its last state before that, and its first
+   * one after.
+   */
   async #nearestOfExistence(select: Selection): Promise<NearestStates> {
     const { catalogs } = this.reader
     const { index = Infinity, timeMs = Infinity } = this.#target
@@ -95,26 +110,34 @@ export class Restorer {
     throw new ArchiveError('NOT_IN_ARCHIVE', `the archive begins at ${start}`)
   }
 
-  /** From the last catalog that needs no damaged catalog or LTX file. */
+  /**
+   * Reaches the target from the latest catalog that needs no damaged catalog or LTX file. Resolves
+   * with undefined if there is no such way.
+   */
   async #detour(select: Selection): Promise<PastState | undefined> {
     const found = await findFirst(this.#last + 1, async (step) => {
       try {
         const name = this.reader.catalogs[this.#last - step]!
         const state = await PastState.at(this.reader, name, this.#target)
-        // The latest state from here may be the start of a gap.
+        // From this earlier catalog, the "latest" state may be only the start of a gap, which is
+        // not the target.
         if (state.moment.index < this.reader.catalogs[this.#last]!.index) return {}
         for (const id of (await select(state)) ?? []) await state.plan(id)
         return { state }
       } catch (error) {
         if (!(error instanceof ArchiveError)) throw error
-        // Earlier catalogs need the same segments.
+        // A damaged segment ends the search, because earlier catalogs need the same segments.
         return isAvoidable(error) ? undefined : {}
       }
     })
     return found?.state
   }
 
-  /** Undefined: look further. Without a moment: the databases do not exist here, and so not further on. */
+  /**
+   * Tests how far the selected databases can be restored from one catalog. Undefined means that the
+   * search should continue. A result without `moment` ends the search: the databases do not exist
+   * at this catalog, and so not further away either.
+   */
   async #try(
     name: CatalogName,
     target: Target,
@@ -149,7 +172,10 @@ function isAvoidable(error: ArchiveError): boolean {
   return isDamage(error) && !error.objects[0]!.endsWith('.seg')
 }
 
-/** The first result for a step below `count`, assuming that later steps have one, too. A month has 43,200 catalogs. */
+/**
+ * Returns the result of the first step below `count` that has one, assuming that all later steps
+ * have one too. It uses an exponential search, because a month has 43,200 catalogs.
+ */
 async function findFirst<Result>(
   count: number,
   attempt: (step: number) => Promise<Result | undefined>,

@@ -16,17 +16,20 @@ export interface RunOptions extends ProgressOptions {
   readonly clock: Clock
 }
 
-/** Longer sections are not read ahead, so that few are in memory. */
+/** Sections longer than this are not read ahead, which bounds the memory. */
 const AHEAD_BYTES_MAX = 1 << 20
 
-/** Writes the LTX files and the commits of a plan into `file`, and verifies the result. @throws ArchiveError ARCHIVE_DAMAGED */
+/**
+ * Writes the LTX files and the commits of a plan into `file`, and verifies the result. @throws
+ * ArchiveError ARCHIVE_DAMAGED
+ */
 export async function runPlan(
   reader: TimelineReader,
   { database, root, files, steps, catalogKey }: RestorePlan,
   file: PageFile,
   { onProgress, signal, clock }: RunOptions,
 ): Promise<void> {
-  // Of a section, only the compressed length is known.
+  // Progress is an estimate, because only the compressed length of a section is known.
   const baseBytes = root ? root.base.pageCount * PAGE_BYTES : 0
   const workTotal = steps.reduce((sum, { section }) => sum + section.length, baseBytes)
   const bytesTotal = database.pageCount * PAGE_BYTES
@@ -89,14 +92,15 @@ async function writeBase(
   for await (const [ltx, chunks] of mapAhead(files, store.concurrency, open)) {
     await reader.checked(ltx.key, async () => {
       for await (const pages of decodeLtx(ltx, id, chunks)) {
-        // A page that was cut off and added again is in a later file, or a hole there.
+        // Pages beyond the final size are skipped. A page that was cut off and added again is in a
+        // later file, or is a hole there.
         file.write(pages.filter(({ pgno }) => pgno <= base.pageCount))
         pageCount += pages.length
         onBytes(pages.length * PAGE_BYTES)
       }
     })
   }
-  // The files have every page but the lock page, also the holes.
+  // Together, the files must contain every page except the lock page, including the holes.
   if (pageCount < base.pageCount - 1)
     throw reader.note(damaged(files.at(-1)!.key, 'or its catalog is altered: pages are missing'))
   if (base.lockPage) file.write([{ pgno: LOCK_PAGE, data: Buffer.from(base.lockPage, 'base64') }])

@@ -7,7 +7,10 @@ export interface ScratchDirectory extends AsyncDisposable {
   readonly path: string
 }
 
-/** Only its owner may read it. It is deleted with its files. */
+/**
+ * Creates a temporary directory that only its owner may read. Disposing of it deletes it with its
+ * files.
+ */
 export async function createScratchDirectory(parent: string = tmpdir()): Promise<ScratchDirectory> {
   try {
     await mkdir(parent, { recursive: true, mode: 0o700 })
@@ -20,7 +23,10 @@ export async function createScratchDirectory(parent: string = tmpdir()): Promise
 
 const SPACE_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
 
-/** Leaves errors alone that are not those of a system call. */
+/**
+ * Converts the error of a system call to DISK_FULL or INVALID_ARGUMENT. Other errors are returned
+ * unchanged.
+ */
 export function toWriteError(path: string, cause: unknown): unknown {
   const { code, message, syscall } = cause as NodeJS.ErrnoException
   if (!syscall) return cause

@@ -17,7 +17,7 @@ import { collect, mapAhead } from '../waiting.ts'
 /** Reads the objects of one timeline for one call, and remembers which are damaged. */
 export class TimelineReader {
   readonly layout: Layout
-  /** Ascending. */
+  /** The names of the catalogs, by ascending log index. */
   readonly catalogs: readonly CatalogName[]
   readonly damage: Map<string, ArchiveError> = new Map()
   readonly #idleMarks: readonly Moment[]
@@ -59,7 +59,10 @@ export class TimelineReader {
     this.#idleMarks = idleMarks
   }
 
-  /** The log must reach this index: catalogs and marks are written after its segments, and were listed before them. */
+  /**
+   * The highest index of a listed catalog or idle mark. The segments must reach it, because
+   * catalogs and marks are written after their segments, and were listed before them.
+   */
   get knownIndex(): number {
     return Math.max(this.catalogs.at(-1)!.index, this.#idleMarks.at(-1)?.index ?? 0)
   }
@@ -72,13 +75,16 @@ export class TimelineReader {
     return { index, timeMs }
   }
 
-  /** Notes every idle mark that is forged. */
+  /** Authenticates all idle marks, and records the forged ones in `damage`. */
   async checkIdleMarks(): Promise<void> {
     const check = (mark: Moment): Promise<boolean> => this.#isAuthentic(this.layout.idleMark(mark))
     await collect(mapAhead(this.#idleMarks, this.layout.store.concurrency, check))
   }
 
-  /** An object that retention has deleted since the listing is no damage. */
+  /**
+   * Authenticates an object, and records it in `damage` if it is forged. A missing object is not
+   * recorded, because retention may have deleted it since the listing.
+   */
   async #isAuthentic(key: string): Promise<boolean> {
     try {
       await this.layout.store.authenticate?.(key)
@@ -91,8 +97,9 @@ export class TimelineReader {
   }
 
   /**
-   * A mark is written after the catalog of its index. Without that catalog, the state before the gap
-   * would pass for the latest one.
+   * Checks that no catalog after a gap is missing. An idle mark is written after the catalog of its
+   * index, so it proves that catalog. Without this check, the state before the gap would be
+   * mistaken for the latest one.
    *
    * @throws ArchiveError ARCHIVE_DAMAGED
    */
@@ -106,7 +113,10 @@ export class TimelineReader {
     return this.checked(this.layout.catalog(name), () => readCatalog(this.layout, name))
   }
 
-  /** The segments from the one named `from` to the end of the log. @throws ArchiveError ARCHIVE_DAMAGED */
+  /**
+   * The segments from the one named `from` to the end of the log. @throws ArchiveError
+   * ARCHIVE_DAMAGED
+   */
   async *chain(from: number): AsyncGenerator<Segment> {
     const { layout } = this
     let next = from
@@ -136,7 +146,7 @@ export class TimelineReader {
     return read
   }
 
-  /** The bytes, which match their checksum. */
+  /** Reads the compressed bytes of a section, and verifies their checksum. */
   section(section: Section): Promise<Buffer> {
     const { segment } = section
     return this.checked(segment.key, async () => {
@@ -147,14 +157,20 @@ export class TimelineReader {
     })
   }
 
-  /** `bytes`: the result of `section`, if the caller has read ahead. */
+  /**
+   * Returns the decoded records of a section. `bytes` is the result of `section`, if the caller has
+   * read ahead.
+   */
   records(section: Section, bytes?: Buffer): Promise<SectionRecord[]> {
     return this.checked(section.segment.key, async () =>
       decodeSection(section, bytes ?? (await this.section(section))),
     )
   }
 
-  /** Later calls of `section` read this copy: with many databases, a request for each would take too long. */
+  /**
+   * Copies a segment to another store, from which later calls of `section` read it. With many
+   * databases, a request to S3 for each section would take too long.
+   */
   async copySegment(segment: Segment, to: ObjectStore): Promise<void> {
     const { key } = segment
     const range = { offset: 0, length: lengthOf(segment) }
@@ -162,7 +178,10 @@ export class TimelineReader {
     this.#copies.set(segment, to)
   }
 
-  /** The snapshot and the increments that lead to the base of a database. @throws ArchiveError ARCHIVE_DAMAGED */
+  /**
+   * The snapshot and the increments that lead to the base of a database. @throws ArchiveError
+   * ARCHIVE_DAMAGED
+   */
   async files(entry: CatalogEntry, listed?: readonly LtxFile[]): Promise<LtxFile[]> {
     const { snapshotTxid, sequence } = entry.base
     listed ??= await this.layout.listLtx(entry)
@@ -171,7 +190,8 @@ export class TimelineReader {
     )
     const files: LtxFile[] = []
     for (let txid = 0; txid <= sequence; txid = files.at(-1)!.maxTxid) {
-      // Files of two writers may overlap. An increment has every page that was written in its range.
+      // Files of two writers may overlap. An increment has every page that was written in its
+      // range.
       const usable = candidates
         .filter(({ minTxid, maxTxid }) => minTxid <= txid + 1 && maxTxid > txid)
         .toSorted((a, b) => b.maxTxid - a.maxTxid)
@@ -188,7 +208,10 @@ export class TimelineReader {
     return files
   }
 
-  /** Runs `read` unless the object is known to be damaged, and notes if it is. */
+  /**
+   * Runs `read` and records any damage that it finds. For an object that is known to be damaged, it
+   * throws the recorded error instead.
+   */
   async checked<Result>(key: string, read: () => Promise<Result>): Promise<Result> {
     const known = this.damage.get(key)
     if (known) throw known

@@ -15,23 +15,29 @@ import { locateTime } from './locate-time.ts'
 import { PastState, type Target } from './past-state.ts'
 import { TimelineReader } from './timeline-reader.ts'
 
-/** Those with a catalog, the oldest first. */
+/** Opens the timelines that match `wanted` and have a catalog, oldest first. */
 export async function openTimelines(store: ObjectStore, wanted = ''): Promise<TimelineReader[]> {
   const readers: TimelineReader[] = []
   const layouts = await listHistories(store)
-  // The whole id of a timeline is also the start of the ids of its branches.
+  // An exact match has priority, because the id of a timeline is also a prefix of the ids of its
+  // branches.
   const named = layouts.filter(({ id }) => id === wanted)
   for (const layout of named.length > 0 ? named : layouts) {
     if (!isNamed(layout.id, wanted)) continue
     const reader = await TimelineReader.open(layout)
     if (reader.catalogs.length > 0) readers.push(reader)
   }
-  // The first timeline has the id of its cluster.
+  // A cluster's first timeline has the same id as the cluster, so a match of the timeline id has
+  // priority over matches of the cluster id.
   const exact = readers.filter(({ layout }) => wanted && layout.timelineId.startsWith(wanted))
   return (exact.length > 0 ? exact : readers).toSorted((a, b) => startMs(a) - startMs(b))
 }
 
-/** As `openTimelines`. @throws ArchiveError NOT_IN_ARCHIVE if there is none */
+/**
+ * Opens timelines as `openTimelines` does, and requires at least one.
+ *
+ * @throws ArchiveError NOT_IN_ARCHIVE if there is none
+ */
 export async function requireTimelines(
   store: ObjectStore,
   wanted?: string,
@@ -44,7 +50,11 @@ export async function requireTimelines(
   })
 }
 
-/** @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_AMBIGUOUS */
+/**
+ * Resolves the options `at` and `timeline` to one timeline and a target in it.
+ *
+ * @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_AMBIGUOUS
+ */
 export async function locate(
   store: ObjectStore,
   options: RestoreOptions,
@@ -87,12 +97,14 @@ async function chooseTimeline(
   const spans = await spansOf(begun)
   const hasState = ({ to }: Span): boolean => to[key] >= wanted
   const chosen = spans.find(hasState) ?? spans.at(-1)
-  // A cluster that has run beside the chosen one may be meant also if its log ends earlier: it is idle, or lost.
+  // A timeline that ran at the same time as the chosen one may be meant even if its log ends
+  // earlier, since its cluster may be idle or lost.
   const rivals = spans.filter((span) => hasState(span) || isConcurrent(span, chosen!))
   if (rivals.length > 1) throw ambiguous(`${rivals.length} timelines could be meant`, rivals)
   const reader = chosen?.reader ?? readers[0]!
-  // Branches use the same log indexes. And the later one lacks writes that were acknowledged, so it
-  // succeeds the earlier one only if an operator has said so.
+  // Branches reuse the same log indexes, so an index is ambiguous. The later branch also lacks
+  // acknowledged writes, so it counts as the successor of the earlier one only if an operator has
+  // accepted that.
   for (const other of key === 'index' ? readers : begun) {
     if (!areBranches(reader.layout, other.layout)) continue
     if (key === 'timeMs' && (await isAccepted(reader.layout, other.layout))) continue
@@ -120,15 +132,16 @@ function ambiguous(problem: string, spans: readonly Span[]): ArchiveError {
 }
 
 /**
- * A later timeline without a catalog cannot be chosen, so this one would pass for it.
+ * Checks that no later timeline lacks its catalogs. Such a timeline cannot be chosen, so the
+ * restore would silently return a state of the earlier one.
  *
- * @throws ArchiveError ARCHIVE_DAMAGED if such a timeline had begun at that time
+ * @throws ArchiveError ARCHIVE_DAMAGED if such a timeline had begun by the target's time
  */
 async function checkSuccessors(reader: TimelineReader, target: Target): Promise<void> {
   const { timeMs = Infinity } = target
   const { store, id: own } = reader.layout
   for (const layout of await listHistories(store)) {
-    // Only a branch has the same log indexes.
+    // If the target is a log index, only a branch of the chosen timeline could be meant instead.
     if (target.index !== undefined && !areBranches(layout, reader.layout)) continue
     if (layout.id === own || (await layout.hasCatalog())) continue
     const began = await firstMomentOf(layout)
@@ -159,7 +172,10 @@ function isConcurrent(a: Span, b: Span): boolean {
   return a.from.timeMs <= b.to.timeMs && b.from.timeMs <= a.to.timeMs
 }
 
-/** As far as the log can be read. A listing should work with damaged objects, too. */
+/**
+ * Returns the last state up to which the log can be read. Damaged catalogs are skipped, so that
+ * listing an archive also works with damaged objects.
+ */
 async function lastStateOf(reader: TimelineReader): Promise<PastState> {
   let failure: unknown
   for (const name of reader.catalogs.toReversed()) {
@@ -203,7 +219,7 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
   }
 }
 
-/** By the start of its cluster id or of its timeline id. */
+/** Whether `wanted` is a prefix of the folder's cluster id or of its timeline id. */
 function isNamed(id: string, wanted: string): boolean {
   return id.startsWith(wanted) || id.startsWith(wanted, id.indexOf('-') + 1)
 }

@@ -28,7 +28,8 @@ export async function verifyArchive(store: ObjectStore, options: Options): Promi
   const failed: TimelineReader[] = []
   for (let reader of readers) {
     await new Verification(reader, totals, options).run()
-    // Retention has deleted objects meanwhile. It does so every few hours.
+    // Objects may look missing because retention, which runs every few hours, has deleted them
+    // meanwhile. In that case the timeline is verified again.
     const again = reader.damage.size > 0 && (await TimelineReader.open(reader.layout))
     if (again && again.catalogs[0] && again.catalogs[0].generation > reader.catalogs[0]!.generation)
       await new Verification((reader = again), totals, options).run()
@@ -54,7 +55,10 @@ export async function verifyArchive(store: ObjectStore, options: Options): Promi
   throw withNearest(error, latest)
 }
 
-/** A timeline without a catalog has no reader, so nothing else would look at it. */
+/**
+ * Checks that every timeline has a catalog. One without a catalog gets no reader, so the
+ * verification would skip it silently.
+ */
 async function checkCatalogsExist(store: ObjectStore): Promise<void> {
   for (const layout of await listHistories(store)) {
     if (await layout.hasCatalog()) continue
@@ -66,12 +70,12 @@ async function checkCatalogsExist(store: ObjectStore): Promise<void> {
   }
 }
 
-/** Notes all damaged objects of one timeline in its reader. */
+/** Reads all objects of one timeline, and records the damaged ones in its reader. */
 class Verification {
   readonly #reader: TimelineReader
   readonly #totals: Totals
   readonly #options: Options
-  /** For each database and each of its snapshots, the last state that a catalog builds on it. */
+  /** By database id and snapshot TXID, the latest catalog entry that builds on this snapshot. */
   readonly #chains = new Map<number, Map<number, CatalogEntry>>()
   #firstSegment = Infinity
   #fileBytes = 0
@@ -109,7 +113,8 @@ class Verification {
         const base = { ...entry.base, holes: [] }
         this.#chains.set(entry.id, chains.set(base.snapshotTxid, { ...entry, base }))
       }
-      // Retention deletes only the oldest. The name of another one follows from its child.
+      // Retention deletes only the oldest catalogs. Any other missing catalog is found because its
+      // successor names it as its parent.
       if (catalog.parent && catalog.generation > catalogs[0]!.generation) {
         const key = layout.catalog(catalog.parent)
         const isKept = catalog.parent.index >= catalogs[0]!.index
@@ -182,7 +187,7 @@ class Verification {
   async #restoreLatest(): Promise<void> {
     await using cluster = await readCluster(this.#reader, {}, this.#options)
     for (const { id } of cluster.databases) {
-      // It is verified before its first pages.
+      // `readPages` verifies the whole database before it yields the first pages.
       for await (const _ of cluster.readPages(id)) break
       this.#totals.databases++
     }
@@ -196,7 +201,7 @@ class Verification {
     this.#options.onProgress?.({ phase: 'verifying', bytes: totals.bytes, bytesTotal })
   }
 
-  /** The reader has noted the damage. */
+  /** Turns a damage error into undefined. The reader has recorded the damage already. */
   #noting<Result>(work: Promise<Result>): Promise<Result | undefined> {
     return work.catch(unlessDamaged)
   }

@@ -1,5 +1,6 @@
-// What the tools of AWS take from their surroundings: credentials, and the endpoint and region of a
-// profile. The AWS SDK is loaded only if the environment has no keys.
+// Finds the settings that the tools of AWS take from the environment and from their configuration
+// files: credentials, and the endpoint and region of a profile. The AWS SDK is loaded only if the
+// environment has no keys.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { S3Credentials } from '../api/options.ts'
@@ -24,7 +25,10 @@ const SDK_TIMEOUT_MS = 8_000
 export const CREDENTIALS_HINT =
   'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; give the instance, pod or container a role; or pass the option `credentials`.'
 
-/** The SDK caches and renews credentials. All stores of this thread share its provider, while the environment stays the same. */
+/**
+ * The SDK caches and renews credentials. All stores of this thread share its provider, while the
+ * environment stays the same.
+ */
 let chain: { readonly environment: string; readonly provider: Promise<Provider> } | undefined
 
 export function hasKeysInEnvironment(): boolean {
@@ -32,7 +36,8 @@ export function hasKeysInEnvironment(): boolean {
 }
 
 /**
- * The keys in the environment, or else those of a profile, a web identity, a container or an instance.
+ * The keys in the environment, or else those of a profile, a web identity, a container or an
+ * instance.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED
  */
@@ -58,12 +63,15 @@ export async function defaultCredentials(region: string): Promise<S3Credentials>
   }
 }
 
-/** Call it when a store has rejected the default credentials as expired. */
+/** Discards the cached credentials. Call it when a store has rejected them as expired. */
 export function forgetDefaultCredentials(): void {
   chain = undefined
 }
 
-/** The settings for S3 in the current profile. Without them, the keys of another store would be sent to AWS. */
+/**
+ * Reads the endpoint and region for S3 from the current AWS profile. If they were ignored, requests
+ * with the credentials for another store would be sent to AWS.
+ */
 export async function readProfile(): Promise<Record<'endpoint' | 'region', string | undefined>> {
   const { getProfileName, parseKnownFiles } = await import('@quorumlite/archive/vendor/aws')
   const sections = await parseKnownFiles({})
@@ -77,9 +85,10 @@ export async function readProfile(): Promise<Record<'endpoint' | 'region', strin
 
 async function loadChain(region: string): Promise<Provider> {
   const { defaultProvider } = await import('@quorumlite/archive/vendor/aws')
-  // The SDK ignores proxies. It uses this handler for STS and SSO, and not for the local services of an instance or container.
+  // The SDK ignores proxies. It uses this handler for STS and SSO, and not for the local services
+  // of an instance or container.
   const requestHandler = { handle: sendForSdk }
-  // Another program may renew the keys in the files of a profile.
+  // The cache of the profile's files is off, because another program may renew the keys in them.
   return defaultProvider({
     ignoreCache: true,
     clientConfig: { requestHandler },

@@ -17,15 +17,18 @@ import {
   type ObjectStore,
 } from './object-store.ts'
 
-/** Has objects while they are written. */
+/** The folder that holds objects while they are being written. */
 const PARTIAL_FOLDER = '.partial'
-/** An older partial file was left by a killed process. */
+/** A partial file that is older than this was left by a killed process, and is deleted. */
 const PARTIAL_AGE_MS_MAX = 24 * 3_600_000
 const READ_BYTES = 512 << 10
 const REFUSALS: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'ENOTSUP'])
-/** File systems such as FAT, SMB and those in user space answer so to a call that they lack. */
+/**
+ * The error codes with which file systems such as FAT, SMB and FUSE reject a call that they do not
+ * support.
+ */
 const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EINVAL'])
-/** They have further answers for a link. */
+/** The error codes with which a file system without hard links may reject `link`. */
 const NO_LINKS: ReadonlySet<unknown> = new Set([
   ...UNSUPPORTED,
   'EACCES',
@@ -35,12 +38,16 @@ const NO_LINKS: ReadonlySet<unknown> = new Set([
 ])
 
 /**
- * Objects as files. An object is synced under another name and then linked, which fails if it exists,
- * also on NFS. Without hard links, it is renamed if its name is free.
+ * Stores objects as files. An object is synced under a temporary name and then hard-linked to its
+ * key, which fails if the key exists, also on NFS. Without hard links, the file is renamed if its
+ * key is free.
  */
 export class DirectoryStore implements ObjectStore {
   readonly kind = 'directory'
-  /** A mount that hangs must not occupy libuv's thread pool, which the log of a node needs. */
+  /**
+   * Calls run one at a time, because a mount that hangs must not occupy libuv's thread pool, which
+   * the log of a node needs.
+   */
   readonly concurrency = 1
   readonly #root: string
   readonly #signal: AbortSignal
@@ -78,7 +85,8 @@ export class DirectoryStore implements ObjectStore {
       const isNew = await withFolder(path, () =>
         replace ? fs.rename(partial, path).then(() => true) : this.#publish(partial, path),
       )
-      // Also if it exists: its writer may have been killed before this step.
+      // The folder is synced even if the object existed, because its writer may have been killed
+      // before this step.
       await syncFolder(dirname(path))
       await this.#sweep()
       return isNew
@@ -115,7 +123,8 @@ export class DirectoryStore implements ObjectStore {
     checkSignal(this.#signal)
     const names: string[] = []
     try {
-      // The log of a month has millions of files, of which few are wanted.
+      // The folder is streamed and filtered, because the log of a month has millions of files, of
+      // which few are wanted.
       for await (const entry of await fs.opendir(join(this.#root, folder), { bufferSize: 4096 })) {
         // A folder that was moved to another disk may have left a symbolic link.
         const target = entry.isSymbolicLink()
@@ -155,7 +164,7 @@ export class DirectoryStore implements ObjectStore {
       if (codeOf(cause) === 'EEXIST') return false
       if (!NO_LINKS.has(codeOf(cause))) throw cause
       if (!this.#isSingleArchiver) {
-        // A missing right has some of the same codes.
+        // Missing write permission causes some of the same error codes, so it is ruled out first.
         await fs.access(dirname(path), fs.constants.W_OK)
         const message = `${this.urlOf('')} is on a file system without hard links (${codeOf(cause)})`
         throw needsSingleArchiver(message, cause)
@@ -175,7 +184,7 @@ export class DirectoryStore implements ObjectStore {
       for (let each = folder; each !== '.'; each = dirname(each))
         await fs.rmdir(join(this.#root, each))
     } catch {
-      // It is not empty.
+      // The folder is not empty, so it and its parents stay.
     }
   }
 
@@ -185,7 +194,7 @@ export class DirectoryStore implements ObjectStore {
     const folder = join(this.#root, PARTIAL_FOLDER)
     for (const name of await fs.readdir(folder)) {
       const stats = await fs.stat(join(folder, name)).catch(() => undefined)
-      // The directory may forbid deletions.
+      // A failure is ignored, because the directory may forbid deletions.
       if (stats && Date.now() - stats.ctimeMs > PARTIAL_AGE_MS_MAX)
         await fs.unlink(join(folder, name)).catch(() => undefined)
     }
@@ -204,7 +213,10 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
-/** Creates the folder of `path` durably, if `create` fails for the lack of it. */
+/**
+ * Runs `create`. If that fails because the folder of `path` is missing, it creates the folder
+ * durably and tries again.
+ */
 async function withFolder<Result>(path: string, create: () => Promise<Result>): Promise<Result> {
   try {
     return await create()
@@ -217,7 +229,9 @@ async function withFolder<Result>(path: string, create: () => Promise<Result>): 
   return create()
 }
 
-/** Some network file systems cannot sync a folder. Their server then decides when a name is durable. */
+/**
+ * Some network file systems cannot sync a folder. Their server then decides when a name is durable.
+ */
 function syncFolder(path: string): Promise<void> {
   return syncDirectory(path).catch(unlessUnsupported)
 }

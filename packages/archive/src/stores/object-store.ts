@@ -6,11 +6,11 @@ export type ObjectBody = Uint8Array | AsyncIterable<Uint8Array>
 export interface CreateOptions {
   /** The time of the object for Litestream, in milliseconds since 1970. */
   readonly timeMs?: number
-  /** For a stream: about how long it can be at most. */
+  /** For a body that is a stream, an estimate of its greatest possible length. */
   readonly bytesMax?: number
   /**
-   * Overwrites an existing object in one step. The new content has to mean what the old one did, or
-   * should have: this is for repairs, since readers rely on objects that never change.
+   * Overwrites an existing object atomically. Readers rely on objects that never change, so this is
+   * only for repairs: the new content has to mean the same as the old content did, or should have.
    */
   readonly replace?: boolean
 }
@@ -21,41 +21,56 @@ export interface ByteRange {
 }
 
 /**
- * Immutable objects under keys with slashes. A store is opened with a signal, which ends its calls.
- * They throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED and ABORTED.
+ * A store of immutable objects, whose keys are paths with slashes. It is opened with a signal,
+ * which aborts its calls. All calls can throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED and ABORTED.
  */
 export interface ObjectStore {
   readonly kind: 'directory' | 's3'
   /** How many calls should run at once. */
   readonly concurrency: number
-  /** The URL of a key, or with `''` of the store. It has no credentials. */
+  /**
+   * Returns the URL of an object, or of the store itself for the key `''`. The URL contains no
+   * credentials.
+   */
   urlOf(key: string): string
   /**
-   * The object appears completely or not at all, and is durable then. Resolves with false if it
-   * exists, which may be due to an earlier attempt of this call. A stream is read to its end, and its
-   * errors pass through.
+   * Creates an object, which appears completely or not at all, and is durable then. Resolves with
+   * false if it exists, which may be due to an earlier attempt of this call. A stream is read to
+   * its end, and its errors pass through.
    *
    * A store without conditional writes or hard links refuses this, unless it was opened with
    * `singleArchiver`. It then looks for the object before it writes, so that of two processes that
    * create a key at the same moment both may succeed, and either content may remain.
    */
   create(key: string, body: ObjectBody, options?: CreateOptions): Promise<boolean>
-  /** A range ends early where the object does. @throws ArchiveError ARCHIVE_DAMAGED if it is missing */
+  /**
+   * Reads an object, or a range of it. A range beyond the end of the object is cut short.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED if the object is missing
+   */
   read(key: string, range?: ByteRange): AsyncIterable<Uint8Array>
-  /** The names in a folder that sort after `after`, ascending. Folders end with a slash; the root is `''`. */
+  /**
+   * The names in a folder that sort after `after`, ascending. Folders end with a slash; the root is
+   * `''`.
+   */
   list(folder: string, after?: string): AsyncIterable<string>
-  /** Missing objects are ignored. */
+  /** Deletes objects. Missing ones are ignored. */
   delete(keys: readonly string[]): Promise<void>
   /**
-   * Only an encrypted store has it. A stranger can add any name to a listing, so a name whose object
-   * is not read has to be authenticated before a decision rests on it.
+   * Checks that a holder of the keys has written an object. Only an encrypted store has this
+   * method. An attacker can add any name to a listing, so a name whose object is not read has to be
+   * authenticated before a decision rests on it.
    *
-   * @throws ArchiveError ARCHIVE_DAMAGED if the object is missing, or no holder of the keys has written it
+   * @throws ArchiveError ARCHIVE_DAMAGED if the object is missing, or no holder of the keys has
+   *   written it
    */
   authenticate?(key: string): Promise<void>
 }
 
-/** No catalog is longer, and other long objects are read in ranges or as streams. */
+/**
+ * The longest object that `readBytes` reads whole. No catalog is longer, and other long objects are
+ * read in ranges or as streams.
+ */
 const WHOLE_BYTES_MAX = 64 << 20
 
 /** @throws ArchiveError ARCHIVE_DAMAGED, also if the store sends more than was asked for */
@@ -75,7 +90,10 @@ export async function readBytes(
   return Buffer.concat(chunks)
 }
 
-/** Whether a listed name can be believed. Without keys, every name has to be. */
+/**
+ * Whether a listed name can be trusted. A store without encryption cannot check that, and trusts
+ * every name.
+ */
 export async function isAuthentic(store: ObjectStore, key: string): Promise<boolean> {
   if (!store.authenticate) return true
   return (await store.authenticate(key).then(() => true, unlessDamaged)) ?? false

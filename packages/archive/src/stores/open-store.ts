@@ -8,7 +8,11 @@ import { S3Requests } from './s3-requests.ts'
 import { S3Store } from './s3-store.ts'
 import { locate } from './store-location.ts'
 
-/** Sends nothing. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Creates the store for a URL, with encryption if keys are given. It sends no request yet.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function openStore(
   url: string,
   options: StoreOptions & WriterOptions,

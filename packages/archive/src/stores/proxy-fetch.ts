@@ -10,7 +10,10 @@ interface Proxy {
   readonly url: URL | undefined
 }
 
-/** By the URL of their proxy. They keep connections open for all stores of this thread. */
+/**
+ * The HTTP agents, by the URL of their proxy. They keep connections open for all stores of this
+ * thread.
+ */
 const agents = new Map<string, Dispatcher>()
 
 /** As `fetch`, through the proxy that the environment names for this address. */
@@ -18,7 +21,7 @@ export async function proxyFetch(address: string, init: RequestInit): Promise<Re
   const proxy = proxyFor(address)
   if (!proxy) return fetch(address, init)
   if (!proxy.url) {
-    // The value may have a password.
+    // The message does not repeat the variable's value, which may contain a password.
     throw new QuorumliteError('ARCHIVE_REFUSED', `${proxy.variable} is not the URL of a proxy`, {
       hint: 'Set it to http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, or unset it.',
     })
@@ -33,7 +36,10 @@ export async function proxyFetch(address: string, init: RequestInit): Promise<Re
   return (await undici.fetch(address, { ...(init as object), dispatcher })) as unknown as Response
 }
 
-/** For an error message, and so without the login. Undefined if no proxy is set for this protocol. */
+/**
+ * Describes the proxy for an error message, without its login. Returns undefined if no proxy is set
+ * for the protocol of this address.
+ */
 export function describeProxy(address: string): string | undefined {
   const proxy = proxyFor(address)
   return proxy?.url && `${proxy.variable} names the proxy ${proxy.url.host}`

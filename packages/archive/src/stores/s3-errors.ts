@@ -4,19 +4,22 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { textsOf } from './s3-xml.ts'
 
 interface Explanation {
-  /** Codes of S3. A bare status stands for a response without a known code. */
+  /**
+   * The S3 error codes that this explains. A number is an HTTP status, which applies to a response
+   * without a known code.
+   */
   readonly codes: readonly (string | number)[]
   readonly cause: string
   readonly hint: string
 }
 
-/** S3 rejects a signature whose time differs from its own by more. */
+/** S3 rejects a signature whose time differs from its own clock by more than this. */
 const CLOCK_SKEW_MS_MAX = 15 * 60_000
 const CLOCK_HINT = 'Set the clock of this machine, or that of the store, for example with NTP.'
 const NOT_S3_HINT =
   'Check that the endpoint is the S3 API of the store and not its web console, and that no proxy or login page answers in its place.'
 
-/** S3 sends them with a status below 500. */
+/** Error codes that are worth a retry, even if S3 sends them with a status below 500. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   'BadDigest',
   'ConditionalRequestConflict',
@@ -137,7 +140,10 @@ export function errorCodeOf(status: number, text: string): string {
   return CODES_BY_STATUS[status] ?? /^[\w.]{1,64}$/.exec(textsOf(text, 'Code')[0] ?? '')?.[0] ?? ''
 }
 
-/** `what` describes the request. The message of the store is left out, as some repeat the access key in it. */
+/**
+ * Creates the error for a failed response. `what` describes the request. The store's own message is
+ * left out, because some stores repeat the access key in it.
+ */
 export function responseError(
   what: string,
   { status, headers }: Response,
@@ -151,7 +157,8 @@ export function responseError(
     const kind = isTransient ? 'ARCHIVE_UNAVAILABLE' : 'ARCHIVE_REFUSED'
     return new QuorumliteError(kind, message, hint ? { hint } : {})
   }
-  // Some stores report a wrong clock as a wrong signature or a missing right. Signatures have the real time.
+  // Some stores report a wrong clock as a wrong signature or a missing right. Requests are signed
+  // with the system's time, so this uses Date and not the injected clock.
   const aheadMs = Date.now() - Date.parse(headers.get('date') ?? '')
   if ([400, 401, 403].includes(status) && Math.abs(aheadMs) > CLOCK_SKEW_MS_MAX) {
     const minutes = `${Math.round(Math.abs(aheadMs) / 60_000)} minutes`
@@ -167,15 +174,21 @@ export function responseError(
   return error(undefined, `Look up the code ${code} in the documentation or the log of the store.`)
 }
 
-/** For a response with a good status that something other than the store has sent. That may pass, as a maintenance page does. */
+/**
+ * Creates the error for a response with a success status that something other than the store has
+ * sent. It is retryable, because the cause may be temporary, such as a maintenance page.
+ */
 export function foreignResponseError(what: string, problem: string): QuorumliteError {
   const message = `${what} was answered with ${problem}: that is not the response of an S3 store`
   return new QuorumliteError('ARCHIVE_UNAVAILABLE', message, { hint: NOT_S3_HINT })
 }
 
-/** For a request that got no response. `proxy` describes the proxy that the environment names for it. */
+/**
+ * Creates the error for a request that got no response. `proxy` describes the proxy that the
+ * environment names for it.
+ */
 export function connectionError(what: string, failure: unknown, proxy?: string): QuorumliteError {
-  // fetch says only "fetch failed".
+  // The error of fetch says only "fetch failed". The reason is in its innermost cause.
   let inner = failure as NodeJS.ErrnoException
   while (inner.cause) inner = inner.cause as NodeJS.ErrnoException
   const code = String(inner.code ?? '')

@@ -1,13 +1,13 @@
-// Lists a folder of a bucket completely and in order, or fails. A restore that took a part of a listing
-// for all of it would return an older state without an error. Readers may have no right to write, so
-// each listing has to prove its end by reading alone:
+// Lists a folder of a bucket completely and in order, or fails. A restore that took a part of a
+// listing for all of it would return an older state without an error. Readers may have no right to
+// write, so each listing has to prove its end by reading alone:
 //
-// - A page that names a next page is followed by that.
+// - A page that names a next page is followed by a request for that page.
 // - Any other page is followed by a request for the keys after the greatest one so far. The listing
 //   ends when there are none, whatever the page said about itself.
-// - Some stores cannot be asked that, because they ignore both `start-after` and `marker`, or do not
-//   sort. Their last page counts only if they have been seen to send a longer one, or to mark one of
-//   that length as truncated.
+// - Some stores cannot be asked that, because they ignore both `start-after` and `marker`, or do
+//   not sort. The last page of such a store is accepted only if the store has been seen to send a
+//   longer one, or to mark one of that length as truncated.
 
 import { unescape } from 'node:querystring'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -18,27 +18,39 @@ import { elementsOf, textsOf } from './s3-xml.ts'
 type Query = Readonly<Record<string, string>>
 
 interface Page {
-  /** Objects and folders, ascending. */
+  /** The keys of the page's objects and folders, ascending. */
   readonly keys: readonly string[]
-  /** Whether the store has sent the objects in that order. */
+  /** Whether the store has sent the keys in ascending order. */
   readonly isSorted: boolean
   readonly isTruncated: boolean
   /** The query for the next page, if the store has named one. */
   readonly next: Query | undefined
   /** Whether the page answers a request for the keys after a given one. */
   readonly isAfterKey: boolean
-  /** When the page was sent and when its last object was written, by the clock of the store. NaN if it does not say. */
+  /**
+   * When the page was sent and when its last object was written, by the clock of the store. NaN if
+   * it does not say.
+   */
   readonly sentMs: number
   readonly lastWrittenMs: number
 }
 
-/** The parameter by which a store continues after a key: that of the second version of the API, of the first, or none. */
+/**
+ * The query parameter with which a store continues a listing after a key: `start-after` in version
+ * 2 of the API, `marker` in version 1, or undefined if it supports neither.
+ */
 type Cursor = 'start-after' | 'marker' | undefined
 
 const VERSION_2: Query = { 'list-type': '2' }
-/** Names are held back until the listing ends or has this many, so that a store which does not sort is noticed first. */
+/**
+ * Names are held back until the listing ends or has this many, so that a store which does not sort
+ * is noticed first.
+ */
 const HELD_NAMES_MAX = 5_000
-/** S3 may send empty pages while it skips deleted objects. */
+/**
+ * A listing fails after this many pages in a row without progress. Some are normal, because S3 may
+ * send empty pages while it skips deleted objects.
+ */
 const IDLE_PAGES_MAX = 1_000
 /** The header `Date` has whole seconds. */
 const DATE_PRECISION_MS = 1_000
@@ -51,7 +63,10 @@ export class S3Listing {
   /** The store is known not to cut a listing off silently at this many keys, or fewer. */
   #trustedLength = 0
 
-  /** `root` is the prefix of the archive, and `probes` that of the objects with which writers check the store. */
+  /**
+   * `root` is the prefix of the archive, and `probes` that of the objects with which writers check
+   * the store.
+   */
   constructor(requests: S3Requests, root: string, probes: string) {
     this.#requests = requests
     this.#longListings = [{ prefix: root }, { prefix: probes }]
@@ -63,8 +78,8 @@ export class S3Listing {
   }
 
   /**
-   * As `ObjectStore.list`. With `isProbe`, the caller knows which names to expect, and the length of
-   * the last page needs no proof.
+   * Lists a folder as `ObjectStore.list` does. With `isProbe`, the caller knows which names to
+   * expect, so the listing need not prove that its last page is complete.
    */
   async *names(prefix: string, after: string, isProbe = false): AsyncGenerator<string> {
     const start = after && prefix + after
@@ -85,7 +100,8 @@ export class S3Listing {
         if (hasYielded)
           throw this.#refusal(prefix, 'sends the pages of a long listing out of order')
         if (expectsOrder) {
-          // What it has skipped for `start` is unknown, so the listing begins again.
+          // The store does not sort, so it may have skipped wanted keys when it began at `start`.
+          // The listing begins again without that parameter.
           this.#cursor = undefined
           return yield* this.names(prefix, after, isProbe)
         }
@@ -99,7 +115,10 @@ export class S3Listing {
     yield* release()
   }
 
-  /** The pages that have all keys after `start`. They may overlap, and have earlier keys too. */
+  /**
+   * Yields pages that together contain all keys after `start`. They may overlap, and may contain
+   * earlier keys too.
+   */
   async *#pages(prefix: string, start: string, isProbe: boolean): AsyncGenerator<Page> {
     const folder = { prefix, delimiter: '/' }
     let page = (start && (await this.#pageAfter(folder, start))) || (await this.#firstPage(folder))
@@ -115,16 +134,19 @@ export class S3Listing {
       const hasAdvanced = last > greatest
       previous = last
       if (hasAdvanced) greatest = last
-      // Unlike a token, a marker is a key: in a store that does not sort, it would skip smaller ones.
+      // Unlike a token, a marker is a key: in a store that does not sort, it would skip smaller
+      // ones.
       if (next && (this.canSeek || !next['marker']) && !followed.has(JSON.stringify(next))) {
         followed.add(JSON.stringify(next))
         page = await this.#request({ ...folder, ...next })
         continue
       }
-      // An archiver may add objects faster than they are listed. This page reaches beyond the start of the listing.
+      // An archiver may add objects faster than they are listed. So the listing may end at a page
+      // whose last object was written after the listing began.
       const isPresent = page.lastWrittenMs > beganMs + DATE_PRECISION_MS
       if (isPresent && !isTruncated && this.canSeek) return
-      // A page that has only repeated known keys is also followed, unless it answered that very question.
+      // Even a page that only repeated known keys is followed by a request for the keys after the
+      // greatest one, unless it was the answer to such a request.
       const mayHaveMore = hasAdvanced || (!page.isAfterKey && greatest !== '')
       const following = mayHaveMore && (await this.#pageAfter(folder, greatest))
       if (following) page = following
@@ -141,14 +163,14 @@ export class S3Listing {
     return this.#request(folder)
   }
 
-  /** Undefined if the store cannot be asked for the keys after this one. */
+  /** Requests the page after a key. Resolves with undefined if the store does not support that. */
   async #pageAfter(folder: Query, key: string): Promise<Page | undefined> {
     for (let cursor = this.#cursor; cursor; cursor = this.#cursor) {
-      // AWS rejects a request that mixes the versions.
+      // AWS rejects a request that mixes the parameters of both API versions.
       const from = cursor === 'marker' ? { marker: key } : { ...VERSION_2, 'start-after': key }
       const page = await this.#request({ ...folder, ...from }, UNSUPPORTED_CODES)
-      // Some stores repeat the key itself, above all that of a folder. For the only key of a store, that
-      // looks the same as ignoring the parameter.
+      // Some stores repeat the given key in the page, especially the key of a folder. If a store
+      // has only that key, this cannot be told from ignoring the parameter.
       const mayRepeat = key.endsWith('/') || this.#trustedLength > 0
       if (page?.keys.every((each) => each > key || (each === key && mayRepeat)))
         return { ...page, isAfterKey: true }
@@ -167,7 +189,10 @@ export class S3Listing {
   }
 
   #request(query: Query): Promise<Page>
-  /** Undefined if the store answers with one of these codes. */
+  /**
+   * Requests a page. Resolves with undefined if the store answers with one of the `expected` error
+   * codes.
+   */
   #request(query: Query, expected: readonly string[]): Promise<Page | undefined>
   async #request(query: Query, expected: readonly string[] = []): Promise<Page | undefined> {
     const request = { method: 'GET', key: '', query, expected, root: 'ListBucketResult' } as const
@@ -225,8 +250,9 @@ function parsePage(xml: string, prefix: string, sentMs: number): Page {
 }
 
 /**
- * Some stores encode keys like URLs without being asked, and not all of them say so. The names that the
- * archive gives have no '%' or '+', so only the prefix tells which reading is right.
+ * Decodes a listed key. Some stores URL-encode keys without being asked, and not all of them say
+ * so. The archive's own names contain no '%' or '+', so only the prefix tells which decoding is
+ * right.
  */
 function decodeKey(text: string, prefix: string, isEncoded: boolean): string {
   const decoded = [text, text.replaceAll('+', ' ')].map((each) => unescape(each))

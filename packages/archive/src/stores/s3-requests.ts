@@ -26,19 +26,19 @@ import { parseEndpoint, type Bucket } from './store-location.ts'
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
-  /** With the path of the archive; `''` for the bucket. */
+  /** The object's key, including the archive's prefix, or `''` for a request to the bucket. */
   readonly key: string
   readonly query?: Readonly<Record<string, string>>
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Uint8Array
-  /** Error codes of S3 that are results. */
+  /** The S3 error codes that are returned to the caller as results, instead of being thrown. */
   readonly expected?: readonly string[]
-  /** The element that the XML of a success has to have. */
+  /** The XML element that a successful response must contain. */
   readonly root?: string
 }
 
 export interface S3Response {
-  /** One of `expected`; undefined after a success. */
+  /** One of the request's `expected` error codes, or undefined after a success. */
   readonly code: string | undefined
   readonly headers: Headers
   readonly text: string
@@ -60,14 +60,17 @@ export const UNSUPPORTED_CODES: readonly string[] = [
 
 const ATTEMPTS = 5
 const FIRST_PAUSE_MS = 50
-/** For a response, and for each chunk of its body. */
+/** The time limit for a response, and for each chunk of its body. */
 const TIMEOUT_MS = 10_000
 /** An upload gets more time: enough for 64 KB/s. */
 const UPLOAD_BYTES_PER_MS = 64
 const WEB_PAGE = /^\s*(<\?xml[^>]*>\s*)?<(!doctype|html|head|body|h1|!--)/i
 const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/
 
-/** The errors after which the same request is signed differently: for another region, or with new credentials. */
+/**
+ * The errors that are worth a retry because the request will be signed differently: for another
+ * region, or with new credentials.
+ */
 const outdatedSignatures = new WeakSet<object>()
 
 export class S3Requests {
@@ -88,7 +91,7 @@ export class S3Requests {
     this.#endpoint = bucket.endpoint
   }
 
-  /** For a request with a short response. */
+  /** Sends a request with retries, and reads its whole response, which should be short. */
   async send(request: S3Request): Promise<S3Response> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -104,8 +107,8 @@ export class S3Requests {
   }
 
   /**
-   * Yields the bytes from `offset` to before `end`, whatever range the store sends, and continues after
-   * a broken connection. Returns false if the object is missing.
+   * Yields the bytes from `offset` to before `end`, whatever range the store sends, and continues
+   * after a broken connection. Returns false if the object is missing.
    */
   async *download(key: string, offset: number, end: number): AsyncGenerator<Uint8Array, boolean> {
     let version: string | null = null
@@ -141,7 +144,7 @@ export class S3Requests {
           }
           if (position > end) break
         }
-        // Some stores limit the length of a range.
+        // The download continues if bytes remain, because some stores limit the length of a range.
         if (offset >= Math.min(end, sent.objectBytes ?? 0)) break
         if (offset === before) throw foreignResponseError(this.describe(request), 'an empty range')
       } catch (error) {
@@ -166,7 +169,8 @@ export class S3Requests {
     for (let isFirst = response.status !== 206; reader; isFirst = false) {
       const { done, value } = await this.#await(request, scope, TIMEOUT_MS, reader.read())
       if (done) return
-      // No object of the archive begins like these. Taken for the object, they would pass for damage.
+      // No object of the archive begins like a web page or an error document. Such a response must
+      // fail as a request, or it would be reported as a damaged object.
       const head = isFirst ? Buffer.from(value.subarray(0, 1024)).toString() : ''
       if (WEB_PAGE.test(head) || ERROR_DOCUMENT.test(head))
         this.#check({ ...exchange, request: { ...request, expected: [] } }, head)
@@ -181,7 +185,8 @@ export class S3Requests {
     const pending = this.#credentials()
     const credentials = await this.#await(request, scope, TIMEOUT_MS, pending, 'credentials')
     const [base, region] = [this.#base(), this.#region]
-    // The certificates of AWS do not cover names with dots, and host names have no capitals.
+    // Some bucket names cannot be part of a host name: the certificates of AWS do not cover names
+    // with dots, and host names have no capitals.
     const isPathStyle = forcePathStyle ?? (!!this.#endpoint || /[^a-z\d-]/.test(name))
     const host = isPathStyle ? base.host : `${name}.${base.host}`
     const parameters = Object.entries(query).map((pair) => pair.map(escape).join('='))
@@ -193,7 +198,7 @@ export class S3Requests {
     const headers = {
       ...request.headers,
       'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD',
-      // The store verifies it. Buckets with Object Lock demand it.
+      // The store verifies the body against this header. Buckets with Object Lock require it.
       ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }),
     }
     const unsigned = { service: 's3', region, method, host, path, headers }
@@ -235,7 +240,8 @@ export class S3Requests {
       given?.secretAccessKey,
       given?.sessionToken,
     ].map((text) => text?.trim() ?? '') as [string, string, string]
-    // The error of fetch for an invalid header would repeat it.
+    // Invalid characters are rejected here, because the error of fetch for an invalid header would
+    // reveal the credentials.
     if (!accessKeyId || !secretAccessKey || /[^ -~]/.test(accessKeyId + sessionToken)) {
       const message = `there are no valid credentials for s3://${this.#bucket.name}`
       throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint: CREDENTIALS_HINT })
@@ -256,7 +262,10 @@ export class S3Requests {
     this.#endpoint = parsed
   }
 
-  /** Waits for a step of a request. Its scope then ends the request. */
+  /**
+   * Waits for one step of a request, with a time limit. After a failure, the caller ends the
+   * request by disposing of its scope.
+   */
   #await<Result>(
     request: S3Request,
     { signal }: Scope,
@@ -288,10 +297,11 @@ export class S3Requests {
     })
   }
 
-  /** Returns an expected code, or undefined for a success. */
+  /** Returns an expected error code, or undefined for a success. Throws for any other response. */
   #check({ request, response, region }: Exchange, text: string): string | undefined {
     const what = this.describe(request)
-    // The completion of a multipart upload can fail after its status 200, and some gateways do so for any request.
+    // The completion of a multipart upload can fail after its status 200, and some gateways do so
+    // for any request.
     if (response.ok && !ERROR_DOCUMENT.test(text)) {
       if (WEB_PAGE.test(text)) throw foreignResponseError(what, 'a web page')
       const { root } = request
@@ -322,7 +332,10 @@ export class S3Requests {
   }
 }
 
-/** Where the body of a response begins in its object. A store that ignores ranges sends all of it, with status 200. */
+/**
+ * Where the body of a response begins in its object. A store that ignores ranges sends all of it,
+ * with status 200.
+ */
 function sentRangeOf(
   { status, headers }: Response,
   asked: number,
@@ -338,7 +351,7 @@ function isRegion(text: string | undefined): text is string {
   return /^[\w-]+$/.test(text ?? '')
 }
 
-/** RFC 3986, as the signature demands. */
+/** Percent-encodes a text by RFC 3986, as the signature requires. */
 function escape(text: string): string {
   return encodeURIComponent(text).replaceAll(
     /[!'()*]/g,

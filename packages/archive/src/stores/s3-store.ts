@@ -19,20 +19,32 @@ import type { BucketLocation } from './store-location.ts'
 type Headers = Readonly<Record<string, string>>
 
 const PART_BYTES_MIN = 8 << 20
-/** S3 allows 10,000. The size of a stream is an estimate. */
+/**
+ * S3 allows 10,000 parts in an upload. Fewer are planned, because the size of a stream is only an
+ * estimate.
+ */
 const PARTS_PLANNED_MAX = 9_000
 const PARTS_IN_FLIGHT = 3
 const ONLY_IF_NEW = { 'if-none-match': '*' }
 const EXISTS = 'PreconditionFailed'
-/** Has the empty objects with which a writer checks the store. Its name has every kind of character that keys have. */
+/**
+ * The folder of the empty objects with which a writer tests the store. Its name contains every kind
+ * of character that the archive's keys use.
+ */
 const PROBE_FOLDER = 'nodes/Check_1.0-a~1/'
 const PROBES = 3
-/** More than the usual page of 1,000 keys. */
+/** The number of test objects that exceeds the usual listing page of 1,000 keys. */
 const PAGE_PROBES = 1_001
-/** The upload that was tried longest ago is forgotten first. A segment is tried again every few seconds. */
+/**
+ * The most unsettled uploads that are remembered. The one that was tried longest ago is forgotten
+ * first. That is not a pending segment, which is tried again every few seconds.
+ */
 const UNSETTLED_MAX = 32
 
-/** Objects in a bucket of S3, or of a store with its API. The first `create` checks what the store can do. */
+/**
+ * Objects in a bucket of S3, or of a store with its API. The first `create` checks what the store
+ * can do.
+ */
 export class S3Store implements ObjectStore {
   readonly kind = 's3'
   readonly concurrency = 8
@@ -43,7 +55,10 @@ export class S3Store implements ObjectStore {
   readonly #isSingleArchiver: boolean
   /** Resolves with whether the store has conditional writes. */
   #checked: Promise<boolean> | undefined
-  /** Without conditional writes: the uploads that are under way or have failed, and so may still arrive. */
+  /**
+   * For a store without conditional writes, the uploads by key that are under way or have failed,
+   * and so may still arrive.
+   */
   readonly #unsettled = new Map<string, S3Request>()
 
   constructor(location: BucketLocation, requests: S3Requests, options: WriterOptions) {
@@ -91,7 +106,10 @@ export class S3Store implements ObjectStore {
     return this.#listing.names(this.#prefix + folder, after)
   }
 
-  /** Each key has its own request, so that no failure hides in the response to a bulk delete. */
+  /**
+   * Deletes each key with a request of its own, so that no failure is hidden in the response to a
+   * bulk delete.
+   */
   async delete(keys: readonly string[]): Promise<void> {
     const remove = (key: string): Promise<unknown> =>
       this.#requests.send({ method: 'DELETE', key: this.#prefix + key, expected: ['NoSuchKey'] })
@@ -111,14 +129,18 @@ export class S3Store implements ObjectStore {
     return this.#checked
   }
 
-  /** Resolves with whether the store has conditional writes. It deletes nothing, as the credentials may lack that right. */
+  /**
+   * Tests the store's writes and listings, and resolves with whether it has conditional writes. The
+   * test objects are not deleted, because the credentials may lack that right.
+   */
   async #probe(): Promise<boolean> {
     const name = PROBE_FOLDER + probeName(0)
     const request = { ...this.#put(name, ONLY_IF_NEW), expected: [EXISTS, ...UNSUPPORTED_CODES] }
     const code =
       (await this.#requests.send(request)).code ?? (await this.#requests.send(request)).code
     const isConditional = code === EXISTS
-    // If this fails too, the header was not the cause.
+    // The request is repeated without If-None-Match. If that fails too, the header was not the
+    // cause.
     if (code && !isConditional) await this.#requests.send(this.#put(name, {}))
     if (!isConditional && !this.#isSingleArchiver) {
       const how = code
@@ -128,7 +150,8 @@ export class S3Store implements ObjectStore {
     }
     const condition = isConditional ? ONLY_IF_NEW : {}
     await this.#probeListing(PROBES, condition)
-    // Such a store has to show now that it can list more than a page, and not when the log has grown that long.
+    // A store that cannot list from a given key has to prove now that it can list more than one
+    // page. Otherwise it would fail only when the log has grown that long.
     if (!this.#listing.canSeek) await this.#probeListing(PAGE_PROBES, condition)
     return isConditional
   }
@@ -145,7 +168,8 @@ export class S3Store implements ObjectStore {
     if (missing.length > 0) {
       const put = (name: string): Promise<unknown> =>
         this.#requests.send(this.#put(PROBE_FOLDER + name, condition))
-      // Backwards, so that a store which lists in the order of creation is noticed.
+      // The objects are created in reverse order, so that a store which lists in the order of
+      // creation is noticed.
       await collect(mapAhead(missing.toReversed(), this.concurrency, put))
       missing = await unlisted(0)
     }
@@ -158,8 +182,9 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * An earlier upload of this key may arrive at any time, and would then replace a different content. So
-   * that upload is repeated instead, and the caller is told that the object exists.
+   * Creates an object in a store without conditional writes. A failed earlier upload of the same
+   * key may still arrive, and would overwrite different content. So that earlier upload is repeated
+   * instead, and the caller is told that the object exists.
    */
   async #createUnconditionally(name: string, request: S3Request): Promise<boolean> {
     const first = this.#unsettled.get(name) ?? request
@@ -205,9 +230,10 @@ export class S3Store implements ObjectStore {
         return `<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`
       }
       const parts = await collect(mapAhead(bodies, PARTS_IN_FLIGHT, upload))
-      // Some stores have conditions for PUT, but ignore or reject them here. Only LTX files are uploaded
-      // in parts, and two of the same name lead to the same state, so a race does no harm. Nor
-      // does a failure of this request: AWS answers 403 for a missing key under some policies.
+      // Some stores support conditions for PUT, but ignore or reject them when a multipart upload
+      // is completed. So this looks for the object first. Only LTX files are uploaded in parts, and
+      // two of the same name lead to the same state, so a race does no harm. Nor does a failure of
+      // the lookup: under some policies, AWS answers 403 for a missing key.
       if (!how.replace && (await this.#exists(name).catch(() => false))) return false
       const complete = (condition: Headers, expected: readonly string[]) =>
         this.#requests.send({
@@ -222,12 +248,14 @@ export class S3Store implements ObjectStore {
       let { code } = await complete(how.condition, [EXISTS, ...UNSUPPORTED_CODES])
       if (code && UNSUPPORTED_CODES.includes(code)) ({ code } = await complete({}, []))
       isComplete = code === undefined
-      // An earlier attempt may have completed it. After a replacement, the old object would pass for that.
+      // An earlier attempt may have completed the upload, which shows in the object's existence.
+      // With `replace` that proves nothing, since it could be the old object.
       if (isComplete || (!how.replace && (await this.#exists(name)))) return isComplete
       const message = `the upload of ${this.urlOf(name)} was not confirmed: its completion was answered with ${code}`
       throw new QuorumliteError('ARCHIVE_UNAVAILABLE', message)
     } finally {
-      // The credentials may lack this right. A lifecycle rule of the bucket then deletes the parts.
+      // The upload is aborted. If the credentials lack that right, a lifecycle rule of the bucket
+      // has to delete the parts.
       if (!isComplete)
         await this.#requests.send({ method: 'DELETE', key, query: { uploadId } }).catch(() => {})
     }
@@ -238,7 +266,10 @@ function probeName(number: number): string {
   return String(number).padStart(4, '0')
 }
 
-/** All but the last part have exactly this size, as R2 demands. The last one is shorter, and may be empty. */
+/**
+ * Cuts a stream into the parts of an upload. All but the last have exactly `partBytes`, as
+ * Cloudflare R2 requires. The last part is shorter, and may be empty.
+ */
 async function* toParts(
   chunks: AsyncIterable<Uint8Array>,
   partBytes: number,

@@ -1,17 +1,22 @@
-// Reads the URL of an archive. A URL with a part that would be ignored is refused, since the backups
-// would then go to another place than its author believes. The texts for a wrong URL complete "the URL
-// of the archive …", and never repeat it, as it may have credentials.
+// Reads the URL of an archive. A URL with a part that would be ignored is refused, since the
+// backups would then go to another place than its author believes. The texts for a wrong URL
+// complete "the URL of the archive …", and never repeat it, as it may have credentials.
 
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 export interface Bucket {
   readonly name: string
-  /** Undefined: that of the profile, or else us-east-1. */
+  /**
+   * The bucket's region. If undefined, the region of the AWS profile is used, or else us-east-1.
+   */
   readonly region: string | undefined
-  /** Undefined: that of the profile, or else AWS. */
+  /** The store's address. If undefined, the endpoint of the AWS profile is used, or else AWS. */
   readonly endpoint: URL | undefined
-  /** Whether the name is in the path of a request, and not in its host. Undefined: as the endpoint suggests. */
+  /**
+   * Whether requests have the bucket's name in their path instead of their host name. If undefined,
+   * that depends on the endpoint and the name.
+   */
   readonly forcePathStyle: boolean | undefined
 }
 
@@ -26,18 +31,18 @@ export interface BucketLocation {
 type Location = { readonly path: string } | BucketLocation
 
 const FORMS = 'must be s3://BUCKET/PATH, file:///PATH or a path'
-/** The same as in Litestream's URLs. */
+/** The allowed query parameters, which have the same names as in Litestream's URLs. */
 const PARAMETERS = ['endpoint', 'region', 'forcePathStyle']
 const HAS_PARAMETER = new RegExp(`[?&](${PARAMETERS.join('|')})=`)
 const NO_CREDENTIALS = 'must not have credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
 const CONTROL_CHARACTER = /\p{Cc}/u
 
-/** Returns a text if the URL is wrong. */
+/** Parses the URL of an archive. If it is invalid, returns a text that describes the problem. */
 export function locate(text: string): Location | string {
   if (typeof text !== 'string' || text === '') return FORMS
   if (text !== text.trim() || CONTROL_CHARACTER.test(text))
     return 'must not begin or end with a space, or have a line break or tab'
-  // One letter is a drive of Windows.
+  // A scheme needs at least two characters, because a single letter is a Windows drive.
   if (!/^[a-z][a-z\d+.-]+:/i.test(text)) return locatePath(text)
   if (text.includes('#'))
     return "must not have a '#', after which everything would be ignored: write %23 for one in a path"
@@ -49,7 +54,10 @@ export function locate(text: string): Location | string {
   }
 }
 
-/** Returns a text if it is wrong. Without a protocol, it has TLS. */
+/**
+ * Parses the address of an S3 endpoint, with https as the default protocol. If it is invalid,
+ * returns a text that describes the problem.
+ */
 export function parseEndpoint(text: string): URL | string {
   const address = text.includes('://') ? text : `https://${text}`
   if (/^[^/]*\/\/[^/]*@/.test(address)) return NO_CREDENTIALS
@@ -70,7 +78,7 @@ function locatePath(text: string): Location | string {
 function locateFile(text: string): Location | string {
   if (text.includes('?'))
     return "must have no parameters after file: (write %3F for a '?' in a path)"
-  // URL would read file:backup as /backup.
+  // The class URL would read the relative `file:backup` as `/backup`.
   if (/^file:[^/]/i.test(text)) return locatePath(decodeURIComponent(text.slice('file:'.length)))
   if (/^file:\/{0,2}$/i.test(text)) return FORMS
   const path = fileURLToPath(text)
@@ -78,7 +86,7 @@ function locateFile(text: string): Location | string {
 }
 
 function locateBucket(text: string): Location | string {
-  // URL would resolve the dots in the path.
+  // The text is split by hand, because the class URL would resolve `.` and `..` in the path.
   const [, name = '', path = '', query] = /^s3:\/\/([^/?]*)([^?]*)(?:\?(.*))?$/i.exec(text)!
   if (name.includes('@')) return NO_CREDENTIALS
   if (name.includes(':'))

@@ -1,3 +1,8 @@
+// The continuous archiver. It runs concurrent tasks for the cluster's current timeline: the log
+// writer uploads commits as segments, rounds write LTX files and catalogs, the verifier looks for
+// damage, and retention deletes old objects. This file schedules and retries them, and reports
+// their status.
+
 import type { Catalog, Client } from '@quorumlite/client'
 import { systemClock, type Clock } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, type ErrorCode } from '@quorumlite/wire'
@@ -18,7 +23,7 @@ import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
 import { Verifier } from './verifier.ts'
 
-/** No later attempt with the same client would succeed. */
+/** These errors end the archiver, because no later attempt with the same client would succeed. */
 const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'AUTHENTICATION_FAILED',
   'CLOSED',
@@ -28,18 +33,26 @@ const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
 const DRAIN_MS = 10_000
 const FIRST_RETRY_MS = 100
 const RETRY_MS_MAX = 5_000
-/** With a segment a second, that makes three requests a second for any number of databases. */
+/**
+ * The average rate of LTX uploads. With one segment each second, that makes three requests each
+ * second for any number of databases.
+ */
 const FILES_PER_SECOND = 2
 const FILES_MIN = 8
-/** Retention runs this often within `keep`, since it has to list the files of the databases. */
+/**
+ * Retention runs only this many times in each `keep` period, because it has to list the files of
+ * all databases.
+ */
 const PRUNES_PER_KEEP = 24
 const PRUNE_EVERY_MS_MAX = 6 * 3_600_000
 
-/** In each round, the files of so many databases are listed. */
+/** After each scheduled round, the archiver checks that the files of this many databases exist. */
 const LISTED_PER_ROUND = 4
 
 const WRITING_TASKS = ['start', 'flush', 'follow', 'round'] as const
-/** The status has the error of the first one that fails. */
+/**
+ * The archiver's tasks. If several are failing, the status has the error of the first in this list.
+ */
 const TASKS = [
   ...WRITING_TASKS,
   'repair',
@@ -53,9 +66,15 @@ type Task = (typeof TASKS)[number]
 
 /** How the archiver of a node differs from one in a process of its own. */
 export interface ArchiverRole {
-  /** Called at the stop. Replaces the option `drainMs`. */
+  /**
+   * Called when the archiver is stopped, to plan the upload of the last commits. It takes the place
+   * of the option `drainMs`.
+   */
   readonly planDrain?: () => DrainPlan
-  /** Writes nothing, and at the stop only waits until another archiver has written the last commits. */
+  /**
+   * If true, the archiver writes nothing. When stopped, it only waits until another archiver has
+   * written the last commits.
+   */
   readonly onlyChecks?: boolean
 }
 
@@ -64,8 +83,8 @@ export interface ArchiverRole {
  * earlier archiver has stopped, and several may run at once. It never delays a write. If the store
  * or the cluster fails, it reports that in its status and keeps trying.
  *
- * After `signal`, it uploads the writes that were acknowledged before, and reads the end of the archive
- * to check that they can be restored.
+ * After `signal`, it uploads the writes that were acknowledged before, and reads the end of the
+ * archive to check that they can be restored.
  *
  * The client needs the role `admin` for all databases.
  *
@@ -73,7 +92,8 @@ export interface ArchiverRole {
  * WRONG_CLUSTER or CLOSED if the client cannot be used any more; ARCHIVE_INCOMPLETE at the end,
  * if the archive still lacks commits after `drainMs`
  * @example
- * await runArchiver(client, { url: 's3://backups/shop', onStatus: (status) => gauge.set(status.lagMs), signal })
+ * await runArchiver(client, { url: 's3://backups/shop', onStatus: (status) =>
+ * gauge.set(status.lagMs), signal })
  */
 export async function runArchiver(
   client: Client,
@@ -96,7 +116,10 @@ class Archiver {
   #failures = 0
   #retention: ArchiverStatus['retention']
   #timeline: Writers | undefined
-  /** Folders in which another history was found while they were written. */
+  /**
+   * The folders that turned out to contain another history while this archiver wrote to them. They
+   * are not chosen again.
+   */
   readonly #diverged = new Set<string>()
   /** When the end of the log was last known to be restorable. */
   #restorableMs: number
@@ -174,7 +197,10 @@ class Archiver {
     ]
   }
 
-  /** Wakes the drain, which outlasts a timeline, and records damage that a round is about to repair. */
+  /**
+   * Forwards this timeline's progress to the final drain, whose condition outlives timelines. Also
+   * reports in the status any damage that a round is about to repair.
+   */
   #passOnChanges(changes: Condition, progress: Condition, rounds: Rounds): Promise<void> {
     let known: QuorumliteError | undefined
     return changes.until(() => {
@@ -215,7 +241,8 @@ class Archiver {
         await this.#attempt('exist', signal, () => verifier.checkExistence(LISTED_PER_ROUND))
         await this.#checkHistories(context)
       }
-      // Looking at each commit would cost more than this delay.
+      // `isUrgent` is polled, because evaluating it after each commit would cost more than the
+      // delay is worth.
       do await changes.until(() => rounds.isRequested, Math.min(everyMs, 1_000))
       while (clock.nowMs() < dueMs && !rounds.isUrgent)
     }
@@ -233,7 +260,10 @@ class Archiver {
     }
   }
 
-  /** The archiver continues beside a foreign history, since the new commits need protection, too. */
+  /**
+   * Reports foreign histories in the status, or accepts them with `startAnew`. The archiver
+   * continues in either case, since the new commits need protection too.
+   */
   #checkHistories({ layout, signal }: TimelineContext): Promise<void> {
     return this.#attempt('histories', signal, async () => {
       const foreign = await findForeignHistories(layout)
@@ -270,7 +300,7 @@ class Archiver {
     }
   }
 
-  /** Resolves after the signal of the caller, when the acknowledged writes are in the store. */
+  /** Waits for the caller's signal, and then until the acknowledged writes are in the store. */
   async #drain(store: ObjectStore, changes: Condition, { signal }: Scope): Promise<void> {
     const { signal: stop, drainMs = DRAIN_MS } = this.#options
     stop.addEventListener('abort', () => changes.notify(), { signal })
@@ -309,7 +339,10 @@ class Archiver {
     }
   }
 
-  /** For work that is repeated anyway. Its failure is in the status until an attempt succeeds. */
+  /**
+   * Runs periodic work once, without a retry. A failure stays in the status until a later attempt
+   * succeeds.
+   */
   async #attempt(task: Task, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -319,7 +352,7 @@ class Archiver {
     }
   }
 
-  /** Throws the failure if it ends the work on this timeline. */
+  /** Records a failure in the status, or throws it if it ends the work on this timeline. */
   #fail(task: Task, signal: AbortSignal, cause: unknown): void {
     const error =
       cause instanceof QuorumliteError

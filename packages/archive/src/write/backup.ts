@@ -18,7 +18,10 @@ import { probeCluster, type TimelineContext } from './timeline-context.ts'
 import { Verifier } from './verifier.ts'
 
 const LEADER_WAIT_MS = 2_000
-/** If objects are still damaged after they were written again so often, the store does not keep them. */
+/**
+ * A backup fails if objects are still damaged after this many repairs, since the store evidently
+ * does not keep them.
+ */
 const REPAIRS_MAX = 2
 
 /**
@@ -26,11 +29,12 @@ const REPAIRS_MAX = 2
  * acknowledged before the call. Only pages that have changed since the last backup are written.
  * Writers are not blocked, and an archiver may write to the same URL.
  *
- * It succeeds only if the state can be restored: it reads all objects that the state needs, also those
- * of earlier backups, and writes a database again if one of its files is missing or damaged.
+ * It succeeds only if the state can be restored: it reads all objects that the state needs, also
+ * those of earlier backups, and writes a database again if one of its files is missing or damaged.
  *
- * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, ARCHIVE_DAMAGED; DIVERGED if the node has corrupt
- * pages; PERMISSION_DENIED without the role `admin` for all databases; the errors of `Client.pages`
+ * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, ARCHIVE_DAMAGED; DIVERGED if the
+ *   node has corrupt pages; PERMISSION_DENIED without the role `admin` for all databases; the
+ *   errors of `Client.pages`
  * @example
  * const { index, databases } = await backup(client, 'file:///mnt/backup')
  */
@@ -44,7 +48,8 @@ export async function backup(
   using scope = new Scope(options.signal)
   const { signal } = scope
   const store = openStore(url, { ...options, singleArchiver: true }, signal)
-  // A stale backup leaves a gap in the log, which is not needed while the cluster has a leader.
+  // A stale backup leaves a gap in the archived log. While the cluster has a leader, a normal
+  // backup is made instead, unless the caller has chosen a node.
   const stale = !!options.stale && (readFrom !== undefined || !(await hasLeader(client, signal)))
   const source: PageStreamOptions = {
     consistency: stale ? 'stale' : 'linearizable',
@@ -92,7 +97,11 @@ function hasLeader(client: Client, signal: AbortSignal): Promise<boolean> {
   )
 }
 
-/** Resolves with a catalog that has been verified. @throws HistoryDiverged */
+/**
+ * Writes the backup into one folder, and resolves with its verified catalog.
+ *
+ * @throws HistoryDiverged
+ */
 async function writeInto(
   shared: Omit<TimelineContext, 'signal' | 'changes'>,
   options: BackupOptions,
@@ -102,8 +111,8 @@ async function writeInto(
   const changes = new Condition(shared.clock, signal)
   const context = { ...shared, source: { ...shared.source, signal }, signal, changes }
   const log = new LogWriter(context)
-  // The commits since the last backup are added if the nodes still have them. A gap instead could
-  // interrupt the log of an archiver.
+  // The commits since the last backup are uploaded too if the nodes still have them. Writing a gap
+  // instead could interrupt the log of an archiver that uses the same URL.
   const isStale = shared.source.consistency === 'stale'
   const logTasks = isStale ? [] : [log.follow(() => undefined), writeSegments(context, log)]
   const tasks = [writeRound(context, log, options), ...logTasks]

@@ -15,7 +15,8 @@ import { collect, Scope } from '../waiting.ts'
  * It needs no cluster, and deletes nothing.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT;
- * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit the archive
+ *   ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit the
+ *   archive
  */
 export async function checkArchive(url: string, options: CheckOptions = {}): Promise<void> {
   checkOptions(options, RULES.check)
@@ -27,8 +28,8 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
 }
 
 /**
- * Returns the ids of the timelines at `url`, also of those that have lost their catalogs and cannot be
- * restored. It writes nothing.
+ * Returns the ids of the timelines at `url`, also of those that have lost their catalogs and cannot
+ * be restored. It writes nothing.
  *
  * @throws QuorumliteError ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE, INVALID_ARGUMENT
  */
@@ -38,7 +39,10 @@ export async function findHistories(url: string, options: CheckOptions = {}): Pr
   return (await listHistories(openStore(url, options, scope.signal))).map(({ id }) => id)
 }
 
-/** A store checks its own properties when it first creates an object. */
+/**
+ * Checks that the store can create, read and list objects. README.txt is created even if it exists,
+ * because a store tests its own capabilities in its first `create`.
+ */
 export async function checkStore(store: ObjectStore): Promise<void> {
   await claimArchive(store)
   await store.create(README_KEY, README)
@@ -46,7 +50,12 @@ export async function checkStore(store: ObjectStore): Promise<void> {
   await collect(store.list(NODES_FOLDER))
 }
 
-/** Each node has left its name in what it takes for the archive. @throws QuorumliteError ARCHIVE_NOT_SHARED */
+/**
+ * Checks that all nodes use the same store: each has written its name to the store at its own URL,
+ * so all names must be in this one.
+ *
+ * @throws QuorumliteError ARCHIVE_NOT_SHARED
+ */
 export async function checkShared(store: ObjectStore, nodes: readonly string[]): Promise<void> {
   const present = new Set(await collect(store.list(NODES_FOLDER)))
   for (const node of nodes)

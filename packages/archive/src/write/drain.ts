@@ -1,6 +1,6 @@
-// The end of an archiver: it waits until the store has all acknowledged writes. Its verdict comes from
-// reading the store, so it also holds if another archiver has written them, or if this one cannot run
-// because the cluster has no leader any more.
+// The drain is the last step of an archiver that is stopped: it waits until the store has all
+// acknowledged writes. It decides that by reading the store, so the result is also right if another
+// archiver has written them, or if this one cannot run because the cluster has no leader any more.
 
 import type { Client, PageStreamOptions } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
@@ -22,7 +22,10 @@ import { databasesAfter } from './verifier.ts'
 export interface DrainPlan {
   /** How long the drain may take. With 0, nothing is uploaded or checked. */
   readonly drainMs: number
-  /** Chooses the state that the archive has to reach. Default: all that the cluster has acknowledged. */
+  /**
+   * Chooses the state that the archive has to reach. Default: all that the cluster has
+   * acknowledged.
+   */
   readonly source?: PageStreamOptions | undefined
 }
 
@@ -36,7 +39,7 @@ export interface Drained {
   readonly changes: Condition
   /** Undefined while the archiver has not chosen its folder. */
   readonly writers: () => Writers | undefined
-  /** What keeps the archiver from writing. */
+  /** Returns the error that currently keeps the archiver from writing, if any. */
   readonly error: () => QuorumliteError | undefined
 }
 
@@ -48,7 +51,10 @@ export interface Writers {
 
 /** The store is read again after this time, also if this archiver has made no progress. */
 const RECHECK_MS = 500
-/** The files of so many databases are listed. The verifier looks after all others. */
+/**
+ * The drain checks that the files of this many databases exist. The background verifier covers the
+ * others.
+ */
 const DATABASES_CHECKED_MAX = 16
 
 /** @throws QuorumliteError ARCHIVE_INCOMPLETE, which says what the archive lacks */
@@ -65,7 +71,10 @@ class Drain {
   /** Whether the archive has been found to lack nothing. */
   isComplete = false
   readonly #archiver: Drained
-  /** Completes a sentence about the archive. */
+  /**
+   * What the archive lacks, for the error message. It completes the sentence "the archive at URL
+   * ...".
+   */
   #lack = 'may lack the last commits, because the cluster did not answer'
   #readError: QuorumliteError | undefined
 
@@ -75,7 +84,8 @@ class Drain {
 
   async run(source: PageStreamOptions | undefined): Promise<void> {
     const { client, store, signal, changes, writers, error } = this.#archiver
-    // What has been read is uploaded also if the cluster does not answer any more.
+    // The commits that the log writer has received are uploaded even if the cluster no longer
+    // answers.
     writers()?.log.hurry()
     const present = await probeCluster(client, { ...source, signal })
     const { index } = present.position
@@ -109,7 +119,8 @@ class Drain {
       await changes.until(() => !wasWritten && isWritten(), RECHECK_MS)
     }
     this.isComplete = true
-    // Only a round replaces snapshots that are due by their age. A job that runs briefly gets one, too.
+    // A requested round may still finish, because only a round replaces aged snapshots. An archiver
+    // that runs only briefly would otherwise never replace them.
     await changes.until(() => !writers()?.rounds.isRequested || !!error())
   }
 
@@ -139,7 +150,8 @@ class Drain {
 
   #repair(...damage: Parameters<Rounds['repair']>): void {
     const rounds = this.#archiver.writers()?.rounds
-    // Otherwise the round that is running may be about to replace that object.
+    // While the archiver is bridging, the running round may be about to replace the damaged object
+    // anyway.
     if (rounds && !rounds.isBridging) rounds.repair(...damage)
   }
 }

@@ -23,22 +23,31 @@ export interface SegmentNote extends Pick<Contents, 'after' | 'through' | 'isGap
 }
 
 const SEGMENT_BYTES_MAX = 16 << 20
-/** Then the stream is not read. The nodes keep their log for another minute, and after that there is a gap. */
+/**
+ * While this many bytes wait for their upload, the stream of commits is not read. The nodes keep
+ * their log for another minute; after that, the archive gets a gap.
+ */
 const PENDING_BYTES_MAX = 64 << 20
 const EVENT_BYTES = 256
-/** A stream that has caught up reports that once a second. */
+/**
+ * A stream that has caught up reports that once a second. Silence beyond this time counts as lag.
+ */
 const SILENCE_MS = 2_000
 const STREAM_TIMEOUT_MS = 15_000
 
 /**
  * Appends the commits of the cluster to the chain of segments. A segment is named by the end of the
- * one before, and only created if that name is free. So the chain has no forks, whoever else writes
- * it: a writer that loses reads what is there, and continues at its end.
+ * previous one, and is created only if that name is free. So the chain cannot fork, even with
+ * several writers: a writer that loses the race reads the other's segment, and continues at its
+ * end.
  */
 export class LogWriter {
   readonly #context: TimelineContext
   #end: Moment = { index: 0, timeMs: 0 }
-  /** `#pending` has all changes from `#end` up to here. */
+  /**
+   * The position up to which commits have been received. `#pending` has all changes from `#end` up
+   * to here.
+   */
   #read: Moment = this.#end
   /** The term of `#read`, or a later one. */
   #termStart: TermStart | undefined
@@ -51,7 +60,7 @@ export class LogWriter {
   #gapEnd = 0
   #gaps = 0
   #isFollowing = false
-  /** The chain is changed by one task at a time. */
+  /** The last task queued by `#inTurn`, which lets only one task at a time change the chain. */
   #turn: Promise<unknown> = Promise.resolve()
 
   constructor(context: TimelineContext) {
@@ -69,7 +78,7 @@ export class LogWriter {
     return { ...this.#read, termStart: this.#termStart }
   }
 
-  /** The chain has all commits from this index to its end. */
+  /** The index at which the last gap ends. The chain has all commits from there to its end. */
   get gapEnd(): number {
     return this.#gapEnd
   }
@@ -79,12 +88,15 @@ export class LogWriter {
     return this.#gaps
   }
 
-  /** It is known whether the chain can be continued without a gap. */
+  /**
+   * True once the stream of commits has delivered an event. From then on it is known whether the
+   * chain continues without a gap.
+   */
   get isFollowing(): boolean {
     return this.#isFollowing
   }
 
-  /** The segments since `forget`, also those of other writers. */
+  /** The segments that `forget` has not discarded yet, including those of other writers. */
   get notes(): readonly SegmentNote[] {
     return this.#notes
   }
@@ -96,20 +108,23 @@ export class LogWriter {
   get lagMs(): number {
     const { clock } = this.#context
     const [oldest] = this.#pending
-    // The clock of the leader may be ahead.
+    // The wait is also measured locally, because the leader's clock may be ahead of this one.
     const waitedMs = oldest
       ? Math.max(clock.wallMs() - oldest.timeMs, clock.nowMs() - this.#waitingSinceMs)
       : 0
     return Math.max(0, waitedMs, clock.nowMs() - this.#heardMs - SILENCE_MS)
   }
 
-  /** Whether `flush` should be called before its time. */
+  /** Whether `flush` should be called now, without waiting for the end of the interval. */
   get isUrgent(): boolean {
     const isWanted = this.#end.index < this.#wantedIndex && this.#read.index >= this.#wantedIndex
     return isWanted || this.#pendingBytes >= SEGMENT_BYTES_MAX
   }
 
-  /** Reads the commits of the cluster until something fails. `onEvent` tells that it works. */
+  /**
+   * Reads the commits of the cluster until something fails. Calls `onEvent` for each event, so that
+   * the caller knows that the stream works.
+   */
   async follow(onEvent: () => void): Promise<never> {
     const { client, layout, signal, changes, source } = this.#context
     const timelineId = Buffer.from(layout.timelineId, 'hex')
@@ -122,7 +137,8 @@ export class LogWriter {
         const stream = client.commits({ after, timeoutMs, signal })
         let term = this.#termStart
         for await (const event of stream) {
-          // The nodes may have been set back, and have reached the same index on another way.
+          // After a change of term, the history is checked: the nodes may have been restarted from
+          // older disks, and have reached the same index with other entries.
           if (!isSameTerm(stream.termStart, term)) await this.#assertOwn(this.latest)
           term = stream.termStart
           this.#add(event, term)
@@ -138,7 +154,7 @@ export class LogWriter {
     }
   }
 
-  /** Writes what has been read. */
+  /** Uploads the commits that have been received, as one or more segments. */
   flush(): Promise<void> {
     return this.#inTurn(async () => {
       const { index } = this.#read
@@ -153,7 +169,10 @@ export class LogWriter {
     })
   }
 
-  /** Resolves when the chain has this index. Other tasks call `follow` and `flush`. */
+  /**
+   * Resolves when the chain reaches this index. That happens only while other tasks call `follow`
+   * and `flush`.
+   */
   async reach(index: number): Promise<void> {
     this.want(index)
     await this.#context.changes.until(() => this.#end.index >= index)
@@ -166,7 +185,7 @@ export class LogWriter {
     this.#context.changes.notify()
   }
 
-  /** Makes a flush of what has been read urgent. */
+  /** Makes a flush urgent if any received commits wait for their upload. */
   hurry(): void {
     if (this.#pending.length > 0) this.want(this.#read.index)
   }
@@ -180,7 +199,8 @@ export class LogWriter {
       const present = await this.#assertOwn(this.latest)
       if (present.position.index <= this.#end.index) return
       const isFirst = this.#end.index === 0
-      // A node that restarts forgets its last entries, which usually changed no database.
+      // The range is no gap if no database has changed in it. That is common after a restart, in
+      // which a node forgets its last entries.
       const isGap = isFirst || (await hasChanged(this.#context.layout, this.#end, present))
       const { position, timeMs } = present
       const settings = { kind: 'settings', position, timeMs, database: undefined } as const
@@ -189,7 +209,10 @@ export class LogWriter {
     })
   }
 
-  /** For a backup without a leader, which gets no commits. */
+  /**
+   * Continues the chain with a gap up to `state`. A stale backup uses this, because it gets no
+   * commits without a leader.
+   */
   skipTo(state: Catalog): Promise<void> {
     const point = pointOf(state)
     return this.#inTurn(async () => {
@@ -204,7 +227,9 @@ export class LogWriter {
     return this.#notes.findLast(({ after }) => after.index <= index)?.after.index
   }
 
-  /** A catalog has this index. */
+  /**
+   * Discards the notes of the segments that end at or before this index, once a catalog covers it.
+   */
   forget(index: number): void {
     this.#notes = this.#notes.filter(({ through }) => through.index > index)
   }
@@ -243,7 +268,10 @@ export class LogWriter {
     return isNew
   }
 
-  /** Finds the end of the chain. It begins at the last catalog, because earlier segments may have been deleted. */
+  /**
+   * Finds the end of the chain in the store. The search begins at the last catalog, because earlier
+   * segments may have been deleted.
+   */
   async #resume(): Promise<void> {
     const { layout } = this.#context
     const name = (await layout.listCatalogs(this.#end.index)).catalogs.at(-1)
@@ -251,18 +279,22 @@ export class LogWriter {
     if (catalog && catalog.segment > this.#end.index)
       this.#moveTo({ index: catalog.segment, timeMs: catalog.timeMs }, catalog.termStart)
     const names = await collect(layout.listSegments(this.#end.index))
-    // Without a catalog, nothing can be restored from the segments.
+    // Without a catalog, nothing can be restored from the segments, so only the last one is read.
     await this.#catchUp(this.#end.index === 0 ? names.slice(-1) : names)
   }
 
-  /** Reads segments that are in the store. A missing or damaged one is a gap. */
+  /**
+   * Advances the end of the chain over segments that are already in the store. A missing or damaged
+   * segment counts as a gap.
+   */
   async #catchUp(names: readonly number[]): Promise<void> {
     const { layout, source } = this.#context
     const read = (after: number): Promise<Contents | undefined> =>
       readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
     const segments = await collect(mapAhead(names, layout.store.concurrency, read))
     const last = segments.findLast((segment) => segment !== undefined)
-    // A copy of this cluster may write to the same URL. It has begun a term of its own.
+    // A segment with another term may come from a copy of this cluster that writes to the same URL,
+    // so the history is checked.
     if (last && !isSameTerm(last.termStart, this.#termStart) && source.consistency !== 'stale')
       await this.#assertOwn({ ...last.through, termStart: last.termStart })
     for (const segment of segments) {
@@ -271,12 +303,16 @@ export class LogWriter {
       if (this.#contradicts(segment)) throw new HistoryDiverged(layout)
       this.#advance(segment)
     }
-    // The last one cannot be read, so its end is unknown. The chain begins again.
+    // The last segment cannot be read, so its end is unknown. The chain begins again at the
+    // cluster's present state.
     if (names.length > 0 && names.at(-1)! >= this.#end.index)
       this.#skip(pointOf(await probeTimeline(this.#context)))
   }
 
-  /** Returns the present state of the cluster. @throws HistoryDiverged if it has not passed through `point` */
+  /**
+   * Returns the present state of the cluster. @throws HistoryDiverged if it has not passed through
+   * `point`
+   */
   async #assertOwn(point: HistoryPoint): Promise<Catalog> {
     const present = await probeTimeline(this.#context)
     if (!isInHistory(present, point)) throw new HistoryDiverged(this.#context.layout)
@@ -284,8 +320,9 @@ export class LogWriter {
   }
 
   /**
-   * Whether another writer has given the next commit of this one another time. A virtual machine that
-   * was set back with its memory begins no new term, and is noticed only by this.
+   * Whether another writer's segment gives this writer's next commit a different time, which means
+   * that their histories differ. A virtual machine that was reverted together with its memory
+   * begins no new term, so only this check notices it.
    */
   #contradicts(segment: Contents): boolean {
     const [next] = this.#pending

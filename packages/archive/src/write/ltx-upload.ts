@@ -8,12 +8,15 @@ import type { LtxName } from '../objects/layout.ts'
 import type { ObjectBody } from '../stores/object-store.ts'
 import { createObject, type TimelineContext } from './timeline-context.ts'
 
-/** Shorter files are uploaded while the stream continues. */
+/**
+ * A file up to this size is buffered, and uploaded while the stream of pages continues with the
+ * next database. A longer file is streamed.
+ */
 const BUFFERED_BYTES_MAX = 1 << 20
 const HOLES_PER_BATCH = 256
 const ZEROS = Buffer.alloc(PAGE_BYTES)
 
-/** One LTX file, from the batches of its database in a stream of pages. */
+/** Encodes and uploads one LTX file, from the batches of one database in a stream of pages. */
 export class LtxUpload {
   readonly #context: TimelineContext
   readonly #database: StoredDatabase
@@ -46,7 +49,7 @@ export class LtxUpload {
 
   /**
    * Resolves when the last batch of the database has been read. The upload may continue until
-   * `stored` resolves, with the new state of the files.
+   * `stored` resolves with the database's new base.
    */
   async start(
     first: PageBatch,
@@ -59,7 +62,7 @@ export class LtxUpload {
     while (this.#bytes <= BUFFERED_BYTES_MAX) {
       const { done, value } = await chunks.next()
       if (done) return { stored: this.#store(Buffer.concat(held)) }
-      // A chunk is the start of a buffer that may be much longer.
+      // The chunk is copied, because it is a view of a buffer that may be much longer.
       held.push(Buffer.from(value))
       this.#bytes += value.length
     }
@@ -78,7 +81,8 @@ export class LtxUpload {
   async #store(body: ObjectBody): Promise<Omit<Base, 'index' | 'segment'>> {
     const { sequence, pageCount, checksum } = this.#database
     const key = this.#context.layout.ltx(this.#database, this.#name)
-    // A file of this name by another writer leads to the same state.
+    // If the file exists already, that is no error: another writer's file of this name leads to the
+    // same state.
     const options = {
       timeMs: this.#timeMs,
       bytesMax: pageCount * PAGE_BYTES,
@@ -125,7 +129,10 @@ export class LtxUpload {
     }
   }
 
-  /** Litestream needs every page, and a page may have become a hole. So each file has all holes, as zeros. */
+  /**
+   * Merges the holes of a batch into its pages, as zeros. Litestream needs every page, and a page
+   * may have become a hole since the previous file, so each file contains all holes.
+   */
   *#withHoles({ pages, holes }: PageBatch): Generator<LtxPage[]> {
     let batch: LtxPage[] = []
     let next = 0

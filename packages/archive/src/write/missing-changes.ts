@@ -11,7 +11,10 @@ import { PastState } from '../read/past-state.ts'
 import { TimelineReader } from '../read/timeline-reader.ts'
 
 export interface Shortfall {
-  /** Completes a sentence about the archive. Undefined if the archive lacks nothing. */
+  /**
+   * What the archive lacks, as the rest of the sentence "the archive at URL ...". Undefined if it
+   * lacks nothing.
+   */
   readonly lack: string | undefined
   /** Whether only a new catalog can add what is missing. */
   readonly needsRound?: boolean
@@ -21,7 +24,10 @@ export interface Shortfall {
 
 const NAMES_SHOWN_MAX = 10
 
-/** False if it is certain that no database was written, created or dropped between the end of the log and the present. */
+/**
+ * Whether a database may have been written, created or dropped between `end` and the present state.
+ * False only if it is certain that none was.
+ */
 export async function hasChanged(layout: Layout, end: Moment, present: Catalog): Promise<boolean> {
   try {
     const reader = await TimelineReader.open(layout)
@@ -37,8 +43,8 @@ export async function hasChanged(layout: Layout, end: Moment, present: Catalog):
 }
 
 /**
- * Reads the end of the archive as a restore does, and tells what it lacks of `present`. Catalogs before
- * `fromIndex` are not listed.
+ * Reads the end of the archive as a restore does, and tells what it lacks of `present`. Catalogs
+ * before `fromIndex` are not listed.
  *
  * @throws ArchiveError ARCHIVE_DAMAGED
  */

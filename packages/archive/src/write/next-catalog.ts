@@ -15,18 +15,21 @@ export interface RoundOutcome {
   readonly parent: ArchiveCatalog | undefined
   readonly generation: number
   readonly head: Catalog
-  /** The last segment that begins at the head or before. */
+  /** The name of the last segment that begins at or before the index of `head`. */
   readonly segment: number
-  /** Has all databases of the head. */
+  /** The base of every database of `head`, by id. */
   readonly bases: ReadonlyMap<number, Base>
-  /** The segments since the parent. */
+  /** The segments since the parent catalog. */
   readonly notes: readonly SegmentNote[]
-  /** Of the first catalog that retention has left. */
+  /** The state of the oldest catalog that retention has kept. */
   readonly oldest: Moment
   readonly verification: Verification | undefined
 }
 
-/** Only for listings: what is beyond them can still be restored by its time. */
+/**
+ * A catalog lists at most this many ranges and dropped databases. Older ones disappear from
+ * listings, but can still be restored by their time.
+ */
 const RANGES_MAX = 1_000
 const DROPPED_MAX = 10_000
 
@@ -53,7 +56,8 @@ export function nextCatalog(outcome: RoundOutcome): ArchiveCatalog {
     databases.push({ ...database, created: lifetimes.get(database.id)?.created ?? now, base })
     lifetimes.delete(database.id)
   }
-  // The others were dropped in a gap, if no event has told when.
+  // The remaining lifetimes are those of dropped databases. One without a drop event was dropped
+  // during a gap.
   const dropped = [...lifetimes.values()]
     .map((lifetime) => ({ ...lifetime, last: lifetime.last ?? gap?.after ?? now }))
     .filter(({ last }) => last.index >= oldest.index)

@@ -1,7 +1,7 @@
-// A cluster that is started from older copies of its disks keeps its ids, and writes other entries at
-// log indexes that the archive already has. So a writer continues a folder only if the cluster has
-// really passed through the last state in it. Otherwise it begins a branch: a new folder of the same
-// timeline.
+// A cluster that is started from older copies of its disks keeps its ids, and writes other entries
+// at log indexes that the archive already has. So a writer continues a folder only if the cluster
+// has really passed through the last state in it. Otherwise it begins a branch: a new folder of the
+// same timeline.
 
 import type { Catalog } from '@quorumlite/client'
 import { QuorumliteError, TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
@@ -16,7 +16,10 @@ import { collect } from '../waiting.ts'
 
 /** A state, with what identifies the history that it belongs to. */
 export interface HistoryPoint extends Moment {
-  /** The term of that state, or a later one. Absent if it was written before cluster version 4. */
+  /**
+   * The start of the Raft term of this state, or of a later term. Absent in objects that were
+   * written before cluster version 4.
+   */
   readonly termStart?: TermStart | undefined
 }
 
@@ -52,7 +55,10 @@ export async function chooseFolder(
   return new Layout(store, branches[0] ? `${id}-${branches[0].branch + 1}` : id)
 }
 
-/** Another writer may have added the points after `present` was read. So only a new probe can refute them. */
+/**
+ * Whether the cluster has passed through all `points`. Another writer may have stored them after
+ * `present` was read, so a negative answer needs a new probe.
+ */
 async function hasPassed({ present, again }: Probe, points: HistoryPoint[]): Promise<boolean> {
   if (!again) return points.every((point) => mayReach(present, point))
   if (points.every((point) => isInHistory(present, point))) return true
@@ -66,13 +72,17 @@ export function isInHistory({ position, termStarts }: Catalog, point: HistoryPoi
   if (index > position.index) return false
   if (!termStart) return true
   const at = termStarts.findIndex((each) => each.index === termStart.index)
-  // The cluster has forgotten that term. If it has diverged, the verification of the files finds that.
+  // The cluster remembers only its latest terms, so an older term is accepted. If the history has
+  // diverged there, the verification of the files finds that.
   if (at < 0) return termStarts.length >= TERM_STARTS_MAX && termStart.index < termStarts[0]!.index
   if (termStart.timeMs > 0 && termStart.timeMs !== termStarts[at]!.timeMs) return false
   return index < (termStarts[at + 1]?.index ?? Infinity)
 }
 
-/** The same for a node that may be behind: a later point is its future, unless the node has a later time. */
+/**
+ * Like `isInHistory`, for a node that may be behind. A point with a higher index is taken to be in
+ * that node's future, unless the node's time is already later.
+ */
 function mayReach(present: Catalog, point: HistoryPoint): boolean {
   const { position, termStarts, timeMs } = present
   if (point.index > position.index) return timeMs <= point.timeMs
@@ -82,7 +92,7 @@ function mayReach(present: Catalog, point: HistoryPoint): boolean {
   return (isTermUnseen && (termMs === 0 || timeMs <= termMs)) || isInHistory(present, point)
 }
 
-/** The last catalog and the end of the last segment that can be read. */
+/** Returns the states of the last intact catalog and of the end of the last intact segment. */
 async function lastPointsOf(layout: Layout): Promise<HistoryPoint[]> {
   const { catalogs } = await layout.listCatalogs()
   const catalog = await findLastIntact(catalogs, (name) => readCatalog(layout, name))

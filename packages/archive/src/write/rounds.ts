@@ -19,7 +19,10 @@ import { HistoryDiverged, isInHistory } from './own-history.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 export interface RoundOptions {
-  /** For databases whose commits are in the segments. All others get a file in any case. */
+  /**
+   * The most LTX files that the round writes for databases whose commits are all in the segments.
+   * Databases that cannot be restored without a new file always get one.
+   */
   readonly filesMax: number
   /** How far back states are kept. It determines how often a changed database gets a snapshot. */
   readonly keepMs: number
@@ -28,24 +31,32 @@ export interface RoundOptions {
 
 const INCREMENTS_MAX = 500
 /**
- * A snapshot and its increments have values that were overwritten since. So they are replaced when the
- * first increment is this part of `keep` old. Retention deletes them after another `keep`.
+ * A snapshot and its increments contain values that have been overwritten since. So a new snapshot
+ * replaces them when the age of the first increment reaches this fraction of `keep`. Retention
+ * deletes them after another `keep`.
  */
 const SNAPSHOT_AGE_RATIO = 1 / 4
 
-/** A round writes LTX files for changed databases, and then a catalog. One runs at a time. */
+/**
+ * Runs the archiver's rounds, one at a time. A round writes LTX files for changed databases, and
+ * then a catalog.
+ */
 export class Rounds {
   /** The progress of the verifier, which the next catalog records. */
   verification: Verification | undefined
   readonly #context: TimelineContext
   readonly #log: LogWriter
   #catalog: ArchiveCatalog | undefined
-  /** The last name in the store. `#catalog` is undefined if that object is damaged. */
+  /**
+   * The name of the last catalog in the store. `#catalog` is undefined if that object is damaged.
+   */
   #latest: CatalogName | undefined
   #oldest: Moment | undefined
-  /** For each database, the files that the next one builds on. */
+  /** By database id, the state of its LTX files, on which the next file builds. */
   #bases = new Map<number, Base>()
-  /** Databases with a file that no catalog names yet. A round that fails does not upload them again. */
+  /**
+   * Databases with a file that no catalog names yet. A round that fails does not upload them again.
+   */
   readonly #unnamed = new Set<number>()
   /** Databases whose files are missing or damaged. */
   readonly #unusable = new Set<number>()
@@ -59,22 +70,25 @@ export class Rounds {
     this.#log = log
   }
 
-  /** The last one in the store, as far as this writer knows. */
+  /** The last catalog in the store, as far as this writer knows. */
   get catalog(): ArchiveCatalog | undefined {
     return this.#catalog
   }
 
-  /** Of the first catalog in the store. */
+  /** The state of the oldest catalog in the store. */
   get oldest(): Moment | undefined {
     return this.#oldest
   }
 
-  /** The end of the log cannot be restored before the next round. */
+  /**
+   * True while the end of the log cannot be restored until a round has ended: there is no catalog
+   * yet, a gap follows the last catalog, or damage was found.
+   */
   get isBridging(): boolean {
     return !this.#catalog || this.#log.gapEnd > this.#catalog.index || !!this.#damage
   }
 
-  /** What the next round has to repair. */
+  /** The damage that the next round has to repair. */
   get damage(): ArchiveError | undefined {
     return this.#damage
   }
@@ -84,7 +98,11 @@ export class Rounds {
     return this.#isRequested
   }
 
-  /** Also after a change that only a catalog has, or after a draft whose start may be in a gap. */
+  /**
+   * Whether a round should run before it is due: while bridging, on request, after a change of
+   * settings that only catalogs store, or after a database has adopted a draft whose start may be
+   * in a gap.
+   */
   get isUrgent(): boolean {
     if (this.isBridging || this.#isRequested) return true
     const { index: known } = this.#catalog!
@@ -97,7 +115,7 @@ export class Rounds {
     )
   }
 
-  /** Call it after retention has deleted catalogs. */
+  /** Records the oldest remaining catalog. Call it after retention has deleted catalogs. */
   setOldest({ index, timeMs }: Moment): void {
     this.#oldest = { index, timeMs }
   }
@@ -110,8 +128,8 @@ export class Rounds {
 
   /**
    * Makes the next round write a catalog that does without a damaged object. If that is a file of
-   * `entry`, the database gets a new snapshot. Otherwise it is a segment or a catalog, and all changed
-   * databases get their files.
+   * `entry`, the database gets a new snapshot. Otherwise it is a segment or a catalog, and all
+   * changed databases get their files.
    */
   repair(damage: ArchiveError, entry?: CatalogEntry): void {
     // Retention may have deleted files that a later snapshot has replaced since.
@@ -121,7 +139,11 @@ export class Rounds {
     this.#context.changes.notify()
   }
 
-  /** Resolves with undefined if a gap or another writer came between: the next call then has less to do. */
+  /**
+   * Runs one round, and resolves with the latest catalog. Resolves with undefined if a gap or
+   * another writer has interfered. The next call then has less to do, since it keeps the uploaded
+   * files.
+   */
   async run(options: RoundOptions): Promise<ArchiveCatalog | undefined> {
     const { clock, layout, source } = this.#context
     await this.#refresh()
@@ -144,7 +166,8 @@ export class Rounds {
     if (this.#damage === damage) this.#damage = undefined
     this.#isRequested = false
     this.#context.changes.notify()
-    // Without this mark, a reader could not tell an idle cluster from an archiver that has stopped.
+    // Without an idle mark, a reader could not tell an idle cluster from an archiver that has
+    // stopped.
     if (askedMs > head.timeMs && !isStale) {
       const key = layout.idleMark({ index: head.position.index, timeMs: askedMs })
       await createObject(this.#context, key, new Uint8Array(0))
@@ -152,12 +175,16 @@ export class Rounds {
     return this.#catalog
   }
 
-  /** Continues from the last catalog in the store. Returns whether that is another one than before. */
+  /**
+   * Reads the last catalog in the store, to continue from it. Returns whether it differs from the
+   * one known before.
+   */
   async #refresh(): Promise<boolean> {
     const { layout } = this.#context
     const known = this.#latest
     let { catalogs } = await layout.listCatalogs(known?.index)
-    // Objects were deleted by hand, so nothing is taken for granted.
+    // If the known catalog has disappeared, objects were deleted by hand, and this writer discards
+    // what it remembers.
     const isLost = !!known && catalogs.length === 0
     if (isLost) ({ catalogs } = await layout.listCatalogs())
     const latest = catalogs.at(-1)
@@ -174,12 +201,14 @@ export class Rounds {
     const bases = new Map(catalog?.databases.map(({ id, base }) => [id, base]))
     for (const id of this.#unnamed) {
       const [own, named] = [this.#bases.get(id)!, bases.get(id)]
-      // Retention may have deleted the files of an older snapshot, or of a database that is gone.
+      // This writer's own files are kept only if they are newer than the catalog's. Retention may
+      // have deleted the files of an older snapshot, or of a dropped database.
       const isAhead = named ? isLaterThan(own, named) : id > (catalog?.lastDatabaseId ?? 0)
       if (isAhead) bases.set(id, { ...own, segment: named?.segment ?? catalog?.segment ?? 0 })
       else this.#unnamed.delete(id)
     }
-    // Unless this writer has made progress of its own, it continues that of the other one.
+    // The verification continues from the progress in the new catalog, unless this writer has made
+    // progress of its own.
     if (this.verification === this.#catalog?.verification) this.verification = catalog?.verification
     this.#latest = name
     this.#catalog = catalog
@@ -206,14 +235,21 @@ export class Rounds {
     return new Set(databases.map(({ id }) => id).filter(isDue))
   }
 
-  /** The segments do not lead from these files to the present. */
+  /**
+   * Whether the segments fail to lead from this base to the present, because there is no base or a
+   * gap follows it.
+   */
   #isCutOff(base: Base | undefined): boolean {
     return !base || base.segment < this.#log.gapEnd
   }
 
-  /** The databases that have to wait for a later round: those that had their turn last. */
+  /**
+   * Returns the databases that exceed `filesMax` and wait for a later round. Those whose files are
+   * the most recent wait.
+   */
   #defer({ databases }: Catalog, filesMax: number): Set<number> {
-    // The index of an unchanged database advances with each catalog, so its turn would never come.
+    // Databases that are due for a snapshot come first. The base index of an unchanged database
+    // advances with each catalog, so by that index its turn would never come.
     const rank = ({ id }: StoredDatabase): number =>
       this.#renewed.has(id) ? 0 : this.#bases.get(id)!.index
     const waiting = databases
@@ -231,12 +267,14 @@ export class Rounds {
     const since = new Map<number, number>()
     for (const database of probe.databases) {
       const base = this.#bases.get(database.id)
-      // Next to nothing is sent of these, and ignored.
+      // For deferred databases and drafts, only changes after the probe are requested. That is next
+      // to nothing, and it is ignored.
       if (deferred.has(database.id) || database.draftOf !== undefined)
         since.set(database.id, probe.position.index)
       else if (base && !this.#needsSnapshot(database, base)) since.set(database.id, base.index)
     }
-    // The same node can use the same checkpoint again.
+    // The pages are read from the node that answered the probe, which can reuse the checkpoint that
+    // it made for that.
     const again = {
       consistency: 'session',
       position: probe.position,
@@ -275,7 +313,8 @@ export class Rounds {
       yield {
         done: async () => {
           const files = await stored
-          // The round has failed meanwhile, and the next one has moved on.
+          // The result is dropped if this round has failed meanwhile, and a later round has
+          // replaced the base.
           if (bases !== this.#bases || bases.get(database.id) !== base) return
           bases.set(database.id, { ...files, index, segment })
           this.#unnamed.add(database.id)
@@ -285,7 +324,10 @@ export class Rounds {
     }
   }
 
-  /** Returns false if some database could not be restored from this catalog, or if there is a newer one. */
+  /**
+   * Writes the catalog that ends the round. Returns false if some database could not be restored
+   * from it, or if another writer has stored a newer one.
+   */
   async #writeCatalog(head: Catalog): Promise<boolean> {
     const { layout } = this.#context
     const { index } = head.position
@@ -325,12 +367,18 @@ function isLaterThan(a: Base, b: Base): boolean {
   return commits >= 0 && snapshot >= 0 && commits + snapshot > 0
 }
 
-/** Bounds the work of a restore, and lets retention delete the older files. */
+/**
+ * A new snapshot is due when the increments are too many or too large. That bounds the work of a
+ * restore, and lets retention delete the older files.
+ */
 function isSnapshotDue({ increments, incrementBytes, snapshotBytes }: Base): boolean {
   return increments >= INCREMENTS_MAX || incrementBytes > snapshotBytes
 }
 
-/** Progress is the share of the page numbers that the stream has passed, since the number of changed pages is not known. */
+/**
+ * Progress is the share of the page numbers that the stream has passed, since the number of changed
+ * pages is not known.
+ */
 async function* withProgress(
   batches: AsyncIterable<PageBatch>,
   databases: readonly StoredDatabase[],

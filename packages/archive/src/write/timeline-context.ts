@@ -14,7 +14,7 @@ export interface TimelineContext {
   /** Ends all work on this timeline. */
   readonly signal: AbortSignal
   readonly changes: Condition
-  /** For all calls of `Client.pages`. */
+  /** The options for all calls of `Client.pages`. */
   readonly source: PageStreamOptions
   readonly written: { objects: number; bytes: number }
 }
@@ -25,7 +25,11 @@ export async function probeCluster(client: Client, source: PageStreamOptions): P
   return await stream.catalog()
 }
 
-/** @throws QuorumliteError TIMELINE_CHANGED */
+/**
+ * Probes the cluster, and checks that it still has this timeline.
+ *
+ * @throws QuorumliteError TIMELINE_CHANGED
+ */
 export async function probeTimeline({ client, source, layout }: TimelineContext): Promise<Catalog> {
   const catalog = await probeCluster(client, source)
   if (layout.id.startsWith(timelineIdOf(catalog.clusterId, catalog.position.timelineId)))
@@ -37,7 +41,10 @@ export function momentOf(state: Pick<Catalog, 'position' | 'timeMs'>): Moment {
   return { index: state.position.index, timeMs: state.timeMs }
 }
 
-/** As `ObjectStore.create`, and counts. The bytes of a stream are counted by its source. */
+/**
+ * Calls `ObjectStore.create`, and counts the object and its bytes in `written`. If the body is a
+ * stream, its producer has to count the bytes.
+ */
 export async function createObject(
   { layout, written }: TimelineContext,
   key: string,

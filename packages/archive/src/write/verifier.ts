@@ -10,11 +10,17 @@ import { collect, mapAhead, pause } from '../waiting.ts'
 import type { Rounds } from './rounds.ts'
 import type { TimelineContext } from './timeline-context.ts'
 
-/** The slowest pace of the background verification. A larger archive is read in half of `verifyEvery`. */
+/**
+ * The slowest pace of the background verification. A larger archive is read in half of
+ * `verifyEvery`.
+ */
 const BYTES_PER_SECOND_MIN = 8 << 20
-/** For the pace, the requests for one database count as so many bytes. */
+/** When the verification is paced, the requests for one database count as this many bytes. */
 const DATABASE_BYTES = 1 << 20
-/** A store closes a download that is not read for long, so the pauses within one are short. */
+/**
+ * The verifier pauses as soon as it is this far ahead of its pace. Pauses have to be short, because
+ * a store closes a download that is not read for long.
+ */
 const PAUSE_MS_MIN = 20
 
 export class Verifier {
@@ -28,12 +34,16 @@ export class Verifier {
     this.#rounds = rounds
   }
 
-  /** Checks that the files of the next `count` databases exist. Successive calls go round all of them. */
+  /**
+   * Checks that the files of the next `count` databases exist. Successive calls go round all of
+   * them.
+   */
   async checkExistence(count: number): Promise<void> {
     const { catalog } = this.#rounds
     if (!catalog) return
     const { layout } = this.#context
-    // A process that runs only briefly must not look at the same databases each time.
+    // The first call starts at a varying database, so that an archiver that runs only briefly does
+    // not check the same ones each time.
     this.#listedId ||= catalog.databases[catalog.index % catalog.databases.length]?.id ?? 0
     const entries = databasesAfter(catalog, this.#listedId, count)
     const check = (entry: CatalogEntry): Promise<boolean> =>
@@ -42,7 +52,10 @@ export class Verifier {
     this.#listedId = entries.at(-1)?.id ?? 0
   }
 
-  /** Reads all that one catalog needs, at full speed. Without `reads`, it only lists the files. */
+  /**
+   * Reads all objects that one catalog needs, at full speed. If `reads` is false, LTX files are
+   * only listed.
+   */
   async checkAll(
     catalog: ArchiveCatalog,
     reads: boolean,
@@ -71,8 +84,9 @@ export class Verifier {
   }
 
   /**
-   * Reads all that the latest state needs, slowly, one database after the other. Catalogs record how
-   * far that has come, so that the next archiver continues there. Damage is repaired, and read again.
+   * Reads all that the latest state needs, slowly, one database after the other. Catalogs record
+   * how far that has come, so that the next archiver continues there. Damage is repaired, and read
+   * again.
    */
   async verify(everyMs: number): Promise<void> {
     const { layout, clock, changes } = this.#context
@@ -110,7 +124,10 @@ export class Verifier {
     }
   }
 
-  /** Requests a repair if the check of this catalog or database finds damage. */
+  /**
+   * Awaits the check of a catalog or of a database, and returns whether it passed. If it found
+   * damage, a repair is requested.
+   */
   async #isIntact(check: Promise<void>, subject: ArchiveCatalog | CatalogEntry): Promise<boolean> {
     try {
       await check
@@ -118,14 +135,15 @@ export class Verifier {
     } catch (error) {
       if (!isDamage(error)) throw error
       if ('base' in subject) this.#rounds.repair(error, subject)
-      // Retention may have deleted what only an earlier catalog needs.
+      // Damage counts only for the latest catalog, because retention may have deleted what an
+      // earlier one needs.
       else if (subject === this.#rounds.catalog) this.#rounds.repair(error)
       return false
     }
   }
 }
 
-/** Up to `count` databases, beginning after that id, and continuing with the first one. */
+/** Returns up to `count` databases, beginning after `id` and wrapping around to the first one. */
 export function databasesAfter(catalog: ArchiveCatalog, id: number, count: number): CatalogEntry[] {
   const { databases } = catalog
   const start = databases.findLastIndex((each) => each.id <= id) + 1
