@@ -8,31 +8,39 @@ export interface ChangesOptions {
   /**
    * Where to begin:
    * - the cursor of a batch: with the next batch;
-   * - `now` (default): with the commits after the first batch was requested. That batch is empty, and
-   *   has the cursor;
+   * - `now` (default): with the commits after the first batch was requested. That batch is empty,
+   *   and has the cursor;
    * - `snapshot`: with the schema and all rows.
    */
   readonly after?: Cursor | undefined
-  /** False: ends with the first consistent batch that has all commits from before the start. Default: true, it waits for more. */
+  /**
+   * If false, the stream ends with the first consistent batch that includes all commits made before
+   * the stream started. Default: true, it waits for further commits.
+   */
   readonly follow?: boolean | undefined
   /**
-   * Say true if `after` is stored in one transaction with the changes, so that nothing after it was
-   * applied. A table that was being copied then continues with its next row. Default: false, it
-   * starts again with a `reload`.
+   * Set it to true if you store the cursor in the same transaction as the changes, so that nothing
+   * after `after` was applied. A table that was being copied then continues with its next row.
+   * Default: false, the copy of that table starts again with a `reload`.
    */
   readonly exactlyOnce?: boolean | undefined
-  /** False: a `reload` is not followed by the rows of its table. For consumers without a copy. Default: true. */
+  /**
+   * If false, a `reload` is not followed by the rows of its table, which suits consumers that keep
+   * no copy of the data. Default: true.
+   */
   readonly reloadRows?: boolean | undefined
   /** The most copied rows in a batch of a snapshot or a reload. Default: 4096. */
   readonly snapshotRows?: number | undefined
   /**
-   * `mixed`: integers above 2^53-1 are bigints. `bigint`: all are, so that each number is a REAL.
-   * Default: `bigint` if the client has that setting, otherwise `mixed`.
+   * With `mixed`, integers beyond 2^53-1 are bigints. With `bigint`, all integers are, so that
+   * every JavaScript number is a REAL. Default: `bigint` if the client has that setting, otherwise
+   * `mixed`.
    */
   readonly integers?: 'mixed' | 'bigint' | undefined
   /**
-   * True: each value is exactly what SQLite has. All integers are bigints, and text that is not valid
-   * UTF-8 is an `InvalidText` instead of a string with U+FFFD. `toChangeset` needs it. Default: false.
+   * If true, each value is exactly what SQLite has. All integers are bigints, and text that is not
+   * valid UTF-8 is an `InvalidText` instead of a string with U+FFFD. `toChangeset` needs this
+   * option. Default: false.
    */
   readonly lossless?: boolean | undefined
   /** The node that is read from. Default: as for queries. */
@@ -49,11 +57,11 @@ export interface ChangesOptions {
 /** Batches in the order of their commits. It can be read once; leaving the loop ends it. */
 export interface ChangeStream extends AsyncIterable<ChangeBatch, undefined>, AsyncDisposable {
   /**
-   * Begins without waiting for a batch. When it resolves, the cursor has been checked, and `now` is
-   * fixed. It rejects as the loop would.
+   * Starts the stream without waiting for a batch. When it resolves, the cursor has been checked,
+   * and the position that `now` means is fixed. It rejects with the same errors as the iteration.
    */
   ready(): Promise<void>
-  /** A loop that waits for a batch ends without an error. Idempotent. */
+  /** Ends the stream. A loop that waits for a batch ends without an error. Idempotent. */
   close(): Promise<void>
 }
 

@@ -14,11 +14,14 @@ export type Cursor = string
  * One commit may hold several transactions.
  */
 export interface ChangeBatch {
-  /** Pass it as `after` to continue with the next batch. That works for every batch. */
+  /**
+   * The position after this batch. Pass it as `after` to continue with the next batch. That works
+   * for every batch, also within a commit or a snapshot.
+   */
   readonly cursor: Cursor
   /** When the leader made the commit, in milliseconds since 1970. */
   readonly timeMs: number
-  /** In the order in which they happened. It is empty if only the cursor has moved. */
+  /** The changes, in the order in which they happened. Empty if only the cursor has moved. */
   readonly changes: readonly Change[]
   /** False if the next batch has more changes of the same commit. */
   readonly last: boolean
@@ -27,9 +30,11 @@ export interface ChangeBatch {
    * complete, and no rows of a snapshot or a reload are outstanding.
    */
   readonly consistent: boolean
-  /** A read with this `position` and `session` consistency sees these changes, and maybe later ones. */
+  /**
+   * A read with this `position` and `session` consistency sees these changes, and maybe later ones.
+   */
   readonly position: LogPosition
-  /** Set if it was read with the option `lossless`. */
+  /** Set if the batch was read with the option `lossless`. */
   readonly lossless?: true
 }
 
@@ -38,18 +43,21 @@ export type RowChange = InsertChange | UpdateChange | DeleteChange
 
 interface RowChangeBase {
   readonly table: string
-  /** The table at this point of the feed. The changes of a batch share the object. */
+  /** The table's definition at this point of the feed. The changes of a batch share this object. */
   readonly tableInfo: TableInfo
   /**
-   * The primary key of `before`, or for an insert that of `after`. It is `{ rowid }` if the table has
-   * no primary key, or that has a NULL.
+   * The primary key of `before`, or for an insert that of `after`. It is `{ rowid }` if the table
+   * has no primary key, or the key contains a NULL.
    */
   readonly key: Row
   /** Set if no statement made this change: the row is copied for a snapshot or a reload. */
   readonly snapshot?: true
 }
 
-/** Rows have all columns but virtual generated ones. Rowids are undefined in a table WITHOUT ROWID. */
+/**
+ * An inserted row. In all changes, rows have every column except virtual generated ones, and rowids
+ * are undefined for a table WITHOUT ROWID.
+ */
 export interface InsertChange extends RowChangeBase {
   readonly op: 'insert'
   readonly before?: undefined
@@ -58,7 +66,7 @@ export interface InsertChange extends RowChangeBase {
   readonly rowidAfter: number | bigint | undefined
 }
 
-/** It may change the key. */
+/** An updated row. The update may have changed its key. */
 export interface UpdateChange extends RowChangeBase {
   readonly op: 'update'
   readonly before: Row
@@ -83,7 +91,7 @@ export interface SchemaChange {
    * enters the feed with indexes or triggers. Empty if the text is not safe to run.
    */
   readonly sql: string
-  /** The captured tables that it has created, altered or dropped. */
+  /** The captured tables that the statement has created, altered or dropped. */
   readonly tables: readonly TableChange[]
 }
 
@@ -91,13 +99,17 @@ export interface SchemaChange {
 export interface TableChange {
   readonly before: TableInfo | null
   readonly after: TableInfo | null
-  /** After ADD COLUMN: what all rows have in the new column. Undefined if there are none, or it is virtual. */
+  /**
+   * After ADD COLUMN, the value that all existing rows have in the new column. Undefined if the
+   * table has no rows, or the column is virtual.
+   */
   readonly addedValue?: SqlValue
 }
 
 /**
- * Delete all rows of this table from your copy. They follow again as inserts with `snapshot`, between
- * other changes, until a batch is `consistent`. A table may get several of these before its rows.
+ * Tells the consumer to delete all rows of this table from its copy. The rows follow again as
+ * inserts with `snapshot`, between other changes, until a batch is `consistent`. A table may get
+ * several reloads before its rows.
  */
 export interface ReloadChange {
   readonly op: 'reload'
@@ -110,33 +122,40 @@ export interface ResetChange {
   readonly op: 'reset'
   /** The captured tables. */
   readonly tables: readonly TableInfo[]
-  /** These tables with their indexes and triggers, and the views and virtual tables if all tables are captured, in an order in which they can be created. */
+  /**
+   * The definitions of the captured tables with their indexes and triggers, in an order in which
+   * they can be created. If all tables are captured, views and virtual tables are included.
+   */
   readonly schema: readonly SchemaObject[]
 }
 
 export interface SchemaObject {
   readonly type: 'table' | 'index' | 'view' | 'trigger'
   readonly name: string
-  /** The table or view that it belongs to, or its own name. */
+  /**
+   * For an index or trigger, the table or view that it belongs to. Otherwise the object's own name.
+   */
   readonly table: string
-  /** Exactly one CREATE statement, without a semicolon. Empty if the stored text is not safe to run. */
+  /**
+   * Exactly one CREATE statement, without a semicolon. Empty if the stored text is not safe to run.
+   */
   readonly sql: string
 }
 
 export interface TableInfo {
   readonly name: string
-  /** In the order of the table. */
+  /** The columns, in the order of the table's definition. */
   readonly columns: readonly ColumnInfo[]
-  /** The names of its columns, in the order of the key. Empty if the table has none. */
+  /** The columns of the primary key, in the order of the key. Empty if the table has none. */
   readonly primaryKey: readonly string[]
   readonly withoutRowid: boolean
-  /** Whether it has a unique index besides its primary key. */
+  /** Whether the table has a unique index besides its primary key. */
   readonly unique: boolean
 }
 
 export interface ColumnInfo {
   readonly name: string
-  /** As declared; empty if it has none. */
+  /** The declared type, or an empty string if the column has none. */
   readonly type: string
   readonly generated: false | 'stored' | 'virtual'
 }

@@ -1,4 +1,5 @@
-// One stream of notices for each client, which change feeds and live queries share.
+// Shares one stream of notices among all change feeds and live queries of a client. A notice is a
+// small message from a node, which says that a database was created, changed or dropped.
 
 import {
   type Client,
@@ -11,28 +12,38 @@ import {
 } from '@quorumlite/client'
 import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
-/** Its methods must not throw. The client has observed each position, so a `session` read sees it. */
+/**
+ * Receives the notices of a database. Its methods must not throw. The client has observed each
+ * reported position, so a read with `session` consistency sees that commit.
+ */
 export interface CommitListener {
-  /** The database was created, changed or dropped. */
+  /** Called when the database was created, changed or dropped. */
   notice(notice: DatabaseNotice): void
   /**
-   * The stream has begun, or is on another connection. Anything up to this position may have changed
-   * without a notice, also the right to read: a stream of all databases just leaves one out then.
+   * Called when the stream has begun, or has moved to another connection. Anything up to this
+   * position may have changed without a notice. That includes the right to read: a stream of all
+   * databases silently omits those that the client may not read.
    */
   gap(position: LogPosition): void
-  /** No more notices follow, for example because the client was closed, or its token revoked. */
+  /**
+   * Called when no more notices will follow, for example because the client was closed, or its
+   * token revoked.
+   */
   failed(error: unknown): void
 }
 
 export interface CommitSubscription extends Disposable {
-  /** By the client's clock, when a node has last sent something: once a second or more. Undefined before the first `gap`. */
+  /**
+   * When a node last sent something on the stream, by the client's clock. Nodes send at least once
+   * a second. Undefined before the first `gap`.
+   */
   readonly heardAtMs: number | undefined
 }
 
-/** A new stream continues after these. */
+/** After these errors a new stream is opened, and the listeners get a `gap`. */
 const GAP_CODES: ReadonlySet<ErrorCode> = new Set(['POSITION_TOO_OLD', 'TIMELINE_CHANGED'])
 
-/** No database has this name. */
+/** The key of the listeners for all databases. No database can have this name. */
 const ALL = '*'
 
 const watches = new WeakMap<Client, CommitWatch>()
@@ -62,7 +73,7 @@ class CommitWatch {
   readonly #origin: DatabaseOrigin
   readonly #listeners = new Map<string, Set<CommitListener>>()
   #stream: CommitStream<CommitNotice> | undefined
-  /** The only database of the stream. Undefined: it has all. */
+  /** The database to which the stream is limited, or undefined if it covers all databases. */
   #database: string | undefined
   #heardAtMs: number | undefined
 

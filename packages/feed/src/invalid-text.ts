@@ -11,7 +11,9 @@ export function mayBeInvalid(value: unknown): value is string {
   return typeof value === 'string' && value.includes('\uFFFD')
 }
 
-/** @param text the decoded bytes */
+/**
+ * Returns `text`, the decoded form of `bytes`, or an InvalidText if the bytes are not valid UTF-8.
+ */
 export function toLosslessText(text: string, bytes: Uint8Array): string | InvalidText {
   return mayBeInvalid(text) && !isUtf8(bytes) ? new InvalidText(bytes) : text
 }

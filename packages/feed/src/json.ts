@@ -6,13 +6,19 @@ import { toChangeset } from './changeset/to-changeset.ts'
 import { toHex } from './row-identity.ts'
 import { valueToJson } from './value-json.ts'
 
-/** One line. Its integers have to be bigints, so that they differ from reals. */
+/**
+ * Encodes a batch as one line of JSON. The batch's integers have to be bigints, so that they differ
+ * from reals.
+ */
 export function batchToJson({ cursor, timeMs, last, consistent, changes }: ChangeBatch): string {
   const head = JSON.stringify({ cursor, timeMs, last, consistent }).slice(0, -1)
   return `${head},"changes":[${changes.map(changeToJson).join()}]}`
 }
 
-/** One line with the steps of a lossless batch. Changesets are in hex. */
+/**
+ * Encodes a lossless batch as one line of JSON with the steps of `toChangeset`. Changesets are in
+ * hex.
+ */
 export function changesetToJson(batch: ChangeBatch): string {
   const { cursor, timeMs, last, consistent } = batch
   const steps = toChangeset(batch).map((step) =>
@@ -40,7 +46,10 @@ function tableToJson({ addedValue, ...tables }: TableChange): string {
     : `${text.slice(0, -1)},"addedValue":${valueToJson(addedValue)}}`
 }
 
-/** Whether later changes name the updated row by its rowid. That of an insert is in its key. */
+/**
+ * Whether the JSON of an update needs the new rowid, because later changes identify the row by it.
+ * An insert has that rowid in its key already.
+ */
 function needsRowid({ op, tableInfo: { primaryKey }, after }: RowChange): boolean {
   if (op !== 'update') return false
   return primaryKey.length === 0 || primaryKey.some((name) => after[name] === null)

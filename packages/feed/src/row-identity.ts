@@ -12,8 +12,9 @@ export function hasKey({ primaryKey }: TableInfo, row: Row): boolean {
 }
 
 /**
- * Equal only for keys with the same storage classes and bytes. Collations do not matter: the row
- * before a change has exactly the values that the change before it has stored.
+ * Returns a text that identifies a row. It is equal only for keys with the same storage classes and
+ * bytes. Collations do not matter, because the `before` of a change has exactly the values that the
+ * previous change of that row has stored.
  */
 export function identityOf(table: TableInfo, row: Row, rowid: number | bigint | undefined): string {
   if (!hasKey(table, row)) return `rowid ${rowid}`

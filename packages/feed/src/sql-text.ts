@@ -8,7 +8,10 @@ export function quoteText(text: string): string {
   return `'${text.replaceAll("'", "''")}'`
 }
 
-/** Equal for names that are the same in SQL, which ignores the case of ASCII letters only. */
+/**
+ * Returns the form of a name in which it can be compared. SQL ignores the case of ASCII letters
+ * only.
+ */
 export function foldName(name: string): string {
   return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }

@@ -4,7 +4,10 @@ import type { Cursor } from './change.ts'
 import { decodeCursor } from './reading/cursor.ts'
 
 export interface TrimChangesOptions extends OperationOptions {
-  /** The changes up to this cursor are deleted, and later ones stay. Default: all changes are deleted. */
+  /**
+   * The changes up to this cursor are deleted, and later ones stay. Default: all changes are
+   * deleted.
+   */
   readonly through?: Cursor | undefined
 }
 
@@ -18,14 +21,14 @@ const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
 
 /**
  * Deletes changes from the feed now, instead of after `keep`: they have the values of deleted rows.
- * Consumers that have read them continue; the others fail with CURSOR_TOO_OLD. It does nothing if the
- * feed is off. It needs the role `admin`. See docs/erase-data.md.
+ * Consumers that have read them continue; the others fail with CURSOR_TOO_OLD. It does nothing if
+ * the feed is off. It needs the role `admin`. See docs/erase-data.md.
  *
  * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
  * UPGRADE_REQUIRED if the leader runs release 0.3; the errors of a write
  * @example
- * for await (const batch of changes(db, { after: cursor, follow: false })) cursor = await handle(batch)
- * await trimChanges(db, { through: cursor })
+ * for await (const batch of changes(db, { after: cursor, follow: false })) cursor = await
+ * handle(batch) await trimChanges(db, { through: cursor })
  */
 export async function trimChanges(db: Database, options: TrimChangesOptions = {}): Promise<void> {
   checkOptions(options, TRIM_RULE)

@@ -1,6 +1,9 @@
 import type { SqlValue } from '@quorumlite/wire'
 
-/** Any parser reads these values without loss. A real always has a fraction or an exponent. */
+/**
+ * Encodes an SQL value as JSON that any parser reads without loss. A real always has a fraction or
+ * an exponent, which tells it from an integer.
+ */
 export function valueToJson(value: SqlValue): string {
   if (typeof value === 'bigint')
     return Number.isSafeInteger(Number(value)) ? String(value) : `{"$integer":"${value}"}`

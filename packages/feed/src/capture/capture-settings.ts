@@ -11,11 +11,14 @@ import { type Reader, readSettings } from './stored-cursors.ts'
 
 export interface EnableChangesOptions extends OperationOptions {
   /**
-   * The names of the tables to capture. A table is captured while it has one of these names, so also
-   * after it was rebuilt. Default: all ordinary tables, including later ones.
+   * The names of the tables to capture. A table is captured while it has one of these names, so
+   * also after it was rebuilt. Default: all ordinary tables, including later ones.
    */
   readonly tables?: readonly string[] | undefined
-  /** For how long changes are kept: milliseconds, or a text such as `90s`, `30m`, `24h`, `7d`. Default: `24h`. */
+  /**
+   * How long changes are kept: milliseconds, or a text such as `90s`, `30m`, `24h`, `7d`. Default:
+   * `24h`.
+   */
   readonly keep?: number | string | undefined
   /**
    * How many bytes of changes are kept at most; never more than a quarter of the size limit of the
@@ -23,16 +26,17 @@ export interface EnableChangesOptions extends OperationOptions {
    */
   readonly keepBytes?: number | undefined
   /**
-   * The most bytes of changes of one commit, which are in the leader's memory until it ends. Beyond
-   * this, or half of what is kept, the feed has a `reload` instead of the rows of the tables with the
-   * most changes. Default: 64 MiB; at most 256 MiB.
+   * The most bytes of changes that one commit may store. They are in the leader's memory until the
+   * commit ends. If a commit exceeds this, or half of the size to which the feed is trimmed, the
+   * tables with the most changes get a `reload` instead of their rows. Default: 64 MiB; at most 256
+   * MiB.
    */
   readonly bytesMax?: number | undefined
 }
 
 /** The options of `enableChanges` that are in force. */
 export interface ChangeSettings {
-  /** Undefined: all. */
+  /** The names of the captured tables, or undefined if all are captured. */
   readonly tables: readonly string[] | undefined
   readonly keepMs: number
   readonly keepBytes: number
@@ -64,12 +68,12 @@ const ENABLE_RULE = rule.object<EnableChangesOptions>({
 
 /**
  * Turns the change feed of a database on: from now on, each commit also stores its changes in the
- * database. If it is on, this replaces all its settings, and cursors stay valid: tables that enter or
- * leave the feed appear as created or dropped. With the same settings it changes nothing, so a service
- * can call it at each start. It needs the role `admin`.
+ * database. If it is on, this replaces all its settings, and cursors stay valid: tables that enter
+ * or leave the feed appear as created or dropped. With the same settings it changes nothing, so a
+ * service can call it at each start. It needs the role `admin`.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist; UPGRADE_REQUIRED below
- * cluster version 3; the errors of a write
+ * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist; UPGRADE_REQUIRED
+ *   below cluster version 3; the errors of a write
  * @example
  * await enableChanges(db, { tables: ['orders'], keep: '7d' })
  */
@@ -114,7 +118,7 @@ export async function changeSettings(
   )
 }
 
-/** NaN for anything but a duration. */
+/** Converts a duration to milliseconds. Returns NaN for any other value. */
 function toMs(duration: unknown): number {
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?)([a-z]+)$/.exec(String(duration)) ?? []
   const ms = typeof duration === 'number' ? duration : Number(count) * Number(UNIT_MS[unit])

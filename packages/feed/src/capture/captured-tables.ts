@@ -5,8 +5,9 @@ import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
 
 /**
- * The pragmas have the columns that `toStoredTable` expects. A table of the database could take the
- * name of one, but not with the schema `temp`, where SQLite finds them as well.
+ * Describes all ordinary tables, with the pragma columns that `toStoredTable` expects. A user's
+ * table could have the name of a pragma function and hide it. So the functions are called through
+ * the schema `temp`, where SQLite finds them as well.
  */
 const TABLES = `select t.name, t.wr,
     (select json_group_array(json_array(cid, name, type, 0, null, pk, hidden) order by cid)
@@ -15,7 +16,11 @@ const TABLES = `select t.name, t.wr,
       from temp.pragma_index_list(t.name, 'main')) as indexes
   from temp.pragma_table_list t where t.schema = 'main' and t.type = 'table' order by t.name`
 
-/** The tables that the feed captures, as a transaction sees them. @throws QuorumliteError CHANGES_NOT_ENABLED */
+/**
+ * Returns the tables that the feed captures, as a transaction sees them.
+ *
+ * @throws QuorumliteError CHANGES_NOT_ENABLED
+ */
 export async function readCapturedTables(tx: Pick<Transaction, 'query'>): Promise<TableInfo[]> {
   const settings = await readSettings(tx)
   if (!settings) throw new QuorumliteError('CHANGES_NOT_ENABLED', 'the database has no change feed')

@@ -17,20 +17,24 @@ import { toLosslessText } from '../invalid-text.ts'
 import { keyOf } from './row-key.ts'
 
 export interface DecodeOptions {
-  /** `mixed`: a number where that is exact, otherwise a bigint. */
+  /** With `mixed`, an integer becomes a number where that is exact, and otherwise a bigint. */
   readonly integers: 'mixed' | 'bigint'
-  /** True: text that is not valid UTF-8 is an InvalidText. */
+  /** If true, text that is not valid UTF-8 becomes an InvalidText. */
   readonly lossless?: boolean | undefined
 }
 
 interface Table {
   readonly info: TableInfo
   readonly rowid: StoredTable['rowid']
-  /** Of the columns that have values. */
+  /** The names of the columns whose values are stored: all but virtual generated ones. */
   readonly names: readonly string[]
 }
 
-/** Blobs are copies. @throws QuorumliteError MALFORMED */
+/**
+ * Decodes the changes in one row of the feed's table. Blobs are copied out of `rows`.
+ *
+ * @throws QuorumliteError MALFORMED
+ */
 export function decodeChanges(rows: Uint8Array, options: DecodeOptions): Change[] {
   const reader = new ValueReader(rows, options)
   const tables = new Map<number, Table>()
@@ -103,7 +107,7 @@ function readChange(reader: ValueReader, kind: number, table: Table | undefined)
 function toSchemaChange({ sql, tables }: StoredSchemaChange, options: DecodeOptions): SchemaChange {
   return {
     op: 'schema',
-    // Nodes of release 0.3 have stored the texts of the schema as they were.
+    // The text is cut to safe statements here, because nodes of release 0.3 stored it unchecked.
     sql: splitSchemaChange(sql)?.join(';\n') ?? '',
     tables: tables.map(({ before, after, addedValue }) => ({
       before: before && toTableInfo(before),
@@ -128,7 +132,10 @@ function toText(bytes: Buffer, { lossless }: DecodeOptions): SqlValue {
   return lossless ? toLosslessText(bytes.toString(), bytes) : bytes.toString()
 }
 
-/** Throws RangeError at the end of its bytes. */
+/**
+ * Reads the headers and values of encoded changes. It throws a RangeError if the bytes end too
+ * early.
+ */
 class ValueReader {
   at = 0
   readonly #bytes: Buffer
@@ -178,7 +185,7 @@ class ValueReader {
     return this.#bytes.subarray(this.#skip(length), this.at)
   }
 
-  /** Returns the offset before it. */
+  /** Advances by `length` bytes, and returns the offset at which they begin. */
   #skip(length: number): number {
     this.at += length
     if (this.at > this.#bytes.length) throw new RangeError('the row ends within a change')

@@ -1,4 +1,5 @@
-// Reads the settings of the feed and the cursors that are stored in its database, and stores cursors.
+// Reads the settings of the feed and the cursors that are stored in its database, and stores
+// cursors.
 
 import {
   type Database,
@@ -15,10 +16,12 @@ import {
   STORED_CURSOR_PREFIX,
 } from '@quorumlite/wire'
 
-/** A database, or a transaction, which takes no options. */
+/**
+ * Anything that can run a query: a database, or a transaction, whose `query` takes no read options.
+ */
 export type Reader = Pick<Database, 'query'> | Pick<Transaction, 'query'>
 
-/** Undefined if the feed is off. */
+/** Reads the settings of the change feed. Resolves with undefined if the feed is off. */
 export async function readSettings(
   from: Reader,
   options?: QueryOptions,
@@ -36,11 +39,13 @@ export function readStoredCursors(
 }
 
 /**
- * Replaces the text under a name if it is the expected one, and resolves with whether it was.
- * Undefined stands for none. It needs the role `write`, and adds nothing to the feed.
+ * Stores a cursor by compare-and-set: replaces the text under `name` with `value` if it equals
+ * `expected`, and resolves with whether it did. Undefined stands for no text. It needs the role
+ * `write`, and adds nothing to the feed.
  *
- * @throws QuorumliteError CURSOR_DIVERGED if the text was stored before a copy, a restore or a recovery,
- * and is not being removed; CHANGES_NOT_ENABLED, INVALID_ARGUMENT, and the errors of a write
+ * @throws QuorumliteError CURSOR_DIVERGED if the text was stored before a copy, a restore or a
+ *   recovery, and is not being removed; CHANGES_NOT_ENABLED, INVALID_ARGUMENT, and the errors of a
+ *   write
  */
 export function storeCursor(
   db: Database,
@@ -55,7 +60,10 @@ export function storeCursor(
   return sendCaptureRequest(db, { kind: 'storeCursor', value: request }, options)
 }
 
-/** The texts whose names begin with `prefix`, by the rest of their names. */
+/**
+ * Reads the entries of the feed's state table whose names begin with `prefix`. The result's keys
+ * lack the prefix.
+ */
 async function readState(
   from: Reader,
   prefix: string,

@@ -2,7 +2,10 @@ import { QuorumliteError, splitSchemaChange, unsafeSchemaText } from '@quorumlit
 import { quoteName } from '../sql-text.ts'
 import type { ChangesetStep } from './to-changeset.ts'
 
-/** A `DatabaseSync` of `node:sqlite`, which has changesets from Node 22.12, or the like. */
+/**
+ * A `DatabaseSync` of `node:sqlite` (Node 22.12 or later, for changesets), or an object with the
+ * same methods.
+ */
 export interface ChangesetTarget {
   exec(sql: string): unknown
   prepare(sql: string): { all(): unknown[]; run(): unknown }
@@ -17,8 +20,8 @@ interface SchemaRow {
 }
 
 /**
- * Applies the steps of `toChangeset` to a copy, all or none. The triggers of the copy stay, and do not
- * run. It may be called in a transaction, which can then store the cursor.
+ * Applies the steps of `toChangeset` to a copy, all or none. The triggers of the copy stay, and do
+ * not run. It may be called in a transaction, which can then store the cursor.
  *
  * A snapshot drops all tables of the copy, so give that a file of its own.
  *
@@ -26,8 +29,9 @@ interface SchemaRow {
  * batch. INVALID_ARGUMENT if its foreign keys are on. STATEMENT_REFUSED if a step `schema` has
  * another statement than CREATE, ALTER or DROP. The errors of `copy`.
  * @example
- * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false })
- * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
+ * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false }) for await (const
+ * batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy,
+ * toChangeset(batch))
  */
 export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetStep[]): void {
   if (copy.prepare('select 1 from temp.pragma_foreign_keys where foreign_keys').all().length > 0) {
@@ -53,7 +57,11 @@ export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetS
   copy.exec('release quorumlite')
 }
 
-/** Triggers may name tables that are not captured: https://sqlite.org/lang_altertable.html#errorcheck */
+/**
+ * Runs a schema change with `writable_schema` on. That disables the error check of ALTER TABLE,
+ * which would fail on triggers that name tables which are not captured:
+ * https://sqlite.org/lang_altertable.html#errorcheck
+ */
 function changeSchema(copy: ChangesetTarget, sql: string): void {
   const statements = splitSchemaChange(sql)
   if (!statements) throw unsafeSchemaText('a change of the schema')
@@ -73,7 +81,10 @@ function changeRows(copy: ChangesetTarget, step: Exclude<ChangesetStep, { kind: 
   })
 }
 
-/** SQL cannot disable triggers. They have to exist when the schema changes, which may rewrite them. */
+/**
+ * Drops the triggers, runs `work`, and creates them again, because SQL cannot disable triggers.
+ * They cannot stay dropped, since a later schema change may rewrite them.
+ */
 function withoutTriggers(copy: ChangesetTarget, work: () => void): void {
   const triggers = schemaOf(copy, "type = 'trigger'")
   for (const { name } of triggers) copy.exec(`drop trigger main.${quoteName(name)}`)
@@ -83,13 +94,16 @@ function withoutTriggers(copy: ChangesetTarget, work: () => void): void {
 
 function dropAll(copy: ChangesetTarget): void {
   const objects = schemaOf(copy, "type in ('table', 'view') and name not glob 'sqlite_*'")
-  // A virtual table needs its shadow tables to be dropped, and drops them.
+  // Virtual tables are dropped first: each needs its shadow tables for that, and drops them itself.
   const rank = ({ sql }: SchemaRow): number => (/^create virtual/i.test(sql) ? 0 : 1)
   for (const { type, name } of objects.toSorted((a, b) => rank(a) - rank(b)))
     copy.exec(`drop ${type} if exists main.${quoteName(name)}`)
 }
 
-/** Unlike `exec`, this runs no second statement, however the SQLite of the copy reads the text. */
+/**
+ * Runs only the first statement of the text. Unlike `exec`, this cannot run a second one, however
+ * the copy's SQLite splits the text.
+ */
 function runOne(copy: ChangesetTarget, sql: string): void {
   copy.prepare(sql).run()
 }

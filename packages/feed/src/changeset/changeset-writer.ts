@@ -1,4 +1,5 @@
-// The binary format of changesets: see "CHANGESET FORMAT" in ext/session/sqlite3session.c of SQLite.
+// The binary format of changesets: see "CHANGESET FORMAT" in ext/session/sqlite3session.c of
+// SQLite.
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
@@ -11,7 +12,10 @@ const TABLE = 0x54
 const OPERATION = { insert: 18, update: 23, delete: 9 } as const
 const TYPE = { undefined: 0, integer: 1, real: 2, text: 3, blob: 4, null: 5 } as const
 
-/** Generated columns are not part of a changeset, and cannot be written by SQL. */
+/**
+ * Returns the names of a table's columns without the generated ones, which are not part of a
+ * changeset and cannot be written by SQL.
+ */
 export function writableColumns({ columns }: TableInfo): string[] {
   return columns.filter(({ generated }) => !generated).map(({ name }) => name)
 }
@@ -21,7 +25,7 @@ export function isSameValue(a: SqlValue, b: SqlValue): boolean {
   return Object.is(a, b)
 }
 
-/** SQLite applies the changes in the order of the calls. */
+/** Encodes one changeset. SQLite applies its changes in the order in which they were added. */
 export class ChangesetWriter {
   #bytes = Buffer.alloc(256)
   #length = 0
@@ -38,7 +42,7 @@ export class ChangesetWriter {
     for (const column of this.#columns) this.#value(row[column])
   }
 
-  /** The key must be the same in both. */
+  /** Adds an update. `before` and `after` must have the same primary key. */
   update(table: TableInfo, before: Row, after: Row): void {
     this.#begin(table, OPERATION.update)
     const isChanged = this.#columns.map((column) => !isSameValue(before[column]!, after[column]!))
@@ -58,12 +62,14 @@ export class ChangesetWriter {
       this.#columns = writableColumns(table)
       this.#byte(TABLE)
       this.#varint(this.#columns.length)
-      // SQLite skips a table silently unless these are the positions in its primary key.
+      // Each column's byte is its position in the primary key, or 0. SQLite silently skips a table
+      // for which these bytes do not match.
       for (const column of this.#columns) this.#byte(table.primaryKey.indexOf(column) + 1)
       this.#raw(Buffer.from(`${table.name}\0`))
     }
     this.#byte(operation)
-    // Not "indirect": the feed does not tell which changes a trigger or a cascade has made.
+    // The flag "indirect" is never set, because the feed does not tell which changes a trigger or a
+    // cascade has made.
     this.#byte(0)
   }
 
@@ -83,7 +89,7 @@ export class ChangesetWriter {
     this.#raw(bytes)
   }
 
-  /** https://sqlite.org/fileformat.html#varint, below 2^31. */
+  /** Writes a value below 2^31 as a varint: https://sqlite.org/fileformat.html#varint */
   #varint(value: number): void {
     for (let shift = 28; shift > 0; shift -= 7)
       if (value >> shift > 0) this.#byte(0x80 | ((value >> shift) & 0x7f))

@@ -11,7 +11,10 @@ import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined
 
-/** A table without a primary key keeps its rowids. Others do not: a changeset has none. */
+/**
+ * Returns the INSERT for a row. It sets the rowid only in a table without a primary key. In other
+ * tables rowids are not preserved, because a changeset does not carry them.
+ */
 export function insertStatement(table: TableInfo, row: Row, rowid: Rowid): string {
   const columns = writableColumns(table)
   const [names, values] = [columns.map(quoteName), columns.map((it) => toLiteral(row[it]!))]
@@ -25,7 +28,8 @@ export function insertStatement(table: TableInfo, row: Row, rowid: Rowid): strin
 export function deleteStatement(table: TableInfo, row: Row, rowid: Rowid): string {
   const [name, id] = [quoteName(table.name), rowidName(table)]
   if (table.primaryKey.length === 0) return `delete from ${name} where ${id} = ${rowid};`
-  // IS alone takes 2 for 2.0, and 'a' for 'A' under NOCASE. Equal rows cannot be told apart.
+  // The conditions compare type and bytes, because IS alone takes 2 for 2.0, and 'a' for 'A' under
+  // NOCASE. Of several equal rows, any one is deleted.
   const conditions = writableColumns(table).map((it) => {
     const [column, value] = [quoteName(it), toLiteral(row[it]!)]
     if (row[it] === null) return `${column} is null`
@@ -50,7 +54,10 @@ function toLiteral(value: SqlValue): string {
   return isUint8Array(value) ? `x'${toHex(value)}'` : String(value)
 }
 
-/** An integer times powers of two, because SQLite does not round each decimal correctly. */
+/**
+ * Writes a real exactly, as an integer times powers of two, because SQLite does not round every
+ * decimal literal correctly.
+ */
 function toRealLiteral(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? '9e999' : '-9e999'
   if (Object.is(value, -0)) return '-0.0'

@@ -7,8 +7,8 @@ import { ChangesetWriter, isSameValue, writableColumns } from './changeset-write
 import { deleteStatement, insertStatement } from './row-statements.ts'
 
 /**
- * What to do with a copy in SQLite, whose foreign keys are off. Its triggers must not run for
- * `changeset` and `sql`: the feed has their effects already.
+ * One step that updates a copy of the database in SQLite. The copy's foreign keys must be off, and
+ * its triggers must not run for `changeset` and `sql`: the feed has their effects already.
  * - `changeset`: pass it to `sqlite3changeset_apply`;
  * - `sql`: run these statements. They empty a table that is reloaded, or change rows without a key;
  * - `schema`: run this one statement, which is a CREATE, an ALTER or a DROP;
@@ -28,7 +28,8 @@ export type ChangesetStep =
  * @throws QuorumliteError INVALID_ARGUMENT for other batches; STATEMENT_REFUSED for a text of the
  * schema that is not safe to run
  * @example
- * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy, toChangeset(batch))
+ * for await (const batch of changes(db, { after: 'snapshot', lossless: true }))
+ * applyChangeset(copy, toChangeset(batch))
  */
 export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): ChangesetStep[] {
   const steps: ChangesetStep[] = []
@@ -72,7 +73,10 @@ function changesOf(batch: ChangeBatch | undefined): ChangeBatch['changes'] {
   })
 }
 
-/** A key before its first change and after its last one, and the numbers of these changes. */
+/**
+ * The net change of one key: the row before its first change and after its last one. `first` and
+ * `last` number these two changes among all changes of the table.
+ */
 interface MergedRow {
   readonly before: Row | undefined
   readonly rowid: number | bigint | undefined
@@ -104,7 +108,7 @@ class MergedTable {
     if (after) set(after, rowidAfter, true)
   }
 
-  /** The rows that differ in the end, in the order of their last changes. */
+  /** Returns the rows that have a net change, in the order of their last changes. */
   changedRows(): MergedRow[] {
     const columns = writableColumns(this.info)
     const isChanged = ({ before, after }: MergedRow): boolean =>
@@ -116,12 +120,13 @@ class MergedTable {
 }
 
 /**
- * Deletes, then updates in the order in which the database made them, then inserts. So no UNIQUE
- * constraint is violated in between, which ON CONFLICT REPLACE would answer by deleting a row.
+ * Turns merged changes into steps: first the deletes, then the updates in the order in which the
+ * database made them, then the inserts. In this order no UNIQUE constraint is violated in between,
+ * which with ON CONFLICT REPLACE would delete a row.
  *
- * A row that was changed both before and after another update may have made way for that one, as in a
- * swap of unique values. It is deleted first, and inserted again. A changeset has each key once, so
- * such deletes get their own.
+ * A row that was changed both before and after the update of another row may have freed a unique
+ * value for that row, as in a swap. Such a row is deleted first, and inserted again. A changeset
+ * can have each key only once, so these deletes form a changeset of their own.
  */
 function toRowSteps(tables: readonly MergedTable[]): ChangesetStep[] {
   const [displaced, main] = [new ChangesetWriter(), new ChangesetWriter()]

@@ -1,8 +1,8 @@
 // Reads the change feeds of databases up to their end, and writes them to DuckDB.
 //
-// Databases with few changes are read into memory, and share one transaction. One with many gets its
-// own, which it fills while it reads. A transaction ends only at a consistent batch, so readers of
-// DuckDB see only states that each database had.
+// Databases with few changes are read into memory, and share one transaction. One with many gets
+// its own, which it fills while it reads. A transaction ends only at a consistent batch, so readers
+// of DuckDB see only states that each database had.
 
 import { setMaxListeners } from 'node:events'
 import { type Client, type Deadline, type OperationOptions, Semaphore } from '@quorumlite/client'
@@ -17,9 +17,12 @@ import { type SyncSource, SyncState } from './sync-state.ts'
 import { TableWriter } from './table-writer.ts'
 
 export interface CopyListener {
-  /** DuckDB has the database as it was at the start of the call, or with an error an earlier state. */
+  /**
+   * Called when the copy of a database has ended. DuckDB then has the database as it was when
+   * `copy` was called, or, if there is an error, an earlier state.
+   */
   ended(database: string, error?: unknown): void
-  /** @param rows that were read since the last call */
+  /** Reports the number of rows that were read since the last call. */
   progress(rows: number): void
   warn(warning: DuckDBSyncWarning): void
 }
@@ -30,19 +33,25 @@ export interface DatabaseCopierParts {
   readonly source: SyncSource
   readonly options: DuckDBSyncOptions
   readonly listener: CopyListener
-  /** Ends with the sync. */
+  /** A deadline that ends when the sync ends. */
   readonly deadline: Deadline
 }
 
-/** A database and its version in the cluster; undefined if it does not exist. */
+/**
+ * A database's name and its version in the cluster. The version is undefined if the database does
+ * not exist.
+ */
 export type Versioned = readonly [database: string, version: string | undefined]
 
 interface Read {
   readonly database: string
-  /** Undefined: its rows are deleted. */
+  /**
+   * The database's version, or undefined if it was dropped, so that its rows are deleted from
+   * DuckDB.
+   */
   readonly version: string | undefined
   readonly batches: ChangeBatch[]
-  /** Set if there is more than was read. */
+  /** The remaining batches, if the feed has more than fitted into memory. */
   readonly rest?: AsyncIterator<ChangeBatch, undefined>
 }
 
@@ -63,8 +72,8 @@ const DATABASE_CODES = [
 ] as const
 
 /**
- * By catalog: the syncs of this thread take turns. They may share a connection, and two reports that
- * catch up at once would otherwise conflict.
+ * One lock for each DuckDB catalog, so that the syncs of this thread take turns. They may share a
+ * connection, and two syncs that catch up at the same time would otherwise conflict.
  */
 const turns = new Map<string, Semaphore>()
 
@@ -72,7 +81,10 @@ export class DatabaseCopier {
   readonly #parts: DatabaseCopierParts
   readonly #state: SyncState
   readonly #call: OperationOptions
-  /** Set when a table was found missing, so that databases without a new commit need a snapshot. */
+  /**
+   * Set when a table was found missing in DuckDB. Its databases then need a new snapshot, even if
+   * they have no new commit.
+   */
   hasLostTables = false
 
   constructor(parts: DatabaseCopierParts) {
@@ -93,7 +105,10 @@ export class DatabaseCopier {
     })
   }
 
-  /** @throws only what is not the failure of one database */
+  /**
+   * Copies these databases. The failure of a single database is reported to the listener; only
+   * other failures are thrown.
+   */
   async copy(databases: readonly Versioned[]): Promise<void> {
     const queue = databases.toReversed()
     while (queue.length > 0) {
@@ -132,7 +147,10 @@ export class DatabaseCopier {
     this.#parts.listener.warn({ kind: 'rebuild', message })
   }
 
-  /** @throws if the cluster is out of reach, so that not each database waits for its time limit */
+  /**
+   * Reads databases from the queue concurrently, until the group is full. It throws if the cluster
+   * is unreachable, since otherwise each database would wait for its own time limit.
+   */
   async #readGroup(queue: Versioned[], reads: Read[]): Promise<void> {
     const group = { bytes: 0 }
     const work = async (): Promise<void> => {
@@ -153,7 +171,8 @@ export class DatabaseCopier {
 
   async #read([database, version]: Versioned, group: { bytes: number }): Promise<Read> {
     const batches: ChangeBatch[] = []
-    // Also one that was not listed is read: another sync may have copied it since it was created again.
+    // A database that the cluster has not listed is read too: it may have been created again since,
+    // and another sync may have copied it.
     const rest = this.#batches(database)
     try {
       for (let bytes = 0; bytes < READ_BYTES_MAX;) {
@@ -167,7 +186,8 @@ export class DatabaseCopier {
       }
       return { database, version: version ?? '', batches, rest }
     } catch (error) {
-      // Grants end with their database. The copy of a single database outlasts it.
+      // A drop also revokes the grants, so PERMISSION_DENIED for an unlisted database means a drop
+      // too. A sync of a single database keeps its rows after a drop, and fails.
       const isDropped =
         hasCode(error, 'DATABASE_NOT_FOUND') ||
         (hasCode(error, 'PERMISSION_DENIED') && version === undefined)
@@ -176,7 +196,10 @@ export class DatabaseCopier {
     }
   }
 
-  /** Continues with a snapshot where the cursor is of no use. */
+  /**
+   * Yields the batches after the stored cursor. If that cursor is too old or has diverged, it
+   * continues with a snapshot.
+   */
   async *#batches(database: string): AsyncGenerator<ChangeBatch, undefined> {
     const { client, options, listener } = this.#parts
     const db = client.database(database)
@@ -202,7 +225,10 @@ export class DatabaseCopier {
     }
   }
 
-  /** After a failure, each half is tried on its own, until the database that causes it is alone. */
+  /**
+   * Writes several databases in one transaction. After a failure, each half is tried on its own,
+   * until the database that causes it is found.
+   */
   async #writeTogether(reads: readonly Read[]): Promise<void> {
     if (reads.length === 0) return
     let rows = 0
@@ -260,7 +286,7 @@ export class DatabaseCopier {
     for (const message of writer.warnings) listener.warn({ kind: 'column', message })
   }
 
-  /** Resolves with the number of rows. */
+  /** Applies a batch and records its cursor. Resolves with the number of changed rows. */
   async #apply(writer: TableWriter, database: string, batch: ChangeBatch): Promise<number> {
     this.#parts.deadline.throwIfEnded()
     await writer.apply(database, batch.changes)
@@ -278,7 +304,10 @@ export class DatabaseCopier {
     this.#failed(database, error)
   }
 
-  /** After a rollback. @throws if what was read no longer follows the stored cursors */
+  /**
+   * Reloads the sync's state after a rollback. It throws if another sync has written meanwhile,
+   * because the batches that were read then no longer follow the stored cursors.
+   */
   async #reload(): Promise<void> {
     this.#parts.deadline.throwIfEnded()
     await this.#state.rollBack()

@@ -1,4 +1,5 @@
-// What the sync uses of @duckdb/node-api. The caller passes its objects, so that it is never imported.
+// The parts of @duckdb/node-api that the sync uses. The caller passes that package's objects, so
+// quorumlite never imports it.
 
 import { QuorumliteError } from '@quorumlite/wire'
 import { quoteName } from '../sql-text.ts'
@@ -82,7 +83,7 @@ export class DuckDBSchema {
       await work()
       await this.run('commit')
     } catch (error) {
-      // A failed COMMIT has rolled back already.
+      // The error is ignored, because a failed COMMIT has rolled back already.
       await this.run('rollback').catch(() => {})
       throw error
     }
@@ -97,7 +98,8 @@ export class DuckDBSchema {
       try {
         write(appender)
       } finally {
-        // An open appender would write its rows when it is collected, outside of the transaction.
+        // An appender that stayed open would write its rows when it is garbage-collected, outside
+        // of the transaction.
         appender.closeSync()
       }
     } catch (error) {

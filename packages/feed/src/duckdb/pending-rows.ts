@@ -22,7 +22,7 @@ interface PendingRow {
   /** Whether DuckDB has a row with this key. */
   readonly isStored: boolean
   table: TableInfo
-  /** Undefined: the row is deleted. */
+  /** The row's new values, or undefined if it is deleted. */
   values: Row | undefined
 }
 
@@ -36,7 +36,7 @@ export class PendingRows {
     this.#hasTenant = hasTenant
   }
 
-  /** Whether any replaces or deletes a row in DuckDB. */
+  /** Whether any pending change replaces or deletes a row that DuckDB has. */
   get hasStored(): boolean {
     return this.#hasStored
   }
@@ -60,11 +60,11 @@ export class PendingRows {
     if (after) set(keyOf(tableInfo, after, rowidAfter), false, after)
   }
 
-  /** The layout with a field for each value. */
+  /** Returns the layout, extended so that every pending value has a field of its type. */
   widen(layout: TableLayout): TableLayout {
     const namesIn = columnNames(layout.columns.map(({ name }) => name))
     const columns = layout.columns.map((column, i) => {
-      // Numbers have other fields when the first pass has changed the type.
+      // If a pass changes the column's type, numbers may belong in other fields, so it is repeated.
       for (let type: FieldType | null | undefined; type !== column.type;) {
         type = column.type
         const types = new Set<FieldType>()
@@ -117,8 +117,9 @@ export function sizeOf({ before, after }: RowChange): number {
 }
 
 /**
- * An integer key or a rowid is itself, so that DuckDB can skip row groups when it looks for it. Any
- * other key is 126 bits of its SHA-256, above the range of integers.
+ * Returns the value of the key column in DuckDB. An integer key or a rowid is used as it is, so
+ * that DuckDB can skip row groups when it looks for it. Any other key becomes 126 bits of its
+ * SHA-256, above the range of SQLite's integers.
  */
 function keyOf(table: TableInfo, row: Row, rowid: number | bigint | undefined): bigint {
   const { primaryKey } = table
@@ -129,7 +130,10 @@ function keyOf(table: TableInfo, row: Row, rowid: number | bigint | undefined): 
   return (BigInt(`0x${digest.slice(0, 32)}`) >> 2n) | (1n << 126n)
 }
 
-/** How a table spells each of these columns; undefined for those that it lacks. */
+/**
+ * Returns a function that gives a table's own spelling of each of these column names, or undefined
+ * for a column that the table lacks.
+ */
 function columnNames(names: readonly string[]): (table: TableInfo) => (string | undefined)[] {
   const folded = names.map(foldName)
   const known = new Map<TableInfo, (string | undefined)[]>()

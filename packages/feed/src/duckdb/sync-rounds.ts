@@ -1,5 +1,6 @@
-// Decides which databases are copied when: those that the cluster lists with another version than
-// DuckDB has, and while following those with a notice. A round copies all that are due.
+// Decides when each database is copied. A database is due if the cluster lists it with another
+// version than DuckDB has, or, with `follow`, after a notice of a commit. A round copies all
+// databases that are due.
 
 import { isPromise } from 'node:util/types'
 import type { Client, Deadline } from '@quorumlite/client'
@@ -17,7 +18,7 @@ export interface SyncRoundsParts {
   readonly schema: DuckDBSchema
   readonly source: SyncSource
   readonly options: DuckDBSyncOptions
-  /** Ends with the sync. */
+  /** A deadline that ends when the sync ends. */
   readonly deadline: Deadline
 }
 
@@ -39,7 +40,10 @@ const RETRY_MAX_MS = 60_000
 export class SyncRounds {
   readonly #parts: SyncRoundsParts
   readonly #copier: DatabaseCopier
-  /** The databases that must exist; empty with a predicate. */
+  /**
+   * The databases that the options name, and that must exist. Empty if a function selects the
+   * databases.
+   */
   readonly #named: ReadonlySet<string>
   /** The selected databases that exist, with their versions. */
   #versions = new Map<string, string>()
@@ -49,9 +53,9 @@ export class SyncRounds {
   readonly #waiters = new Set<Waiter>()
   #needsList = true
   #rows = 0
-  /** DuckDB has all commits up to it, but those of failed databases. */
+  /** DuckDB has all commits up to this position, except those of failed databases. */
   #position: LogPosition | undefined
-  /** Ends the present pause, if that has lasted for long enough. */
+  /** Wakes `#pause`, which then checks whether the next round is due. */
   #wake: (() => void) | undefined
 
   constructor(parts: SyncRoundsParts) {
@@ -92,11 +96,15 @@ export class SyncRounds {
     this.#position = position
   }
 
-  /** Runs rounds until the deadline ends. @throws its reason, or an error that a retry cannot mend */
+  /**
+   * Runs rounds until the deadline ends, and then throws its reason. It also throws an error that a
+   * retry cannot mend.
+   */
   async follow(): Promise<never> {
     const { deadline, options } = this.#parts
     using _notices = this.#watch()
-    // A stream that others of this client use already reports no gap for the commits before now.
+    // The databases are listed again. If the client's stream of notices was open already, it
+    // reports no gap for commits made before this subscription.
     this.#needsList = true
     try {
       for (let attempts = 0; ;) {
@@ -112,7 +120,10 @@ export class SyncRounds {
     }
   }
 
-  /** While following: resolves after a round that has all commits up to the position, or up to now. */
+  /**
+   * Resolves after a round that has copied all commits up to the position, or without one up to
+   * now. It needs `follow` to be running.
+   */
   async waitFor(position: LogPosition | undefined, deadline: Deadline): Promise<void> {
     deadline.throwIfEnded()
     const known = this.#position
@@ -139,7 +150,7 @@ export class SyncRounds {
     else process.emitWarning(`quorumlite: syncToDuckDB: ${warning.message}`)
   }
 
-  /** Resolves with an error that another round may not have. */
+  /** Runs one round. A retryable error is returned, and any other is thrown. */
   async #round(): Promise<QuorumliteError | undefined> {
     const waiters = [...this.#waiters]
     try {
@@ -161,7 +172,10 @@ export class SyncRounds {
     return undefined
   }
 
-  /** Lasts until there is work, and unless a caller waits, for at least `leastMs`. */
+  /**
+   * Waits until there is work, and for at least `leastMs`. A call of `waitFor` ends the pause at
+   * once.
+   */
   async #pause(leastMs: number): Promise<void> {
     const { deadline } = this.#parts
     const { clock } = deadline
@@ -192,7 +206,8 @@ export class SyncRounds {
         }
         if (kind === 'dropped') this.#versions.delete(name)
         else this.#versions.set(name, versionOf(position, databaseId, sequence))
-        // Another commit does not mend a failure, unless it enables the feed.
+        // A failed database waits for its retry, because another commit does not mend it, unless
+        // that commit enables the feed.
         const code = this.#failures.get(name)?.error.code
         if (!code || code === 'CHANGES_NOT_ENABLED' || kind !== 'changed') this.#due.add(name)
         this.#wake?.()
@@ -266,7 +281,10 @@ export class SyncRounds {
   }
 }
 
-/** Ids and sequences recur after a restore, which begins another timeline. */
+/**
+ * Identifies a state of a database. The timeline is part of it, because ids and sequences recur
+ * after a restore of the cluster.
+ */
 function versionOf({ timelineId }: LogPosition, databaseId: number, sequence: number): string {
   return `${toHex(timelineId)}-${databaseId}-${sequence}`
 }
@@ -275,7 +293,7 @@ function retryMs(attempts: number): number {
   return Math.min(RETRY_MAX_MS, RETRY_FIRST_MS * 2 ** (attempts - 1))
 }
 
-/** Other errors are those of a callback, or bugs. */
+/** Wraps any other error in a QuorumliteError. Such an error comes from a callback, or is a bug. */
 export function toQuorumliteError(error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   return new QuorumliteError('INTERNAL', `the sync has failed: ${String(error)}`, {

@@ -15,13 +15,18 @@ export interface SyncSource {
 
 export interface StoredCursor {
   readonly cursor: Cursor
-  /** Of the last commit. */
+  /** The time of the last copied commit, in milliseconds since 1970. */
   readonly timeMs: number
-  /** A state of the database that DuckDB has at least. While the cluster lists it, nothing is read. */
+  /**
+   * A version of the database that DuckDB has reached. While the cluster lists the database with
+   * this version, its feed is not read.
+   */
   readonly version: string
 }
 
-/** The comment of each table that a sync has created. It changes no other table. */
+/**
+ * The comment that marks each table that a sync has created. A sync changes no table without it.
+ */
 export const TABLE_COMMENT = 'Written by syncToDuckDB of quorumlite'
 
 const FORMAT = 1
@@ -29,17 +34,20 @@ const FORMAT = 1
 export class SyncState {
   readonly #schema: DuckDBSchema
   readonly #source: SyncSource
-  /** By database. */
+  /** The cursors, by the name of their database. */
   readonly #cursors = new TrackedMap<StoredCursor>()
-  /** By database: the JSON of each shape, by the folded name of its table. */
+  /** For each database, the shapes of its tables as JSON, by case-folded table name. */
   readonly #shapes = new TrackedMap<Map<string, string>>()
-  /** By folded name of the table: how many databases have each shape. */
+  /** For each case-folded table name, how many databases have each shape. */
   readonly #shapeCounts = new Map<string, Map<string, number>>()
-  /** By folded name of the table. */
+  /** The layouts of the tables in DuckDB, by case-folded table name. */
   readonly layouts: TrackedMap<TableLayout> = new TrackedMap()
-  /** Changes with each transaction of any sync. */
+  /**
+   * A random id that each transaction of any sync replaces, so that a write by another sync is
+   * noticed.
+   */
   #revision: string | undefined
-  /** False while this object may have what DuckDB has not. */
+  /** False while this object may differ from the state that is committed in DuckDB. */
   #isLoaded = false
 
   constructor(schema: DuckDBSchema, source: SyncSource) {
@@ -48,8 +56,8 @@ export class SyncState {
   }
 
   /**
-   * Reads what another sync or a user has changed. Databases lose their cursor if one of their tables
-   * was dropped. Resolves with whether there were any.
+   * Loads what another sync or a user has changed in DuckDB. If a table was dropped there, its
+   * databases lose their cursors. Resolves with whether any table was dropped.
    */
   async refresh(): Promise<boolean> {
     const comments = await this.#tableComments()
@@ -64,7 +72,10 @@ export class SyncState {
     return lost.length > 0
   }
 
-  /** Runs `work`, and stores what it has changed here. After a failure, call `rollBack` or `refresh`. */
+  /**
+   * Runs `work` in a transaction of DuckDB, and stores with it the changes that `work` has made to
+   * this object. After a failure, call `rollBack` or `refresh`.
+   */
   async transaction(work: () => Promise<void>): Promise<void> {
     const [expected, revision] = [this.#revision, randomUUID()]
     this.#isLoaded = false
@@ -81,7 +92,9 @@ export class SyncState {
     this.#isLoaded = true
   }
 
-  /** Returns to the state before a failed transaction. @throws if another sync has changed that */
+  /**
+   * Returns to the state before a failed transaction. It throws if another sync has written since.
+   */
   async rollBack(): Promise<void> {
     const expected = this.#revision
     await this.#load()
@@ -100,7 +113,7 @@ export class SyncState {
     this.#cursors.put(database, cursor)
   }
 
-  /** Folded names. */
+  /** Returns the case-folded names of a database's tables. */
   tablesOf(database: string): string[] {
     return [...(this.#shapes.get(database)?.keys() ?? [])]
   }
@@ -153,7 +166,10 @@ export class SyncState {
     return new Map(rows.map(([table, comment]) => [foldName(table), comment]))
   }
 
-  /** Also if a user has dropped one of the two tables. Cursors are of no use without the layout. */
+  /**
+   * Creates the sync's own two tables, at the first run or after a user has dropped one of them.
+   * All cursors are discarded, because they are of no use without the layout.
+   */
   async #create(comments: ReadonlyMap<string, string | null>): Promise<void> {
     const schema = this.#schema
     const [cursors, layout] = [schema.pathOf(CURSORS_TABLE), schema.pathOf(LAYOUT_TABLE)]
@@ -180,7 +196,8 @@ export class SyncState {
   async #load(): Promise<void> {
     this.#isLoaded = false
     for (const map of [this.#cursors, this.#shapes, this.#shapeCounts, this.layouts]) map.clear()
-    // The revision is read first, so that a write between the two queries fails the next transaction.
+    // The revision is read first, so that a write between the two queries fails the next
+    // transaction.
     const rows = await this.#schema.run<[string, string, string]>(
       `select kind, name, value from ${this.#schema.pathOf(LAYOUT_TABLE)}`,
     )
@@ -269,7 +286,7 @@ function conflict(): QuorumliteError {
   })
 }
 
-/** Knows which keys `put` has set or deleted. */
+/** A map that remembers which keys `put` has set or deleted, so that only those are saved. */
 class TrackedMap<T> extends Map<string, T> {
   readonly #changed = new Set<string>()
 

@@ -19,14 +19,14 @@ import type { SyncSource } from './sync-state.ts'
 import { KEY_COLUMN } from './table-layout.ts'
 
 /**
- * Keeps a copy of one database in DuckDB, or of many in tables with a tenant column. It resolves when
- * DuckDB has caught up, and then follows the commits until it is closed. See docs/duckdb.md.
+ * Keeps a copy of one database in DuckDB, or of many in tables with a tenant column. It resolves
+ * when DuckDB has caught up, and then follows the commits until it is closed. See docs/duckdb.md.
  *
  * @param duckdb the sync opens its own connection, so that queries do not run in its transactions
  * @throws QuorumliteError as without `follow`
  * @example
- * const duckdb = await DuckDBInstance.create('reports.duckdb')
- * await using sync = await syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-'), follow: true })
+ * const duckdb = await DuckDBInstance.create('reports.duckdb') await using sync = await
+ * syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-'), follow: true })
  */
 export function syncToDuckDB(
   db: Database,
@@ -35,17 +35,18 @@ export function syncToDuckDB(
 ): Promise<DuckDBSync>
 /**
  * Brings a copy in DuckDB up to date with all writes that were acknowledged before the call: of one
- * database, or of many in tables with a tenant column. The first call takes a snapshot, and later ones
- * read only the changes. Each is applied exactly once, also after a crash. See docs/duckdb.md.
+ * database, or of many in tables with a tenant column. The first call takes a snapshot, and later
+ * ones read only the changes. Each is applied exactly once, also after a crash. See docs/duckdb.md.
  *
  * @param db with the option `databases`, any database of the client
- * @param duckdb of `@duckdb/node-api` 1.4 or later. A connection must run nothing else until the call ends.
+ * @param duckdb of `@duckdb/node-api` 1.4 or later. A connection must run nothing else until the
+ *   call ends.
  * @throws QuorumliteError CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND, DUCKDB_FAILED, ABORTED, and the
  * errors of a query
  * @example
- * const duckdb = await DuckDBInstance.create('reports.duckdb')
- * await syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-') })
- * const report = await (await duckdb.connect()).runAndReadAll('select tenant, sum(total) from invoice group by all')
+ * const duckdb = await DuckDBInstance.create('reports.duckdb') await syncToDuckDB(client, duckdb, {
+ * databases: (name) => name.startsWith('tenant-') }) const report = await (await
+ * duckdb.connect()).runAndReadAll('select tenant, sum(total) from invoice group by all')
  */
 export function syncToDuckDB(
   db: Database,
@@ -104,7 +105,7 @@ class FollowingSync implements DuckDBSync {
       release()
       if (this.#isClosed || options.signal?.aborted) return
       fail(error)
-      // A service closes its client when it stops.
+      // CLOSED deserves no warning: a service closes its client when it stops.
       if (error.code === 'CLOSED') return
       rounds.warn({ kind: 'failed', message: `the sync has ended: ${error.message}`, error })
     })
@@ -163,7 +164,7 @@ async function connectionOf(
   })
 }
 
-/** @param only the database whose failure counts. Default: all. */
+/** Throws if a database has failed. With `only`, just that database counts. */
 function throwFailure(status: DuckDBSyncStatus, only?: string): void {
   const [first, ...others] = status.failed.filter((it) => (only ?? it.database) === it.database)
   if (!first) return

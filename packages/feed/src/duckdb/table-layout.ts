@@ -1,8 +1,10 @@
-// How the tables of SQLite, whose values have types, map to those of DuckDB, whose columns have.
+// Maps the tables of SQLite, where each value has a type, to those of DuckDB, where each column has
+// one.
 //
-// A column has one *field* with its name and its usual type. A value of another type is NULL there,
-// and is in a field beside it, like `price__text`. So one odd value neither stops the sync nor changes
-// the type that reports rely on.
+// A column of SQLite becomes one or more columns of DuckDB, called *fields* here. The main field
+// has the column's name and its usual type. A value of another type is NULL there, and is in a
+// field beside it, like `price__text`. So one odd value neither stops the sync nor changes the type
+// that reports rely on.
 
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
@@ -10,16 +12,19 @@ import { InvalidText } from '../invalid-text.ts'
 import { toHex } from '../row-identity.ts'
 import { foldName, quoteName } from '../sql-text.ts'
 
-/** `bytes` has the bytes of a text that is not valid UTF-8. */
+/** The type of a field. `bytes` holds the raw bytes of a text that is not valid UTF-8. */
 export type FieldType = 'integer' | 'real' | 'text' | 'blob' | 'bytes'
 
-/** A table of one database. A type is null if the declaration does not tell what is stored. */
+/**
+ * The columns of a table in one database. A type is null if the declaration does not tell what is
+ * stored.
+ */
 export interface TableShape {
   readonly name: string
   readonly columns: readonly (readonly [name: string, type: FieldType | null])[]
 }
 
-/** A table of DuckDB, which has the columns of all shapes of its name. */
+/** A table in DuckDB. It has the columns of all databases' tables of that name. */
 export interface TableLayout {
   readonly name: string
   readonly columns: readonly ColumnLayout[]
@@ -27,7 +32,10 @@ export interface TableLayout {
 
 export interface ColumnLayout {
   readonly name: string
-  /** Null until a column without a declared type has a value. */
+  /**
+   * The type of the main field. For a column without a declared type, it is null until the column
+   * has a value.
+   */
   readonly type: FieldType | null
   readonly isDeclared: boolean
   readonly otherTypes: readonly FieldType[]
@@ -40,7 +48,7 @@ export interface Field {
   readonly column: ColumnLayout
 }
 
-/** For each type, SQL for the values of a column that have it. */
+/** For each field type, an SQL expression that yields a column's values of that type. */
 export type FieldSources = Partial<Record<FieldType, string>>
 
 export const KEY_COLUMN = '_quorumlite_key'
@@ -62,17 +70,23 @@ export function shapeOf({ name, columns }: TableInfo): TableShape {
   return { name, columns: stored.map((column) => [column.name, declaredType(column.type)]) }
 }
 
-/** https://sqlite.org/datatype3.html#determination_of_column_affinity */
+/**
+ * Maps a declared type to a field type, much as SQLite determines a column's affinity:
+ * https://sqlite.org/datatype3.html#determination_of_column_affinity
+ */
 function declaredType(declared: string): FieldType | null {
   if (/INT/i.test(declared)) return 'integer'
   if (/CHAR|CLOB|TEXT/i.test(declared)) return 'text'
   if (/BLOB/i.test(declared)) return 'blob'
   if (/REAL|FLOA|DOUB|NUM|DEC/i.test(declared)) return 'real'
-  // The rest, such as DATETIME, holds text with one tool and numbers with another.
+  // Other types, such as DATETIME, stay open: some tools store text in them, and others numbers.
   return /BOOL/i.test(declared) ? 'integer' : null
 }
 
-/** The layout for these shapes. A column keeps its type for as long as any shape declares that. */
+/**
+ * Returns the layout that covers all these shapes. A column keeps its present type as long as any
+ * shape declares that type.
+ */
 export function layoutFor(
   shapes: readonly TableShape[],
   present: TableLayout | undefined,
@@ -90,7 +104,8 @@ export function layoutFor(
     const otherTypes = old?.otherTypes.filter((other) => other !== type) ?? []
     return { name, type, isDeclared: types.length > 0, otherTypes }
   })
-  // DuckDB has no empty names. Those that the replacement could collide with get it, too.
+  // A name that is empty, which DuckDB refuses, or that of one of the sync's own tables gets `_`
+  // appended. So does every name that the result could collide with.
   const { name } = shapes[0]!
   return { name: /^(_quorumlite_(cursors|layout))?_*$/i.test(name) ? `${name}_` : name, columns }
 }
@@ -100,7 +115,10 @@ export function findColumn(layout: TableLayout, name: string): ColumnLayout | un
   return layout.columns.find((column) => foldName(column.name) === folded)
 }
 
-/** The fields between the tenant column and the key, in order. A name that is taken gets `_` appended. */
+/**
+ * The fields between the tenant column and the key, in order. A name that is taken gets `_`
+ * appended.
+ */
 export function fieldsOf({ columns }: TableLayout, tenantColumn: string | undefined): Field[] {
   const reserved = new Set(['', KEY_COLUMN, foldName(tenantColumn ?? '')])
   const taken = new Set([...reserved, ...columns.map(({ name }) => foldName(name))])
@@ -118,7 +136,10 @@ export function fieldsOf({ columns }: TableLayout, tenantColumn: string | undefi
   })
 }
 
-/** The type of the field for a value, in a column of that type. Numbers are converted only exactly. */
+/**
+ * Returns the type of the field that stores a value, in a column of the given type. A number goes
+ * into the column's main field only if it can be converted exactly.
+ */
 export function fieldTypeOf(value: NonNullable<SqlValue>, type: FieldType | null): FieldType {
   if (typeof value === 'string') return 'text'
   if (typeof value === 'number')
@@ -128,7 +149,7 @@ export function fieldTypeOf(value: NonNullable<SqlValue>, type: FieldType | null
   return value instanceof InvalidText ? 'bytes' : 'blob'
 }
 
-/** The column with fields for values of these types. */
+/** Returns the column, extended with fields for values of these types. */
 export function withTypes(column: ColumnLayout, types: readonly FieldType[]): ColumnLayout {
   const all = new Set([...types, ...column.otherTypes])
   // Invalid text is also stored with replacement characters.
@@ -138,7 +159,7 @@ export function withTypes(column: ColumnLayout, types: readonly FieldType[]): Co
   return { ...column, type, otherTypes: [...all].filter((it) => it !== type).toSorted() }
 }
 
-/** SQL for a value in the fields of a column of this type. */
+/** Returns the SQL literals that store a value in the fields of a column of the given type. */
 export function literalsOf(value: NonNullable<SqlValue>, column: FieldType | null): FieldSources {
   const type = fieldTypeOf(value, column)
   if (typeof value === 'number' || typeof value === 'bigint')
@@ -149,7 +170,10 @@ export function literalsOf(value: NonNullable<SqlValue>, column: FieldType | nul
   return typeof value === 'string' ? { text } : { text, bytes: blob(value) }
 }
 
-/** SQL that reads a column from its fields for a column of type `target`, as `fieldTypeOf` decides. */
+/**
+ * Returns SQL that reads a column's values from its fields, to store them in a column of type
+ * `target`. Numbers move between fields by the rules of `fieldTypeOf`.
+ */
 export function sourcesOf(
   fields: readonly Field[],
   column: ColumnLayout | undefined,

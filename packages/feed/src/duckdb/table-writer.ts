@@ -1,8 +1,8 @@
 // Applies changes of databases to the tables of DuckDB, within one transaction.
 //
 // DuckDB 1.x cannot commit a transaction that deletes from a table and then alters it. So a table
-// whose columns change is replaced by a copy. Among many tenants, only the first and the last to run
-// a migration cause that.
+// whose columns change is replaced by a copy. Among many tenants, only the first and the last to
+// run a migration cause that.
 
 import type { SqlValue } from '@quorumlite/wire'
 import type { Change, TableChange, TableInfo } from '../change.ts'
@@ -28,28 +28,37 @@ import {
   withTypes,
 } from './table-layout.ts'
 
-/** Rows in the fields of a layout, and the name that each column of their target has there. */
+/**
+ * Rows in a table of DuckDB that are to be copied to another layout. `nameOf` gives the name that a
+ * column of the target has in these rows.
+ */
 interface StoredRows {
   readonly path: string
   readonly layout: TableLayout
   readonly nameOf: (column: string) => string | undefined
 }
 
-/** Appending blocks the thread, for about 20 ms with this much. */
+/**
+ * Pending rows are written when they reach this size. Appending them blocks the thread for about 20
+ * ms.
+ */
 const PENDING_BYTES_MAX = 4 * 2 ** 20
 const KEYS_TABLE = '_quorumlite_keys'
 const MOVED_TABLE = 'temp.main._quorumlite_moved'
 
 export class TableWriter {
-  /** The fields that were added for values of another type, for the user. */
+  /** Warnings for the user about fields that were added for values of an unexpected type. */
   readonly warnings: string[] = []
   readonly #schema: DuckDBSchema
   readonly #state: SyncState
   readonly #tenantColumn: string | undefined
-  /** Tables are known by their folded name. */
+  /** The changes that are not written yet, by case-folded table name. */
   readonly #pending = new Map<string, PendingRows>()
   #pendingBytes = 0
-  /** `DATABASE/TABLE`, where no rows need to be deleted. A snapshot empties each table twice. */
+  /**
+   * The `DATABASE/TABLE` pairs that are known to have no rows. This saves a DELETE, since a
+   * snapshot empties each table twice.
+   */
   readonly #emptied = new Set<string>()
 
   constructor(schema: DuckDBSchema, state: SyncState, tenantColumn: string | undefined) {
@@ -96,7 +105,7 @@ export class TableWriter {
     for (const table of tables) await this.#empty(database, table)
   }
 
-  /** Gives the database this table, without rows. */
+  /** Makes sure that the table exists with this shape, and has no rows of this database. */
   async #empty(database: string, info: TableInfo): Promise<void> {
     const table = foldName(info.name)
     await this.#deleteRows(database, table)
@@ -121,7 +130,8 @@ export class TableWriter {
     if (from === table && oldNames.every((name, i) => shape.columns[i]?.[0] === name)) {
       this.#state.setShape(database, table, shape)
       await this.#fitShapes(table)
-      // A column that only other databases had so far is NULL in the rows of this one.
+      // Nothing has to be filled for NULL: a column that only other databases had so far is NULL in
+      // the rows of this one already.
       if (addedValue === undefined || addedValue === null) return
       return this.#fill(database, table, shape.columns.at(-1)![0], addedValue)
     }
@@ -132,7 +142,8 @@ export class TableWriter {
     )
     if (from !== table) await this.#drop(database, from)
     await this.#empty(database, after)
-    // One statement renames a column, or drops one.
+    // One statement renames at most one column or drops one, so the same number of columns means a
+    // rename.
     const isRename = oldNames.length === shape.columns.length
     const names = new Map(
       shape.columns.map(([name], i) => [foldName(name), isRename ? oldNames[i] : name]),
@@ -228,14 +239,15 @@ export class TableWriter {
   }
 
   /**
-   * No table may be filled by a SELECT without rows. In DuckDB 1.4 to 2.0, the table then loses all
-   * rows if the same transaction adds a row group or more to it.
+   * Whether a table has rows. Callers check this so that they never fill a table by a SELECT
+   * without rows: in DuckDB 1.4 to 2.0, that table loses all rows if the same transaction then adds
+   * a row group or more to it.
    */
   async #hasRows(path: string): Promise<boolean> {
     return (await this.#schema.run(`select ${KEY_COLUMN} from ${path} limit 1`)).length > 0
   }
 
-  /** The layout with a field for each value of these rows. */
+  /** Returns the layout, extended so that every value of these rows has a field of its type. */
   async #widen(layout: TableLayout, rows: StoredRows): Promise<TableLayout> {
     const columns: ColumnLayout[] = []
     for (let column of layout.columns) {
@@ -251,7 +263,8 @@ export class TableWriter {
           column,
           open.map(([it]) => it).filter((_, i) => counts![i]! > 0n),
         )
-        // Numbers have other fields when this has changed the type.
+        // If this pass has changed the column's type, numbers may belong in other fields, so it is
+        // repeated.
         isDone = widened.type === type
         column = isDone ? widened : { ...column, type: widened.type }
       }

@@ -19,20 +19,23 @@ export interface LiveQueryOptions extends RowOptions, AttachOptions {
   readonly readFrom?: ReadFrom
   /** The time limit of each run, in milliseconds. Default: the client's. */
   readonly timeoutMs?: number
-  /** Default: as in the options of `connect`. */
+  /** The most bytes of rows in one result. Default: as in the options of `connect`. */
   readonly rowsBytesMax?: number
   /**
-   * Ends the query with STALE if the cluster could not confirm its last result for so long, in
-   * milliseconds. At least 3,000. Default: no limit, it outlasts any outage.
+   * Ends the query with STALE if the cluster could not confirm its last result for this many
+   * milliseconds. At least 3,000. Default: no limit, so the query waits through any outage.
    */
   readonly maxStalenessMs?: number
   /** Ends the query with ABORTED. */
   readonly signal?: AbortSignal
 }
 
-/** The results of a query, without an end. It can be read once; leaving the loop ends it. */
+/**
+ * The endless series of results of a live query. It can be iterated once; leaving the loop ends the
+ * query.
+ */
 export interface LiveQuery<T = Row> extends AsyncIterable<Rows<T>, undefined>, AsyncDisposable {
-  /** A loop that waits for a result ends without an error. Idempotent. */
+  /** Ends the query. A loop that waits for a result ends without an error. Idempotent. */
   close(): Promise<void>
 }
 
@@ -75,8 +78,8 @@ export function liveQuery(
 }
 
 /**
- * For the gateway: as `liveQuery`, but yields what `convert` returns. All readers that share a run
- * get the same object as `rows`, so they can share its conversion, and must not change it.
+ * Like `liveQuery`, but yields what `convert` returns. The HTTP gateway uses it. All readers that
+ * share a run get the same `rows` object, so they can share its conversion, and must not change it.
  */
 export function convertedLiveQuery<T>(
   db: Database,
@@ -91,7 +94,10 @@ export function convertedLiveQuery<T>(
 const DONE = { done: true, value: undefined } as const
 const ignore = (): void => undefined
 
-/** Not a generator, whose `return` would wait for the next result. */
+/**
+ * The iterable that `liveQuery` returns. It is no async generator, because the `return` of a
+ * generator would wait for the next result.
+ */
 class LiveResults<T> {
   readonly #definition: QueryDefinition
   readonly #convert: (rows: ValueRows) => T
@@ -99,7 +105,10 @@ class LiveResults<T> {
   #reader: QueryReader | undefined
   #isRead = false
   #isClosed = false
-  /** Calls of `next` are answered in their order. It has no value, which would stay in memory. */
+  /**
+   * The latest call of `next`, after which the following call runs. This promise resolves without
+   * the rows, so that it does not keep them in memory.
+   */
   #lastCall: Promise<void> = Promise.resolve()
 
   constructor(
@@ -161,7 +170,7 @@ class LiveResults<T> {
   }
 }
 
-/** The caller may change what it gets, for example sort it. */
+/** Copies a shared result for one caller, which may then change it, for example by sorting. */
 function copyRows(rows: ValueRows, asValues: boolean): Rows<unknown> {
   const { position, nodeId } = rows
   const columns = [...rows.columns]

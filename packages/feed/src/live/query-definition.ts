@@ -18,18 +18,24 @@ import {
   type SqlParameters,
 } from '@quorumlite/wire'
 
-/** A live query, checked and independent of the objects of its caller. */
+/**
+ * The validated arguments of a live query. They are copies, so later changes by the caller have no
+ * effect.
+ */
 export interface QueryDefinition {
   readonly db: Database
   readonly statement: SqlStatement
   readonly options: Pick<QueryOptions, (typeof RUN_OPTIONS)[number]> & AttachOptions
   readonly maxStalenessMs: number
-  /** The same for all queries of a client that can share their runs. */
+  /** A hash that is equal for all queries of a client that can share their runs. */
   readonly key: string
 }
 
 const RUN_OPTIONS = ['readFrom', 'timeoutMs', 'rowsBytesMax', 'integers', 'columnTypes'] as const
-/** Without commits, a node confirms once a second that there are none. */
+/**
+ * The lower limit of `maxStalenessMs` leaves room for several confirmations, which an idle node
+ * sends only once a second.
+ */
 const STALENESS_RULE = rule.number(3_000)
 
 /** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, PARAMETER_TYPE */

@@ -2,8 +2,9 @@
 //
 // Each run is a linearizable read. So it sees every commit whose notice has arrived before it
 // began, on whichever node it runs, and no result is older than the one before it. A notice that
-// arrives later causes another run. The position of a result does not spare that run: a node of
-// release 0.3 may report one that is newer than the rows.
+// arrives later causes another run. That run is not skipped even if the last result's position
+// covers the notice, because a node of release 0.3 may report a position that is newer than the
+// rows.
 //
 // Only a digest of the rows is kept, so a query that waits takes no memory for them.
 
@@ -24,34 +25,46 @@ import type { QueryDefinition } from './query-definition.ts'
 export type ValueRows = Rows<SqlValue[]>
 
 export interface QueryReader {
-  /** Rows that differ from the last ones; undefined after `leave`. One call at a time. Do not change the rows. */
+  /**
+   * Resolves with the next rows that differ from the previous ones, or with undefined after
+   * `leave`. Only one call may be pending. The rows are shared, and must not be changed.
+   */
   next(): Promise<ValueRows | undefined>
-  /** Idempotent. */
+  /** Stops reading. The query ends when its last reader leaves. Idempotent. */
   leave(): void
 }
 
 interface Reader {
-  /** The number of runs that had begun when it joined. Their results may be too old for it. */
+  /**
+   * The number of runs that had begun when this reader joined. The results of those runs may be too
+   * old for it.
+   */
   readonly runsBefore: number
-  /** Of its last result. */
+  /** The digest of the last result that this reader got. */
   digest?: string
-  /** Of its first result. */
+  /** The log index of the first result that this reader got. */
   firstIndex?: number
   waiting?: ((rows: ValueRows | undefined) => void) | undefined
   failure?: { readonly error: unknown }
 }
 
-/** The first run waits so long for the stream of notices, whose beginning would cause a second one. */
+/**
+ * The first run waits up to this long for the stream of notices to begin, because that beginning
+ * would cause a second run.
+ */
 const STREAM_WAIT_MS = 250
 const RETRY_MS = 250
-/** So many runs in a row have exceeded their time although the cluster has answered before each. */
+/** A live query fails after this many timeouts in a row. Timeouts during an outage do not count. */
 const SLOW_RUNS_MAX = 3
 const STALENESS_CHECK_MS = 500
 const DIGEST_TEXT_MAX = 16_384
 
 const queriesOf = new WeakMap<Client, Map<string, SharedQuery>>()
 
-/** Queries are shared within a client only, so all their readers have the same rights. */
+/**
+ * Adds a reader to the running query with this definition, or starts that query. Queries are shared
+ * only within a client, so all their readers have the same rights.
+ */
 export function joinQuery(definition: QueryDefinition): QueryReader {
   const { client } = originOf(definition.db)
   const { key } = definition
@@ -69,19 +82,28 @@ class SharedQuery {
   readonly #subscriptions: readonly CommitSubscription[]
   readonly #readers = new Set<Reader>()
   readonly #ended = new AbortController()
-  /** Those that it reads, in lower case. Null: any. Undefined: the schema may have changed. */
+  /**
+   * The tables that the query reads, in lower case. Null if it may read any table. Undefined if
+   * they have to be determined again, because the schema may have changed.
+   */
   #tables: ReadonlySet<string> | null | undefined
   #schemaChanges = 0
-  /** Of the rows of the last run. */
+  /** The digest of the rows of the last run. */
   #digest: string | undefined
-  /** A commit may have changed the rows since the last run began, or that run has failed. */
+  /**
+   * True if the query has to run again: a commit may have changed the rows since the last run
+   * began, or that run has failed.
+   */
   #isOutdated = true
   #isRunning = false
   #runs = 0
   #slowRuns = 0
   #lastRunMs = Infinity
   #nextRunAtMs = 0
-  /** When the first run after the last result has begun. */
+  /**
+   * Since when the last result may be stale: the start of the first run after it. Infinity if no
+   * run has begun since.
+   */
   #doubtedSinceMs = Infinity
   #pause: Timer | undefined
   #stalenessCheck: Timer | undefined
@@ -121,7 +143,8 @@ class SharedQuery {
     if (this.#readers.has(reader)) {
       rows = await new Promise((resolve) => {
         reader.waiting = resolve
-        // It was busy when the last rows arrived.
+        // This reader was busy when the last rows arrived. They were not kept, so the query runs
+        // again.
         if (!this.#isRunning && reader.digest !== this.#digest) this.#isOutdated = true
         this.#schedule()
       })
@@ -145,7 +168,8 @@ class SharedQuery {
   #onNotice({ kind, name, position, tables }: DatabaseNotice): void {
     if (kind === 'dropped') {
       const error = new QuorumliteError('DATABASE_NOT_FOUND', `database '${name}' was dropped`)
-      // A later reader may have rows of a new database with that name.
+      // Only readers whose first result precedes the drop fail. A later reader may have rows of a
+      // new database with that name.
       this.#fail(error, ({ firstIndex = Infinity }) => firstIndex < position.index)
     }
     if (tables === null) return this.#onSchemaChange()
@@ -171,7 +195,10 @@ class SharedQuery {
     this.#schedule()
   }
 
-  /** A query runs only while a reader waits, so a slow one costs the cluster nothing. */
+  /**
+   * Starts the next run if one is needed. A query runs only while a reader waits for a result, so a
+   * slow reader costs the cluster nothing.
+   */
   #schedule(): void {
     if (!this.#isOutdated || this.#isRunning || this.#pause || !this.#isAwaited) return
     const delayMs = this.#nextRunAtMs - this.#clock.nowMs()
@@ -211,7 +238,8 @@ class SharedQuery {
       .describe(statement.sql, { ...options, tables: true, signal: this.#ended.signal })
       .catch((error: unknown) => {
         if (isRetryable(error)) throw error
-        // The query reports what is wrong with the statement.
+        // The error is ignored here, because running the query reports what is wrong with the
+        // statement.
         return { tables: null }
       })
     if (schemaChanges !== this.#schemaChanges) return
@@ -222,12 +250,14 @@ class SharedQuery {
     const { statement, options } = this.#definition
     const { signal } = this.#ended
     const startedMs = this.#clock.nowMs()
-    // If the schema has changed during the description, another run gets a new one.
+    // If the schema has changed during `#describe`, the tables are still unknown, and another run
+    // has to follow.
     this.#isOutdated = this.#tables === undefined
     this.#runs++
     const rows = await this.#db.query(statement, undefined, { ...options, values: true, signal })
     const nowMs = this.#clock.nowMs()
-    // A single slow run has probably waited for an election, and has cost no node that time.
+    // The pause before the next run is the shorter duration of the last two runs. A single slow run
+    // has probably waited for an election, and has not cost a node that time.
     this.#nextRunAtMs = nowMs + Math.min(nowMs - startedMs, this.#lastRunMs)
     this.#lastRunMs = nowMs - startedMs
     this.#slowRuns = 0
@@ -235,16 +265,21 @@ class SharedQuery {
     return rows
   }
 
-  /** `wasServed`: the cluster has answered right before the run. */
+  /**
+   * Schedules a retry or ends the query. `wasServed` says that the cluster answered right before
+   * the run, so that a timeout is the query's fault.
+   */
   #onFailure(error: unknown, wasServed: boolean): void {
     const isSlow = wasServed && isRetryable(error) && SLOW_CODES.has(error.code)
     this.#slowRuns = isSlow ? this.#slowRuns + 1 : 0
     if (!isRetryable(error) || this.#slowRuns >= SLOW_RUNS_MAX) return this.#fail(error)
     this.#nextRunAtMs = this.#clock.nowMs() + RETRY_MS
     this.#isOutdated = true
-    // The next run begins with a description, which tells an outage from a slow query.
+    // This makes the next run begin with `#describe`, whose outcome tells an outage from a slow
+    // query.
     this.#tables = undefined
-    // As a query would, so that a wrong address or a cluster that is down does not look like a hang.
+    // Readers without a first result fail as an ordinary query would, so that a wrong address or a
+    // cluster that is down does not look like a hang.
     this.#fail(error, ({ digest }) => !digest)
   }
 
@@ -287,7 +322,7 @@ function isRetryable(error: unknown): error is QuorumliteError {
 
 function digestOf(rows: ValueRows): string {
   const hash = createHash('sha256')
-  // Short values are collected, since each update is a call into C++.
+  // Short values are collected in a string, since each `hash.update` is a call into C++.
   let text = JSON.stringify([rows.columns, rows.columnTypes])
   for (const row of rows) {
     for (const value of row) {

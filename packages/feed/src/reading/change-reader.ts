@@ -1,4 +1,6 @@
-// Merges the rows of the feed's table with the ranges of tables that are being copied.
+// Produces the batches of a change stream. It reads the rows of the feed's table in order. While
+// tables are being copied for a snapshot or a reload, it also reads ranges of their rows, and
+// yields each range at the commit at which it was read.
 
 import assert from 'node:assert'
 import type { Transaction } from '@quorumlite/client'
@@ -36,13 +38,16 @@ export interface ReaderOptions {
   readonly snapshotRows?: number | undefined
 }
 
-/** For a consumer that sends batches in messages of its own size. */
+/** Limits on the next batch, for a consumer that packs batches into messages of a limited size. */
 export interface BatchLimits {
-  /** Asked for each change. A batch ends before one that does not fit. */
+  /** Called for each change. The batch ends before the first change that does not fit. */
   readonly fits?: (change: Change) => boolean
   /** No batch goes beyond this place. */
   readonly until?: FeedPlace | undefined
-  /** True: only batches that any reader with the same cursor would get, so no copied rows. */
+  /**
+   * If true, only batches are returned that every reader with the same cursor would get. That
+   * excludes copied rows.
+   */
   readonly repeatableOnly?: boolean
 }
 
@@ -53,7 +58,10 @@ export interface ReadBatch {
   readonly isRepeatable: boolean
 }
 
-/** Copied rows, which are due when the consumer has all changes up to `head`. */
+/**
+ * Copied rows that were read at the commit `head`. They are yielded once the consumer has all
+ * changes up to there.
+ */
 interface Ranges {
   readonly head: FeedHead
   readonly steps: CopyStep[]
@@ -61,18 +69,24 @@ interface Ranges {
 
 const SNAPSHOT_ROWS = 4096
 
-/** Holds one page of the feed and one of copied rows, and nothing on a node. */
+/**
+ * Reads a change feed from a cursor. It buffers one page of the feed and one of copied rows, and
+ * holds no resources on a node.
+ */
 export class ChangeReader implements Disposable {
   readonly #source: Source
   readonly #options: ReaderOptions
   readonly #waiter: CommitWaiter
   #place: FeedPlace = { history: 0, number: 0, tag: 0 }
   #progress: CopyProgress = COMPLETE
-  /** The consumer may have rows of the partial table beyond those that its cursor names. */
+  /**
+   * Whether the partially copied table has to be copied from its start, because the consumer may
+   * have more of its rows than the cursor says.
+   */
   #restartsTable = false
   #first: ChangeBatch | undefined
   #rows: FeedRow[] = []
-  /** Those of the first row. */
+  /** The decoded changes of `#rows[0]`. */
   #decoded: readonly Change[] | undefined
   #ranges: Ranges | undefined
   #mayHaveMore = true
@@ -109,7 +123,10 @@ export class ChangeReader implements Disposable {
     return this.#newest
   }
 
-  /** Undefined if it has to `wait`, or the limits allow nothing. */
+  /**
+   * Resolves with the next batch. Resolves with undefined if the caller has to `wait` for commits,
+   * or if the limits allow no batch.
+   */
   async next(limits: BatchLimits = {}): Promise<ReadBatch | undefined> {
     const first = this.#first
     this.#first = undefined
@@ -121,7 +138,8 @@ export class ChangeReader implements Disposable {
       if (head && this.#place.number >= head.number && this.#place.offset === undefined) {
         if (this.#place.tag === head.tag)
           return repeatableOnly ? undefined : this.#takeRanges(limits)
-        // The node of the ranges has lagged, or has another history, which this read reports.
+        // The copied rows came from a node that lagged, or that has another history. They are
+        // dropped, and a linearizable read reports a diverged history.
         this.#ranges = undefined
         await this.#readPage(true)
       } else if (this.#rows.length > 0) return this.#takeRow(limits)
@@ -130,7 +148,10 @@ export class ChangeReader implements Disposable {
     }
   }
 
-  /** Resolves when there may be more. */
+  /**
+   * Resolves when the feed may have more. If no notice arrives within `checkEveryMs`, it reads the
+   * feed, so that an outage is noticed.
+   */
   async wait(checkEveryMs: number): Promise<void> {
     if (await this.#waiter.wait(checkEveryMs)) this.#mayHaveMore = true
     else await this.#readPage(true)
@@ -140,7 +161,9 @@ export class ChangeReader implements Disposable {
     this.#waiter[Symbol.dispose]()
   }
 
-  /** Resolves with whether there are rows. */
+  /**
+   * Reads the next rows of the feed's table into `#rows`, and resolves with whether there are any.
+   */
   async #readPage(isLinearizable: boolean): Promise<boolean> {
     this.#waiter.clear()
     const { rows, newest } = await this.#source.read(isLinearizable, (options) =>
@@ -165,7 +188,8 @@ export class ChangeReader implements Disposable {
       (lossless ??= decodeChanges(row.data, { integers: 'bigint', lossless: true }))[offset]!
     for (; offset < end; offset++) {
       const kept = restrict(this.#progress, all[offset]!, exact)
-      // A rename and its reload stay together.
+      // Only the first change is tested, so that a rename and the reload that it causes stay in one
+      // batch.
       if (kept[0] && fits?.(kept[0]) === false) break
       changes.push(...kept)
       for (const each of kept) this.#follow(each)
@@ -189,7 +213,7 @@ export class ChangeReader implements Disposable {
   #follow(change: Change): void {
     if (!this.#options.reloadRows && isComplete(this.#progress)) return
     const progress = progressAfter(this.#progress, change)
-    // The ranges were chosen by the earlier progress.
+    // The buffered ranges were chosen for the previous progress, and no longer apply.
     if (progress !== this.#progress) this.#ranges = undefined
     this.#progress = progress
   }

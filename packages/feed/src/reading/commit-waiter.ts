@@ -1,10 +1,14 @@
 import { watchCommits } from '../commit-watch.ts'
 import type { Source } from './source.ts'
 
-/** A consumer that leaves a notice unread for this long needs no further ones. */
+/**
+ * If a consumer leaves a notice unread for this long, its subscription ends until it waits again.
+ */
 const UNREAD_MS = 1000
 
-/** Waits for a commit of a database that a read may have missed. It subscribes at the first wait. */
+/**
+ * Waits for a commit of a database that a read may have missed. It subscribes at the first wait.
+ */
 export class CommitWaiter implements Disposable {
   readonly #source: Source
   #watch: Disposable | undefined
@@ -16,7 +20,7 @@ export class CommitWaiter implements Disposable {
     this.#source = source
   }
 
-  /** Call it before each read. */
+  /** Forgets the notices so far. Call it before each read of the database. */
   clear(): void {
     this.#hasNews = false
   }

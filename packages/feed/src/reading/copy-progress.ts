@@ -1,6 +1,6 @@
-// Which rows a consumer has while tables are copied to it. At each cursor, its copy equals the
-// database without the rows that it has not got yet. So changes of those rows are left out, and a
-// range of rows is delivered exactly at the commit at which it was read. Vitess copies tables in
+// Tracks which rows a consumer has while tables are copied to it. At each cursor, its copy equals
+// the database without the rows that it has not got yet. So changes of those rows are left out, and
+// a range of rows is delivered exactly at the commit at which it was read. Vitess copies tables in
 // the same way: https://vitess.io/docs/reference/vreplication/internal/life-of-a-stream/
 
 import type { Row } from '@quorumlite/client'
@@ -10,14 +10,17 @@ import type { Change, RowChange, SchemaChange } from '../change.ts'
 import { compareKeys, type OrderKey, orderKeyOf, type RowOrder } from './row-order.ts'
 
 export interface CopyProgress {
-  /** The consumer has no rows of tables with this name or a later one. A list could be too long for a cursor. */
+  /**
+   * The consumer has no rows of the tables with this name or a later one. A name is stored because
+   * a list of tables could be too long for a cursor.
+   */
   readonly unreadFrom: string | undefined
-  /** Further tables of which it has no rows. */
+  /** Further tables of which the consumer has no rows, because they are to be reloaded. */
   readonly waiting: readonly string[]
   readonly partial: PartialTable | undefined
 }
 
-/** The consumer has its rows up to `last`, inclusive. */
+/** A table that is being copied. The consumer has its rows up to and including the key `last`. */
 export interface PartialTable {
   readonly table: string
   readonly order: RowOrder
@@ -39,7 +42,9 @@ export function isUnread({ unreadFrom }: CopyProgress, table: string): boolean {
   return unreadFrom !== undefined && compareNames(table, unreadFrom) >= 0
 }
 
-/** Returns the same object if the change has no effect on it. */
+/**
+ * Returns the progress after a change. That is the same object if the change has no effect on it.
+ */
 export function progressAfter(progress: CopyProgress, change: Change): CopyProgress {
   if (change.op === 'schema') return removedTables(change).reduce(withoutTable, progress)
   if (change.op !== 'reload' || isUnread(progress, change.table)) return progress
@@ -47,7 +52,7 @@ export function progressAfter(progress: CopyProgress, change: Change): CopyProgr
   return { unreadFrom, waiting: [...waiting, change.table], partial }
 }
 
-/** For a table that is dropped, or complete. */
+/** Removes a table from `waiting` and `partial`, because it was dropped or completely copied. */
 export function withoutTable(progress: CopyProgress, table: string): CopyProgress {
   const { unreadFrom, waiting, partial } = progress
   if (partial?.table === table) return { unreadFrom, waiting, partial: undefined }
@@ -56,7 +61,8 @@ export function withoutTable(progress: CopyProgress, table: string): CopyProgres
 }
 
 /**
- * What a change means for the rows of the consumer.
+ * Restricts a change to the rows that the consumer has, and returns what to deliver instead.
+ *
  * @param exact returns the same change with the bytes of invalid text, by which keys are ordered
  */
 export function restrict(progress: CopyProgress, change: Change, exact: () => Change): Change[] {
@@ -73,7 +79,10 @@ function hasAllRows(progress: CopyProgress, table: string): boolean {
   return partial?.table !== table && !waiting.includes(table) && !isUnread(progress, table)
 }
 
-/** The progress knows tables by their names. */
+/**
+ * Returns a reload for each renamed table if its old or its new name counts as not completely
+ * copied, because the progress knows tables only by name.
+ */
 function reloadsAfterRename(progress: CopyProgress, { tables }: SchemaChange): Change[] {
   return tables.flatMap(({ before, after }) => {
     if (!before || !after || before.name === after.name) return []

@@ -5,14 +5,21 @@ import type { Cursor } from '../change.ts'
 import { COMPLETE, type CopyProgress, isComplete, type PartialTable } from './copy-progress.ts'
 import { COLLATIONS, type KeyValue } from './row-order.ts'
 
-/** A row of the feed's table, or a point within its changes. */
+/**
+ * A position in the change feed: a row of the feed's table, or a point within that row's changes.
+ */
 export interface FeedPlace {
-  /** Random, and new when the feed is enabled or the database loaded. */
+  /**
+   * A random id of the feed, which is replaced when the feed is enabled or the database is loaded.
+   */
   readonly history: number
   readonly number: number
-  /** Random, because numbers recur after a recovery, and in a copy of the database. */
+  /**
+   * A random id of the row. Its number alone is not unique, since numbers recur after a recovery,
+   * and in a copy of the database.
+   */
   readonly tag: number
-  /** How many of its changes are before this place. Undefined: all. */
+  /** How many of the row's changes lie before this position. Undefined if all do. */
   readonly offset?: number | undefined
 }
 
@@ -60,7 +67,8 @@ export function decodeCursor(cursor: Cursor): CursorParts {
       offset: offset === undefined ? undefined : Number(offset),
     }
     const parts = { place, progress: progress ? decodeProgress(progress) : COMPLETE }
-    // The decoder converts each field to its type, so only a valid text is encoded as it was.
+    // Decoding coerces each field to its type, so the cursor is valid only if encoding it again
+    // yields the same text.
     if (encodeCursor(parts) === cursor) return parts
   } catch (error) {
     cause = error
@@ -70,7 +78,10 @@ export function decodeCursor(cursor: Cursor): CursorParts {
   throw new QuorumliteError('INVALID_ARGUMENT', message, { hint, cause })
 }
 
-/** A cursor has to fit into a header of HTTP. A consumer that continues from it gets that table again. */
+/**
+ * Drops a very long key from the progress, because a cursor has to fit into an HTTP header. A
+ * consumer that continues from such a cursor gets that table again from its start.
+ */
 function withoutLongKey(progress: CopyProgress): CopyProgress {
   const { unreadFrom, waiting, partial } = progress
   if (!partial || JSON.stringify(encodePartial(partial)).length <= PARTIAL_CHARS_MAX)

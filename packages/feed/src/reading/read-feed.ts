@@ -8,7 +8,7 @@ import type { SourceRead } from './source.ts'
 
 export interface FeedHead extends FeedPlace {
   readonly timeMs: number
-  /** Of the read. */
+  /** The log position of the query that has read this row. */
   readonly position: LogPosition
 }
 
@@ -38,7 +38,10 @@ const PAGE_BYTES = 1 << 20
 
 const FIELDS = 'history, number, tag, previous_tag, time, last'
 const HEAD_SQL = `select ${FIELDS}, null as rows from ${CHANGES_TABLE} where number = (select max(number) from ${CHANGES_TABLE})`
-/** The newest row comes first, without its changes. One statement reads from one snapshot. */
+/**
+ * Selects the newest row, without its changes, and then a page of rows from `?1` on. It is one
+ * statement, so that both come from the same snapshot.
+ */
 const PAGE_SQL = `${HEAD_SQL} union all select * from (
   select ${FIELDS}, rows from ${CHANGES_TABLE} where number >= ?1 and number < ?1 + ${PAGE_ROWS}
     and bytes_before < (select bytes_before from ${CHANGES_TABLE} where number = ?1) + ${PAGE_BYTES}
@@ -60,7 +63,8 @@ export async function readFeedHeadIn(db: Database, tx: Transaction): Promise<Fee
 }
 
 /**
- * The rows with the next changes after a place.
+ * Reads the next rows of the feed after a position, and checks that the position belongs to this
+ * feed.
  *
  * @throws QuorumliteError CURSOR_TOO_OLD, CURSOR_DIVERGED, CHANGES_NOT_ENABLED
  */
@@ -81,7 +85,8 @@ export async function readFeedPage(
     const message = `the change feed of database '${db.name}' no longer has the changes after this cursor`
     throw new QuorumliteError('CURSOR_TOO_OLD', message)
   }
-  // The row of the cursor itself may be deleted.
+  // The tag is taken from the next row where possible, because the cursor's own row may have been
+  // trimmed.
   const tag = first && place.offset === undefined ? first.previous_tag : (first ?? head).tag
   if (tag !== place.tag) throw diverged(db, 'a commit that it does not have')
   const rows = stored.map((row) => ({
@@ -92,9 +97,9 @@ export async function readFeedPage(
   return { rows, newest: head.number }
 }
 
-/** What a feed has kept. */
+/** How much a change feed currently holds. */
 export interface FeedExtent {
-  /** After its newest commit. */
+  /** The cursor after the feed's newest commit. */
   readonly cursor: Cursor
   readonly oldestTimeMs: number
   readonly batches: number

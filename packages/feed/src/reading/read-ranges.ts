@@ -10,7 +10,7 @@ import { compareNames, type CopyProgress, isUnread, withoutTable } from './copy-
 import { quote, readRowOrder } from './read-schema.ts'
 import { type KeyValue, type OrderKey, type RowOrder, toKeyValue } from './row-order.ts'
 
-/** A change of a snapshot, and what the consumer has after it. */
+/** One step in the copy of tables: a change, if any, and the consumer's progress after it. */
 export interface CopyStep {
   readonly change: InsertChange | ReloadChange | undefined
   readonly progress: CopyProgress
@@ -25,11 +25,14 @@ export interface RangeOptions {
 }
 
 const BYTES_MAX = 1 << 20
-/** What a table and a value count for, beyond their data. Each table takes some round trips. */
+/**
+ * The bytes that each table and each value are charged against `BYTES_MAX`, beyond their data. A
+ * table is expensive because it takes several round trips.
+ */
 const TABLE_BYTES = 32 << 10
 const VALUE_BYTES = 8
 
-/** Returns at least one step. */
+/** Reads the next rows to copy, up to `rowsMax` or about 1 MiB. Returns at least one step. */
 export async function readRanges(
   tx: Transaction,
   start: CopyProgress,
@@ -44,7 +47,7 @@ export async function readRanges(
   let progress = start
   for (const table of [...(partial ? [partial.table] : []), ...waiting, ...unread]) {
     if (budget.bytes <= 0 || budget.rows <= 0) return [...steps, { change: undefined, progress }]
-    // No name lies between these two.
+    // Appending a NUL gives the smallest name after this table's name.
     const unreadFrom = isUnread(progress, table) ? `${table}\0` : progress.unreadFrom
     progress = { ...withoutTable(progress, table), unreadFrom }
     const tableInfo = existing.get(table)
@@ -102,18 +105,22 @@ class TableRange {
       : [rowidName(info)]
   }
 
-  /** Reads until the budget is used up, and at least one row. */
+  /**
+   * Reads the rows after a key until the budget is used up, but at least one row if there is any.
+   */
   async read(
     after: OrderKey | undefined,
     budget: Budget,
   ): Promise<{ rows: CopiedRow[]; isComplete: boolean }> {
     const rows: CopiedRow[] = []
     const sizeSql = sum(this.#columns.map((it) => `ifnull(octet_length(${quote(it)}), 0)`))
-    // A string cannot hold all texts, so the key is also read as bytes.
+    // The key is also read as bytes, because a JavaScript string cannot hold text that is not valid
+    // UTF-8.
     const keySql = this.#terms.map((it) => (this.#info.withoutRowid ? `cast(${it} as blob)` : it))
     const rowSql = [...this.#columns.map(quote), ...keySql].join(', ')
     for (const condition of this.#conditionsAfter(after)) {
-      // SQLite finds the length of a value without reading it.
+      // The sizes are read first, to decide how many rows fit. SQLite finds the length of a value
+      // without reading it.
       const sizes = await this.#select(sizeSql, condition, budget.rows)
       let count = 0
       while (count < sizes.length && budget.bytes > 0)
@@ -127,7 +134,10 @@ class TableRange {
     return { rows, isComplete: true }
   }
 
-  /** The driver replaces invalid bytes. Columns in which it may have done so are read again, as blobs. */
+  /**
+   * The driver replaces bytes that are not valid UTF-8. This reads the columns in which it may have
+   * done so again, as blobs.
+   */
   async #restoreInvalidText(rows: SqlValue[][], condition: Condition): Promise<void> {
     for (const [i, column] of this.#columns.entries()) {
       if (!rows.some((row) => mayBeInvalid(row[i]))) continue
@@ -139,7 +149,11 @@ class TableRange {
     }
   }
 
-  /** One range of the index for each term, in order. A row value cannot mix directions. */
+  /**
+   * Returns conditions that together select the rows after a key, in order: one range of the index
+   * for each column of the key. A single row-value comparison cannot mix ascending and descending
+   * columns.
+   */
   #conditionsAfter(key: OrderKey | undefined): Condition[] {
     if (!key) return [{ sql: '1', params: [] }]
     return this.#terms
@@ -182,7 +196,10 @@ class TableRange {
   }
 }
 
-/** Concatenation makes a text of the bytes. A cast would also give it an affinity. */
+/**
+ * Returns the placeholder for a key value. Text is bound as bytes, and the concatenation makes it
+ * text again. A cast would also give it an affinity.
+ */
 function placeholder(value: KeyValue): string {
   return typeof value === 'object' && value.isText ? "(? || '')" : '?'
 }
@@ -192,7 +209,10 @@ function toParameter(value: KeyValue): Uint8Array | bigint | ReturnType<typeof r
   return typeof value === 'number' ? real(value) : value
 }
 
-/** As a balanced tree, because SQLite limits the depth of an expression. */
+/**
+ * Returns SQL for the sum of the terms. It is a balanced tree, because SQLite limits the depth of
+ * an expression.
+ */
 function sum(terms: readonly string[]): string {
   if (terms.length === 1) return terms[0]!
   const half = terms.length >> 1

@@ -5,7 +5,10 @@ import { readSettings } from '../capture/stored-cursors.ts'
 import type { ResetChange, SchemaObject, TableInfo } from '../change.ts'
 import type { OrderTerm, RowOrder } from './row-order.ts'
 
-/** A trigger may belong to a view. SQLite does not check what views and triggers refer to. */
+/**
+ * Lists the schema in an order in which it can be created. Triggers come last, because one may
+ * belong to a view. Views need no order, since SQLite does not check what they refer to.
+ */
 const SCHEMA_SQL = `select lower(type) as type, cast(name as text) as name,
     cast(tbl_name as text) as "table", cast(sql as text) as sql
   from sqlite_schema where sql <> ''
@@ -16,12 +19,14 @@ const ORDER_SQL = `select name, upper(coll) as collation, "desc" from temp.pragm
 export async function readReset(tx: Transaction): Promise<ResetChange> {
   const tables = await readCapturedTables(tx)
   const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
-  // A feed of some tables has no changes of views and virtual tables.
+  // Views and virtual tables are included only if all tables are captured. A feed of selected
+  // tables does not report their later changes.
   const hasAll = (await readSettings(tx))?.tables.length === 0
   const others = objects.filter(
     ({ type, sql }) => hasAll && (type === 'view' || sql.startsWith('CREATE VIRTUAL TABLE')),
   )
-  // A trigger has the name of its table as its statement spells it.
+  // Names are compared in lower case, because a trigger stores its table's name as its statement
+  // spelled it.
   const owners = new Set([...tables, ...others].map(({ name }) => name.toLowerCase()))
   const schema = objects
     .filter(({ table }) => owners.has(table.toLowerCase()))

@@ -10,19 +10,22 @@ export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM'] as const
 
 /** A column of the key of a table WITHOUT ROWID. */
 export interface OrderTerm {
-  /** Its index in `TableInfo.primaryKey`, which outlasts a new name. */
+  /** The column's index in `TableInfo.primaryKey`. Unlike its name, that survives a rename. */
   readonly column: number
   readonly collation: (typeof COLLATIONS)[number]
   readonly descending: boolean
 }
 
-/** Empty for a table with a rowid. */
+/**
+ * The sort order of a table's primary key. It is empty for a table with a rowid, which is ordered
+ * by that.
+ */
 export type RowOrder = readonly OrderTerm[]
 
-/** Text is kept as bytes, because it need not be valid UTF-8. */
+/** One value of a key. Text is kept as bytes, because it need not be valid UTF-8. */
 export type KeyValue = number | bigint | { readonly isText: boolean; readonly bytes: Buffer }
 
-/** The rowid, or a value for each term. */
+/** A row's place in the order: its rowid, or a value for each `OrderTerm`. */
 export type OrderKey = readonly KeyValue[]
 
 export function orderKeyOf(
@@ -35,7 +38,9 @@ export function orderKeyOf(
   return order.map(({ column }) => toKeyValue(row[primaryKey[column]!] as SqlValue))
 }
 
-/** The key of a table WITHOUT ROWID has no NULL. */
+/**
+ * Converts a value of a key. It is never NULL, since a table WITHOUT ROWID forbids that in its key.
+ */
 export function toKeyValue(value: SqlValue): KeyValue {
   if (typeof value === 'number' || typeof value === 'bigint') return value
   if (typeof value === 'string') return { isText: true, bytes: Buffer.from(value) }
@@ -59,7 +64,10 @@ function compareValues(a: KeyValue, b: KeyValue, collation: string | undefined):
   return a.bytes.compare(b.bytes)
 }
 
-/** As `nocaseCollatingFunc` of SQLite, which folds only ASCII, and stops at a common NUL. */
+/**
+ * Compares as SQLite's `nocaseCollatingFunc` does, which folds only ASCII letters, and stops at a
+ * NUL that both texts have.
+ */
 function compareWithoutCase(a: Buffer, b: Buffer): number {
   const fold = (byte: number): number => (byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte)
   for (let i = 0; i < a.length && i < b.length; i++) {

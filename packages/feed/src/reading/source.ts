@@ -1,10 +1,13 @@
+// The access to a database for consumers of the change feed, which repeats calls through failovers
+// and outages.
+
 import { type Database, originOf, type ReadFrom, type ReadOptions } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
 import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
 
 export interface SourceOptions {
   readonly readFrom?: ReadFrom | undefined
-  /** How long a call is repeated. */
+  /** For how long a failing call is retried, in milliseconds. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }
@@ -16,7 +19,10 @@ export type SourceRead = ReadOptions & {
 }
 
 const RETRY_MS = 250
-/** Besides retryable ones. A later attempt of a read or a compare-and-set may succeed after these. */
+/**
+ * Errors that are not marked as retryable, but after which a later attempt of a read or a
+ * compare-and-set may succeed.
+ */
 const PASSING_CODES: ReadonlySet<ErrorCode> = new Set([
   'TIMELINE_CHANGED',
   'SNAPSHOT_TOO_OLD',
@@ -28,7 +34,10 @@ const PASSING_CODES: ReadonlySet<ErrorCode> = new Set([
   'DISK_FULL',
   'MEMORY_LOW',
 ])
-/** A node that lags could give these for a cursor that is valid. */
+/**
+ * A node that lags could return these errors for a valid cursor, so a linearizable read has to
+ * confirm them.
+ */
 const DOUBTED_CODES: ReadonlySet<ErrorCode> = new Set([
   'CURSOR_DIVERGED',
   'CURSOR_TOO_OLD',
@@ -36,10 +45,13 @@ const DOUBTED_CODES: ReadonlySet<ErrorCode> = new Set([
   'DATABASE_NOT_FOUND',
 ])
 
-/** The database of a consumer, with calls that outlast outages. */
+/** The database that a consumer reads, with calls that are retried during outages. */
 export class Source {
   readonly db: Database
-  /** As the application has given it. */
+  /**
+   * The database handle as the application has passed it. `db` is the client's handle for
+   * background reads of the same database.
+   */
   readonly given: Database
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -56,7 +68,10 @@ export class Source {
     this.#attemptMs = Math.min(timeoutMs, options.timeoutMs)
   }
 
-  /** Reads at least what this client has seen, or if `isLinearizable`, what any client has. */
+  /**
+   * Runs a read with retries. It sees at least what this client has seen, or, if `isLinearizable`,
+   * every acknowledged write.
+   */
   async read<T>(isLinearizable: boolean, read: (options: SourceRead) => Promise<T>): Promise<T> {
     const { readFrom, signal } = this.#options
     const options: SourceRead = {
@@ -64,7 +79,8 @@ export class Source {
       ...(readFrom !== undefined && { readFrom }),
       signal,
       timeoutMs: this.#attemptMs,
-      // The queries limit their results themselves, but need one row of any size.
+      // The driver's limit is lifted: the queries limit their results themselves, but need at least
+      // one row of any size.
       rowsBytesMax: 2 ** 31 - 1,
     }
     try {
@@ -76,7 +92,7 @@ export class Source {
     }
   }
 
-  /** For a call that is idempotent. */
+  /** Retries a call after temporary errors until the time limit. The call must be idempotent. */
   async repeat<T>(call: () => Promise<T>): Promise<T> {
     const untilMs = this.clock.nowMs() + this.#options.timeoutMs
     for (;;) {
@@ -94,7 +110,11 @@ export class Source {
     await this.wait(durationMs, () => undefined)
   }
 
-  /** Resolves after `durationMs`, or when the function that `onWait` gets is called. @throws QuorumliteError ABORTED */
+  /**
+   * Resolves after `durationMs`. `onWait` receives a function that ends the wait early.
+   *
+   * @throws QuorumliteError ABORTED
+   */
   async wait(durationMs: number, onWait: (end: () => void) => void): Promise<void> {
     this.throwIfAborted()
     await new Promise<void>((resolve) => {
@@ -121,7 +141,10 @@ export function mayPass(error: unknown): error is QuorumliteError {
   return error instanceof QuorumliteError && (error.retryable || PASSING_CODES.has(error.code))
 }
 
-/** A controller that also aborts with `parent`. Abort it in the end, to remove its listener. */
+/**
+ * Returns a controller that also aborts when `parent` does. Abort it when it is no longer needed,
+ * which removes its listener from `parent`.
+ */
 export function childController(parent: AbortSignal | undefined): AbortController {
   const child = new AbortController()
   const abort = (): void => child.abort(parent?.reason)

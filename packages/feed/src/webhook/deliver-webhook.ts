@@ -1,5 +1,7 @@
-// Any number of processes deliver one webhook. Each attempt begins and ends with a compare-and-set of
-// the stored state, so only one process sends at a time. An idle webhook writes nothing.
+// Delivers a change feed to a webhook. Any number of processes may do so for the same webhook: they
+// share a state in the database, and the process that wrote it last holds a lease. Each attempt
+// begins and ends with a compare-and-set of that state, so only one process sends at a time. An
+// idle webhook writes nothing.
 
 import { type Database, originOf } from '@quorumlite/client'
 import { randomBetween, systemRandom } from '@quorumlite/runtime'
@@ -18,20 +20,30 @@ import { parseState, storedNameOf, type WebhookState } from './webhook-state.ts'
 export interface WebhookDelivery extends AsyncDisposable {
   /**
    * Resolves with the error that has ended the delivery: CURSOR_TOO_OLD, CURSOR_DIVERGED,
-   * PERMISSION_DENIED, CLOSED with the client, and others. Failed requests and outages do not end it.
+   * PERMISSION_DENIED, CLOSED with the client, and others. Failed requests and outages do not end
+   * it.
    */
   readonly failed: Promise<QuorumliteError>
-  /** Waits for the answer to a request in progress, and leaves the webhook to other processes. Idempotent. */
+  /**
+   * Waits for the answer to a request in progress, and leaves the webhook to other processes.
+   * Idempotent.
+   */
   close(): Promise<void>
 }
 
 const TIMEOUT_MS = 15_000
 const BODY_BYTES = 64 << 10
-/** The time of a holder from a commit, or from the end of a pause, to its next write of the state. */
+/**
+ * The lease between attempts: how long the sending process may take from a commit, or from the end
+ * of a back-off, to its next write of the state.
+ */
 const IDLE_LEASE_MS = 2000
-/** Its time for both writes of an attempt. */
+/** The part of an attempt's lease that is meant for its two writes of the state. */
 const WRITES_LEASE_MS = 5000
-/** How often other processes read the state, while the database has commits. */
+/**
+ * How often the processes that do not hold the lease read the state, while the database has
+ * commits.
+ */
 const STANDBY_CHECK_MS = 500
 const BACKOFF_FIRST_MS = 500
 const BACKOFF_MAX_MS = 60_000
@@ -39,9 +51,10 @@ const RETRY_AFTER_MAX_MS = 600_000
 const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint' } as const
 
 /**
- * Sends the changes of a database to a URL: in order, at least once, and signed as Standard Webhooks
- * specifies. Call it in every process of a service: one sends, and another takes over if that dies.
- * It needs the role `write`. Resolves when the webhook is stored, and delivers until it is closed.
+ * Sends the changes of a database to a URL: in order, at least once, and signed as Standard
+ * Webhooks specifies. Call it in every process of a service: one sends, and another takes over if
+ * that dies. It needs the role `write`. Resolves when the webhook is stored, and delivers until it
+ * is closed.
  *
  * @throws OptionError
  * @throws QuorumliteError CHANGES_NOT_ENABLED, PERMISSION_DENIED, TIMEOUT; CURSOR_TOO_OLD or
@@ -69,7 +82,7 @@ async function register(db: Database, options: WebhookOptions): Promise<void> {
   await reader.start()
   const cursor = after === 'snapshot' ? after : reader.cursor
   const value = JSON.stringify({ cursor, leaseMs: 0, revision: 0 } satisfies WebhookState)
-  // It has no effect if another process was first.
+  // This write has no effect if another process has registered the webhook first.
   await source.repeat(() =>
     storeCursor(source.db, storedNameOf(name), { expected: undefined, value }, { signal }),
   )
@@ -88,13 +101,18 @@ class Delivery implements WebhookDelivery {
   readonly failed: Promise<QuorumliteError>
   readonly #options: WebhookOptions
   readonly #id = Buffer.from(systemRandom.bytes(8)).toString('hex')
-  /** Ends everything but a request, and the write of its outcome. */
+  /**
+   * Aborted by `close`. It ends all work except a request in progress and the write of its outcome.
+   */
   readonly #stop: AbortController
   readonly #source: Source
-  /** For what outlasts `#stop`. It does not outlast an outage. */
+  /**
+   * The source for the work that continues after `#stop`. Unlike `#source`, it gives up after a few
+   * seconds of outage.
+   */
   readonly #finishing: Source
   readonly #running: Promise<void>
-  /** As this process has last read or written it. */
+  /** The stored state as JSON, as this process last read or wrote it. */
   #text = ''
 
   constructor(db: Database, options: WebhookOptions) {
@@ -128,7 +146,10 @@ class Delivery implements WebhookDelivery {
     }
   }
 
-  /** Resolves when the state is free, or its holder has not done its work in time. */
+  /**
+   * Resolves when this process may deliver: no other process holds the lease, or the holder has
+   * left changes undelivered for longer than its lease.
+   */
   async #standBy(): Promise<void> {
     const { clock } = this.#source
     using waiter = new CommitWaiter(this.#source)
@@ -147,7 +168,7 @@ class Delivery implements WebhookDelivery {
     }
   }
 
-  /** Resolves with whether it has changed. */
+  /** Reads the stored state, and resolves with whether it has changed. */
   async #refreshState(): Promise<boolean> {
     const earlier = this.#text
     const text = await readState(this.#source, this.#options.name, true)
@@ -159,7 +180,7 @@ class Delivery implements WebhookDelivery {
     return text !== earlier
   }
 
-  /** Resolves when another process has changed the state. */
+  /** Sends messages until another process changes the state, and so takes over. */
   async #deliver(): Promise<void> {
     const { reloadRows = true, bodyBytesMax = BODY_BYTES } = this.#options
     using reader = new ChangeReader(this.#source, {
@@ -177,12 +198,16 @@ class Delivery implements WebhookDelivery {
         else if (!(await this.#send(message))) return
       }
     } catch (error) {
-      // Another process may have got further while this one stood still.
+      // The cursor may only be outdated, because another process has delivered further while this
+      // one was stalled.
       if (!isLostCursor(error) || !(await this.#refreshState())) throw error
     }
   }
 
-  /** Resolves with true when the message is accepted and that is stored, or false if this process has lost the state. */
+  /**
+   * Sends a message until the receiver accepts it. Resolves with true once that is stored, or with
+   * false if another process has taken over.
+   */
   async #send(message: WebhookMessage): Promise<boolean> {
     const { timeoutMs = TIMEOUT_MS } = this.#options
     const { clock, signal } = this.#finishing
@@ -191,7 +216,7 @@ class Delivery implements WebhookDelivery {
       const claimedAtMs = clock.nowMs()
       const sending = message.isRepeatable ? message.id : undefined
       if (!(await this.#write({ sending, leaseMs: timeoutMs + WRITES_LEASE_MS }))) return false
-      // After a slow write, the request could outlast the lease.
+      // After a slow write the lease is renewed first, because the request could outlast it.
       if (clock.nowMs() - claimedAtMs > WRITES_LEASE_MS) continue
       const failure = await postMessage(message, this.#options, { clock, timeoutMs, signal })
       this.#finishing.throwIfAborted()
@@ -224,7 +249,10 @@ class Delivery implements WebhookDelivery {
     return true
   }
 
-  /** A plain timer would keep the process alive after its client is closed. */
+  /**
+   * Waits through a subscription to commits, which fails when the client is closed. A plain timer
+   * would keep the process alive after that.
+   */
   async #pause(durationMs: number): Promise<void> {
     const { clock } = this.#source
     using waiter = new CommitWaiter(this.#source)
@@ -232,7 +260,10 @@ class Delivery implements WebhookDelivery {
       await waiter.wait(Math.ceil(untilMs - clock.nowMs()))
   }
 
-  /** It outlasts an outage, and is tried for some seconds even after `close`. */
+  /**
+   * Updates the stored state by compare-and-set, and resolves with whether that succeeded. It waits
+   * through an outage, and keeps trying for some seconds even after `close`.
+   */
   async #write(fields: Partial<WebhookState>): Promise<boolean> {
     const { name } = this.#options
     const [expected, state] = [this.#text, this.#state]
@@ -245,7 +276,8 @@ class Delivery implements WebhookDelivery {
     const write = async (source: Source): Promise<boolean> => {
       const options = { signal: source.signal, timeoutMs: WRITES_LEASE_MS }
       const store = () => storeCursor(source.db, storedNameOf(name), { expected, value }, options)
-      // An earlier attempt with an unknown outcome may have written it.
+      // If the comparison fails, an earlier attempt with an unknown outcome may have written this
+      // very value.
       return (await source.repeat(store)) || (await readState(source, name, true)) === value
     }
     const isWritten = await write(this.#finishing).catch((cause: unknown) => {
@@ -275,7 +307,7 @@ class Delivery implements WebhookDelivery {
     }
     if (!error) return
     fail(error)
-    // A service closes its client when it stops.
+    // CLOSED deserves no report: a service closes its client when it stops.
     if (error.code !== 'CLOSED') this.#report(error, true)
   }
 

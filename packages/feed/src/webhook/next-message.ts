@@ -8,33 +8,40 @@ import { BODY_BYTES_MAX } from './options.ts'
 export interface WebhookMessage {
   readonly id: string
   readonly body: string
-  /** That of its last batch. */
+  /** The cursor of the message's last batch. */
   readonly cursor: Cursor
-  /** Whether another process can make the same message from the cursor before it and `id`. */
+  /** Whether another process can rebuild the same message from the previous cursor and `id`. */
   readonly isRepeatable: boolean
 }
 
 export interface MessageOptions {
   readonly database: string
   readonly bodyBytesMax: number
-  /** A cursor, or `snapshot`. */
+  /** The cursor before the message, or `snapshot`. */
   readonly after: string
-  /** The id of a repeatable message that may have been sent. It is made again. */
+  /**
+   * The id of a repeatable message that may have been sent already. If set, exactly that message is
+   * built again.
+   */
   readonly repeats: string | undefined
 }
 
-/** For the fields of the body, and of a batch with a usual cursor. */
+/** The bytes that are reserved for the fixed fields of the body, and of each batch. */
 const BODY_BYTES = 256
 const BATCH_BYTES = 128
 
-/** Joins the batches that are there without waiting. Undefined if there are none. */
+/**
+ * Builds a message from the batches that can be read without waiting. Resolves with undefined if
+ * there are none.
+ */
 export async function nextMessage(
   reader: ChangeReader,
   { database, bodyBytesMax, after, repeats }: MessageOptions,
 ): Promise<WebhookMessage | undefined> {
   const until = repeats === undefined ? undefined : decodeCursor(repeats).place
   const batches: ChangeBatch[] = []
-  // The process that has made the repeated message may have had another limit.
+  // A repeated message ignores this process's size limit, because the process that first built it
+  // may have had a higher one.
   let leftBytes = (until ? BODY_BYTES_MAX : bodyBytesMax) - BODY_BYTES - after.length
   let isEmpty = true
   const fits = (change: Change): boolean => {

@@ -2,28 +2,36 @@ import { type OptionRule, type OptionRules, type QuorumliteError, rule } from '@
 import type { Cursor } from '../change.ts'
 
 export interface WebhookOptions {
-  /** Under this name the database stores how far it has got: 1 to 64 letters, digits, `.`, `-` or `_`. */
+  /**
+   * The name under which the database stores the webhook's progress: 1 to 64 letters, digits, `.`,
+   * `-` or `_`.
+   */
   readonly name: string
-  /** It gets POST requests. Redirects are not followed. */
+  /** The URL that receives the POST requests. Redirects are not followed. */
   readonly url: string
   /**
-   * `whsec_` and the base64 of 24 to 64 random bytes. Of several secrets, each adds a signature, so
-   * that the receiver can change from one to the next.
+   * The secret that signs the requests: `whsec_` and the base64 of 24 to 64 random bytes. With
+   * several secrets, each adds a signature, so that the receiver can change from one to the next.
    */
   readonly secret: string | readonly string[]
-  /** Where a new webhook begins: a cursor, `now` (default) or `snapshot`. An existing one continues. */
+  /**
+   * Where a new webhook begins: a cursor, `now` (default) or `snapshot`. An existing one continues.
+   */
   readonly after?: Cursor | undefined
   /** False: a `reload` is not followed by the rows of its table. Default: true. */
   readonly reloadRows?: boolean | undefined
   /** Further headers, for example `authorization`. */
   readonly headers?: Readonly<Record<string, string>> | undefined
-  /** The time for an answer, in milliseconds. Default: 15,000. */
+  /** How long the receiver may take to answer, in milliseconds. Default: 15,000. */
   readonly timeoutMs?: number | undefined
-  /** The size of a body. A single larger change is sent alone. Default: 64 KiB. */
+  /**
+   * The most bytes in the body of a request. A single larger change is sent alone. Default: 64 KiB.
+   */
   readonly bodyBytesMax?: number | undefined
   /**
-   * Gets WEBHOOK_FAILED after each failed attempt and when the cursor cannot be stored, and the error that ends the delivery. Default: the
-   * first failure of a message, and that error, are warnings of the process.
+   * Called with WEBHOOK_FAILED after each failed attempt and when the cursor cannot be stored, and
+   * with the error that ends the delivery. Default: the first failure of each message, and the
+   * final error, go to `process.emitWarning`.
    */
   readonly onError?: ((error: QuorumliteError) => void) | undefined
   /** Sends the requests, for example through a proxy. Default: the global `fetch`. */

@@ -1,3 +1,4 @@
+// Signs and sends one request of a webhook, as Standard Webhooks specifies:
 // https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
 
 import { createHmac } from 'node:crypto'
@@ -6,10 +7,10 @@ import { childController } from '../reading/source.ts'
 import type { WebhookOptions } from './options.ts'
 
 export interface Failure {
-  /** Without the URL, which may be a secret. */
+  /** Why the attempt has failed. The text omits the URL, which may be a secret. */
   readonly reason: string
   readonly cause?: unknown
-  /** What the receiver has asked for. */
+  /** The delay that the receiver has asked for with Retry-After. */
   readonly retryAfterMs?: number
 }
 
@@ -43,7 +44,7 @@ export async function postMessage(
       signal: request.signal,
     } as const
     const response = await (options.fetch ?? fetch)(options.url, init)
-    // The body means nothing, and could have any size.
+    // The response's body is discarded unread, because it could have any size.
     await response.body?.cancel().catch(() => undefined)
     if (response.ok) return undefined
     const retryAfterMs = toDelayMs(response.headers.get('retry-after') ?? '', clock)
@@ -70,7 +71,10 @@ function sign(secret: string, content: string): string {
   return `v1,${createHmac('sha256', key).update(content).digest('base64')}`
 }
 
-/** Retry-After has seconds or a date. */
+/**
+ * Converts a Retry-After header, which has seconds or a date, to a delay. Returns 0 if it is
+ * invalid.
+ */
 function toDelayMs(value: string, clock: Clock): number {
   return (/^\d+$/.test(value) ? Number(value) * 1000 : Date.parse(value) - clock.wallMs()) || 0
 }

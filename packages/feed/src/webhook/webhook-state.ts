@@ -1,4 +1,5 @@
-// What the processes that deliver a webhook share: one stored cursor, which has this as JSON.
+// The state that the processes which deliver a webhook share. It is kept in the database as JSON,
+// in the place of a stored cursor.
 
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { checkOption, type ErrorCode } from '@quorumlite/wire'
@@ -7,22 +8,39 @@ import type { Cursor } from '../change.ts'
 import { WEBHOOK_NAME_RULE } from './options.ts'
 
 export interface WebhookState {
-  /** The receiver has accepted everything up to here. `snapshot` until it has the first message of one. */
+  /**
+   * The receiver has accepted everything up to this cursor. It is `snapshot` until the first
+   * message of a snapshot is accepted.
+   */
   readonly cursor: Cursor
-  /** The process that has written this. Undefined if it has stopped. */
+  /**
+   * The id of the process that wrote this state, and holds the lease. Undefined if that process has
+   * stopped.
+   */
   readonly holder?: string | undefined
-  /** Others take over if there is something to deliver, and the state stays the same for this long. */
+  /**
+   * Other processes take over if there is something to deliver, and the state stays the same for
+   * this long.
+   */
   readonly leaseMs: number
-  /** Makes each state differ from earlier ones. */
+  /**
+   * A counter that makes each state differ from earlier ones, so that other processes see every
+   * write.
+   */
   readonly revision: number
-  /** The id of the repeatable message after `cursor`, from before its first attempt. */
+  /**
+   * The id of the repeatable message after `cursor`. It is stored before the first attempt, so that
+   * a successor sends the same message.
+   */
   readonly sending?: string | undefined
   readonly deliveredAtMs?: number | undefined
   readonly error?: WebhookError | undefined
 }
 
 export interface WebhookError {
-  /** WEBHOOK_FAILED: it is tried again. After any other code, the delivery has ended. */
+  /**
+   * With WEBHOOK_FAILED, the message is tried again. With any other code, the delivery has ended.
+   */
   readonly code: ErrorCode
   readonly message: string
   /** Failed attempts since the last delivery. */
@@ -32,11 +50,11 @@ export interface WebhookError {
 
 export interface WebhookInfo {
   readonly name: string
-  /** The receiver has accepted everything up to here. */
+  /** The receiver has accepted everything up to this cursor. */
   readonly cursor: Cursor
-  /** When it has accepted its last message, in milliseconds since 1970. */
+  /** When the receiver last accepted a message, in milliseconds since 1970. */
   readonly deliveredAtMs: number | undefined
-  /** Undefined if the last attempt has succeeded. */
+  /** The error of the last attempt, or undefined if it has succeeded. */
   readonly error: WebhookError | undefined
 }
 
@@ -46,14 +64,17 @@ export function storedNameOf(webhook: string): string {
   return PREFIX + webhook
 }
 
-/** The role `write` can store any text. What is no state has an empty cursor, which ends the delivery. */
+/**
+ * Parses a stored state. Any client with the role `write` can store any text, so an invalid one
+ * yields a state with an empty cursor, which ends the delivery.
+ */
 export function parseState(text: string): WebhookState {
   try {
     const state = JSON.parse(text) as WebhookState
     if (typeof state.cursor === 'string' && Number.isFinite(state.leaseMs + state.revision))
       return state
   } catch {
-    // It is no JSON, or null.
+    // The text is not JSON, or is `null`.
   }
   const error = {
     code: 'MALFORMED',
@@ -68,7 +89,8 @@ export function parseState(text: string): WebhookState {
  * The webhooks of a database, whether or not a process delivers them. It needs the role `read`.
  *
  * @example
- * for (const { name, error } of await listWebhooks(db)) if (error) console.error(name, error.message)
+ * for (const { name, error } of await listWebhooks(db)) if (error) console.error(name,
+ * error.message)
  */
 export async function listWebhooks(
   db: Database,
