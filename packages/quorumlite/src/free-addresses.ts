@@ -2,11 +2,17 @@ import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** Below the ports that systems give to outgoing connections, which could take one before its node listens. */
+/**
+ * The range lies below the ports that systems give to outgoing connections, one of which could take
+ * a port before its node listens.
+ */
 const PORT_MIN = 10_000
 const PORT_MAX = 32_000
 
-/** Returns different loopback addresses, as `host:port`, on which no process listens now: the `peers` of a cluster on one machine. */
+/**
+ * Returns different loopback addresses, as `host:port`, on which no process listens now: the
+ * `peers` of a cluster on one machine.
+ */
 export async function freeAddresses(count: number): Promise<string[]> {
   const ports = new Set<number>()
   while (ports.size < count) {

@@ -10,8 +10,8 @@ import { systemClock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'
 
 /**
- * The time for such reads between two turns of the event loop: callers that always read again would
- * otherwise block the process.
+ * In-process reads may take this long between two turns of the event loop. Later ones go to the
+ * node, since a caller that reads in a loop would otherwise block the process.
  */
 const TIME_SLICE_MS = 1
 
@@ -31,7 +31,9 @@ export class InProcessReads {
     this.#client = client
   }
 
-  /** Returns undefined if the query has to be sent to a node. @throws the errors of `Database.query` */
+  /**
+   * Returns undefined if the query has to be sent to a node. @throws the errors of `Database.query`
+   */
   query(
     database: string,
     statement: StatementInput,
@@ -47,7 +49,8 @@ export class InProcessReads {
 
   #isLocal({ consistency, maxStalenessMs = Infinity, readFrom, signal }: QueryOptions): boolean {
     if (consistency !== 'stale' || maxStalenessMs !== Infinity || signal?.aborted) return false
-    // A node that is not ready may be stalled: it decides itself whether it answers.
+    // A node that is not ready may be stalled, so the query is sent to it, and it decides whether
+    // to answer.
     const { ready, role } = this.#node.health()
     if (!ready || role === 'spare') return false
     const { nodeId } = this.#node.info

@@ -32,8 +32,8 @@ export interface CursorRequest {
 }
 
 /**
- * Iterations over one database. Each has its own connection: while a statement of a connection is
- * open, its other statements read the same version.
+ * The open iterations of `db.local` over one database. Each has its own connection, because while a
+ * statement of a connection is open, its other statements would read the same old version.
  */
 export class LocalCursors {
   readonly #connect: () => Connection
@@ -67,7 +67,7 @@ export class LocalCursors {
     for (const cursor of this.#inSnapshot) cursor[Symbol.dispose]()
   }
 
-  /** Closes idle connections, after the pages of the database were replaced. */
+  /** Closes the idle connections. Call it after the pages of the database were replaced. */
   closeIdle(): void {
     for (const connection of this.#idle.splice(0)) connection[Symbol.dispose]()
   }

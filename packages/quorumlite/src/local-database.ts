@@ -32,7 +32,10 @@ export interface LocalDatabase {
   query<T = Row>(statement: StatementInput, params?: SqlParameters): T[]
   /** The first row; undefined if there is none. */
   get<T = Row>(statement: StatementInput, params?: SqlParameters): T | undefined
-  /** A statement for repeated use. It is compiled at its first execution, and stays valid as long as the node is open. */
+  /**
+   * A statement for repeated use. It is compiled at its first execution, and stays valid as long as
+   * the node is open.
+   */
   prepare<T = Row>(sql: string): LocalStatement<T>
   /** All reads of `work` see the same version. `work` must be synchronous. */
   snapshot<T>(work: () => T): T
@@ -47,15 +50,16 @@ export interface LocalDatabase {
    * - It throws the same errors as the other methods.
    *
    * @example
-   * using local = await db.local.waSqlite()
-   * const { SQLite, sqlite3 } = local
+   * using local = await db.local.waSqlite() const { SQLite, sqlite3 } = local
    * sqlite3.create_function(local.db, 'score', 1, SQLite.SQLITE_UTF8, 0, (context, [title]) => {
-   *   sqlite3.result(context, scoreOf(sqlite3.value(title)))
-   * })
-   * await sqlite3.exec(local.db, 'select * from job order by score(title)', (row) => console.log(row))
+   * sqlite3.result(context, scoreOf(sqlite3.value(title))) }) await sqlite3.exec(local.db, 'select
+   * * from job order by score(title)', (row) => console.log(row))
    */
   waSqlite(): Promise<WaSqlite>
-  /** Resolves when local reads see this position. Default: the latest that the client of this process has received. */
+  /**
+   * Resolves when local reads see this position. Default: the latest that the client of this
+   * process has received.
+   */
   waitFor(position?: LogPosition, options?: OperationOptions): Promise<void>
 }
 
@@ -75,12 +79,15 @@ export interface LocalDatabaseOptions {
   readonly databases: LocalDatabases
   readonly integers?: IntegerMode | undefined
   readonly waitFor: LocalDatabase['waitFor']
-  /** Throws if the copy of this node must not be read. */
+  /** Called before each read. It throws if the local copy must not be read. */
   readonly assertReadable?: () => void
 }
 
 export interface ConnectedLocalDatabase extends LocalDatabase {
-  /** Closes its idle connections and forgets them, since even a closed one refers to the memory of its engine. */
+  /**
+   * Closes the idle connections and drops all references to them, since even a closed connection
+   * keeps the memory of its engine alive.
+   */
   disconnect(): void
 }
 
@@ -160,7 +167,10 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     this.#cursors.closeIdle()
   }
 
-  /** Reads from the open snapshot; without one, from a snapshot of its own. */
+  /**
+   * Begins an iteration. It reads from the open snapshot, or without one from a snapshot of its
+   * own.
+   */
   openCursor(sql: string, params: SqlParameters): LocalCursor {
     const { integers } = this.integers
     const inSnapshot = this.#isInSnapshot ? this.#connection : undefined
@@ -197,7 +207,10 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
 class NodeLocalStatement<T> implements LocalStatement<T> {
   readonly sql: string
   readonly #database: NodeLocalDatabase
-  /** Weak, so that a statement which is not used again keeps no engine in memory. */
+  /**
+   * The compiled statement for each connection. The map is weak, so that a statement which is not
+   * used again keeps no engine in memory.
+   */
   readonly #compiled = new WeakMap<Connection, Statement>()
 
   constructor(database: NodeLocalDatabase, sql: string) {

@@ -1,10 +1,16 @@
 import { ClosedError, SqliteError } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** Extended code of SQLite: the pages that the connection read are gone. The database may have new ones. */
+/**
+ * The extended error code with which SQLite reports that the pages which a connection read are
+ * gone. The database may have new ones.
+ */
 const SQLITE_ABORT_ROLLBACK = 516
 
-/** True if the node's copy was dropped or replaced since the connection was opened. Another may be opened. */
+/**
+ * Whether the error says that the node's copy was dropped or replaced since the connection was
+ * opened. A new connection may then succeed.
+ */
 export function isGone(error: unknown): boolean {
   if (error instanceof ClosedError) return error.reason !== 'failed'
   return error instanceof SqliteError && error.code === SQLITE_ABORT_ROLLBACK

@@ -12,7 +12,10 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 export type LocalNode = Pick<Node, 'info' | 'failed' | 'connect'>
 
-/** One reaction for each node. One for each transport would keep all that a gateway has ever made for a login. */
+/**
+ * Whether each node has failed. `node.failed` gets only one callback for each node: one for each
+ * transport would keep alive all transports that a gateway has ever made for its logins.
+ */
 const HAS_FAILED = new WeakMap<LocalNode, boolean>()
 
 function watchFailure(node: LocalNode): void {
@@ -53,8 +56,8 @@ export class LocalTransport implements Dialer {
 
   async open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
     const { nodeId, peerId, members } = this.#node.info
-    // After a rotation, the list of members has the old key of this node until the leader has
-    // recorded the new one.
+    // After a rotation of the node key, the list of members has this node's old key until the
+    // leader has recorded the new one.
     const recorded = members.find((member) => member.nodeId === nodeId)?.peerId ?? peerId
     const own = [peerId, recorded].some((id) => address.endsWith(`/p2p/${id}`))
     if (own && protocol === CLIENT_PROTOCOL) return this.#node.connect(this.peerId)

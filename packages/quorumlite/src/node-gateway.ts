@@ -1,4 +1,5 @@
-// The gateway in the process of a node. The package http is loaded only if one is asked for.
+// Starts the HTTP gateway in the process of a node. @quorumlite/http is loaded only if the option
+// `http` is given.
 
 import type { GatewayServer, GatewaySettings, ListenOptions } from '@quorumlite/http'
 import type { Logger, Node, NodeOptions } from '@quorumlite/node'
@@ -21,7 +22,10 @@ interface NodeSettings extends Pick<NodeOptions, 'threads'> {
 
 export interface NodeGateway {
   readonly server: GatewayServer
-  /** Until this has resolved, requests get status 503. Never rejects. */
+  /**
+   * Connects the gateway to the started node. Until this has resolved, requests get status 503.
+   * Never rejects.
+   */
   attach(node: Node): Promise<void>
 }
 

@@ -3,7 +3,10 @@ import { findOpenTelemetryProvider } from '@quorumlite/client'
 import { type MonitoredNode, PRODUCT_VERSION } from '@quorumlite/node'
 import { flattenMetric, type Metric } from '@quorumlite/wire'
 
-/** Offers the metrics of a node to the global MeterProvider, if there is one. Returns a function that ends this. */
+/**
+ * Offers the metrics of a node to the global MeterProvider, if there is one. Returns a function
+ * that ends this.
+ */
 export async function observeNodeMetrics(node: MonitoredNode): Promise<() => void> {
   const provider = findOpenTelemetryProvider('metrics') as MeterProvider | undefined
   if (!provider) return () => undefined
@@ -18,7 +21,8 @@ export async function observeNodeMetrics(node: MonitoredNode): Promise<() => voi
   const observe: BatchObservableCallback = async (result) => {
     const samples = await read().then(
       (metrics) => metrics.flatMap(([name, metric]) => flattenMetric(name, metric)),
-      // The node has failed. An SDK may repeat its last values, which must not say that it works.
+      // The node has failed. An OpenTelemetry SDK may repeat the last values, so these must not say
+      // that the node works.
       () =>
         ['quorumlite_ready', 'quorumlite_is_leader'].map((name) => ({
           name,
@@ -36,7 +40,10 @@ export async function observeNodeMetrics(node: MonitoredNode): Promise<() => voi
   return () => meter.removeBatchObservableCallback(observe, all)
 }
 
-/** The names are those of `/metrics`, so that the same alarms and dashboard apply. */
+/**
+ * Creates the instruments for one metric. Their names are those of `/metrics`, so that the same
+ * alarms and dashboard apply.
+ */
 function createInstruments(
   meter: Meter,
   name: string,
@@ -45,8 +52,8 @@ function createInstruments(
   const options = { description: help }
   if (type === 'gauge') return [[name, meter.createObservableGauge(name, options)]]
   if (type === 'counter') return [[name, meter.createObservableCounter(name, options)]]
-  // The API has no observable histogram. Exporters would append `_total` to the names of monotonic
-  // counters.
+  // OpenTelemetry has no observable histogram, so its parts become up-down counters. Exporters
+  // would append `_total` to the names of monotonic counters.
   return ['_bucket', '_sum', '_count'].map((part) => [
     name + part,
     meter.createObservableUpDownCounter(name + part, options),

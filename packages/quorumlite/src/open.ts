@@ -52,7 +52,8 @@ export interface OpenOptions extends NodeOptions {
   readonly local?: LocalDatabasesOptions
   /**
    * Serves the protocols of libSQL and rqlite, and the console, to clients with a token: see
-   * docs/http.md. The gateway runs in a thread of its own. Default: no gateway, and its code is not loaded.
+   * docs/http.md. The gateway runs in a thread of its own. Default: no gateway, and its code is not
+   * loaded.
    *
    * @example
    * { listen: '127.0.0.1:4180' }
@@ -61,10 +62,10 @@ export interface OpenOptions extends NodeOptions {
   readonly http?: HttpOptions | undefined
   /**
    * A continuous archive of all databases, from which any second can be restored: see
-   * docs/archive.md. Give all nodes the same; a thread of the leader writes it. A store that cannot
-   * be used is reported in the log and the status, and does not keep the node from serving. Nodes
-   * with empty directories do not found a new cluster if the archive has an earlier one: see
-   * `ifExists`. Default: no archive, and its code is not loaded.
+   * docs/archive.md. Give all nodes the same settings; a thread of the leader writes the archive. A
+   * store that cannot be used is reported in the log and the status, and does not keep the node
+   * from serving. Nodes with empty directories do not found a new cluster if the archive has an
+   * earlier one: see `ifExists`. Default: no archive, and its code is not loaded.
    *
    * @example
    * { url: 's3://backups/shop', keep: '30d', ifExists: 'restore' }
@@ -77,7 +78,7 @@ export const OPEN_RULES: OptionRules<OpenOptions> = {
   database: DATABASE_NAME_RULE,
   client: rule.object(CLIENT_RULES),
   local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
-  // The package http has the rules of its fields.
+  // The fields of `http` are validated later, by the rules in @quorumlite/http.
   http: { ...rule.anyObject, isRequired: false },
   archive: { ...rule.anyObject, isRequired: false, isSecret: true },
 }
@@ -87,8 +88,9 @@ export type EmbeddedDatabase = Database & { readonly local: LocalDatabase }
 
 export interface CloseResult {
   /**
-   * With the option `archive`: the error ARCHIVE_INCOMPLETE if the archive lacks acknowledged writes,
-   * or could not be checked. Its message says which. The nodes still have them.
+   * Set, with the code ARCHIVE_INCOMPLETE, if the node has the option `archive` and the archive
+   * lacks acknowledged writes or could not be checked. The message says which. The nodes still have
+   * those writes.
    */
   readonly archiveError?: QuorumliteError
 }
@@ -105,7 +107,7 @@ export interface Quorumlite extends AsyncDisposable {
   /** Members, roles, leadership and status. */
   readonly cluster: Cluster
   readonly node: NodeInfo
-  /** With the option `http`: the gateway, whose `url` is such as `http://127.0.0.1:4180`. */
+  /** The HTTP gateway, if the option `http` is given. Its `url` is like `http://127.0.0.1:4180`. */
   readonly http: { readonly url: string } | undefined
   /** Resolves with the error if this node fails. The client then uses the other nodes. */
   readonly failed: Promise<Error>
@@ -121,7 +123,8 @@ export interface Quorumlite extends AsyncDisposable {
    * {@link close} share the first one.
    *
    * With the option `archive`, it also waits until the archive has all writes, for at most its
-   * `closeTimeout`. What is missing then is in the result, and in the log or a warning of the process.
+   * `closeTimeout`. What is missing then is in the result, and in the log or a warning of the
+   * process.
    *
    * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may
    * still be a member
@@ -156,7 +159,8 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   if (archive) await checkNodeArchive(archive)
   const gateway = http && (await serveNodeGateway(http, options))
   const opening = openNode(nodeOptions, archive && checkArchiveBeforeFounding(archive, options))
-  // Created while the workers start. Its error is thrown below, where the node can be stopped.
+  // The client's identity is created while the node's workers start. An error of that is thrown
+  // below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)
   const node = await opening.catch(async (cause: unknown) => {
@@ -167,8 +171,8 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const archiver = archive && startNodeArchiver(node, archive, options)
   const connecting = new AbortController()
   let failure: Error | undefined
-  // Stops connecting, and replaces its error: without the node the client would only report a
-  // timeout.
+  // A failure of the node aborts connecting, and is thrown in place of the client's error, which
+  // would only be a timeout.
   void node.failed.then((cause) => {
     failure = cause
     connecting.abort()
@@ -176,7 +180,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   try {
     await node.whenReady(options.signal)
     const transport = new LocalTransport(node, await identity)
-    // Loaded now, so that it does not delay a request or a failover.
+    // libp2p is loaded now, so that loading it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
     return await connectToNode(node, transport, options, connecting.signal, {
       http: gateway?.server,
@@ -198,7 +202,10 @@ interface NodeServices {
   readonly archiver?: NodeArchiver | undefined
 }
 
-/** Adds a client to a running node. The result closes both, the transport and the services. */
+/**
+ * Adds a client to a running node. Closing the result closes the node, the client, the transport
+ * and the services.
+ */
 export async function connectToNode(
   node: MonitoredNode,
   transport: Dialer,
@@ -232,7 +239,10 @@ export async function connectToNode(
   }
 }
 
-/** If the node cannot share its memory, it works without local reads: each of them throws the reason. */
+/**
+ * Opens the node's databases for `db.local`. If the node cannot share its memory, it works without
+ * local reads, and each of them throws the reason.
+ */
 async function openLocalDatabases(
   node: MonitoredNode,
   { local }: OpenOptions,
@@ -280,7 +290,8 @@ class EmbeddedNode implements Quorumlite {
     this.client = client
     this.cluster = clusterOf(client)
     this.db = this.database(options.database ?? DEFAULT_DATABASE)
-    // A failed node publishes nothing, so that its copy would silently become older.
+    // Local reads end when the node fails, because its copy gets no more commits, and would
+    // silently become stale.
     void node.failed.then(() => localDatabases.close())
   }
 
@@ -350,7 +361,7 @@ class EmbeddedNode implements Quorumlite {
     this.#node.announceStop()
     const { drainMs } = options
     await Promise.all([this.client.close({ drainMs }), this.http?.close({ drainMs })])
-    // After the last writes of this process, so that it uploads them.
+    // The archiver is closed after the client, so that it uploads the last writes of this process.
     const archiveError = await this.#archiver?.close(drainMs, this.client.position)
     this.#localDatabases.close()
     await this.#release()

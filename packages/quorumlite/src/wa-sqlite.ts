@@ -33,16 +33,19 @@ export interface WaSqliteApi {
     sql: string,
     params: WaSqliteParameters,
   ): Promise<{ rows: SqlValue[][]; columns: string[] }>
-  /** Compiles the statements of a text one by one. Each is finalized when the loop asks for the next one, or ends. */
+  /**
+   * Compiles the statements of a text one by one. Each is finalized when the loop asks for the next
+   * one, or ends.
+   */
   statements(db: number, sql: string): AsyncIterable<number>
-  /** Parameters that are not given are NULL. */
+  /** Binds the parameters of a statement. Those that are not given are NULL. */
   bind_collection(statement: number, params: WaSqliteParameters): number
   /** Resolves to SQLITE_ROW or SQLITE_DONE. */
   step(statement: number): Promise<number>
   /** The current row. Integers beyond 2^53 are bigints. */
   row(statement: number): SqlValue[]
   column_names(statement: number): string[]
-  /** Ends the run, so that parameters can be bound again. */
+  /** Resets a statement, so that parameters can be bound again. */
   reset(statement: number): Promise<number>
   /**
    * Registers a scalar function. `call` reads its arguments with `value` and sets its result with
@@ -61,14 +64,17 @@ export interface WaSqliteApi {
   result(context: number, value: SqlValue): void
 }
 
-/** By position, or by name with its prefix: `{ ':id': 1 }`. */
+/** Parameters by position, or by name including its prefix: `{ ':id': 1 }`. */
 export type WaSqliteParameters = readonly SqlValue[] | Readonly<Record<string, SqlValue>>
 
 export interface WaSqliteConstants {
   readonly SQLITE_ROW: 100
   readonly SQLITE_DONE: 101
   readonly SQLITE_UTF8: 1
-  /** With SQLITE_UTF8, for a function that always has the same result for the same arguments. */
+  /**
+   * A flag to combine with SQLITE_UTF8, for a function that always has the same result for the same
+   * arguments.
+   */
   readonly SQLITE_DETERMINISTIC: 0x800
 }
 
@@ -97,7 +103,10 @@ export async function openWaSqlite(
   return { sqlite3: sqlite3 as unknown as WaSqliteApi, db, SQLite, close, [Symbol.dispose]: close }
 }
 
-/** Returns the same connection as long as the node has the pages that it reads. */
+/**
+ * Returns a function that provides the connection. It provides the same one as long as the node has
+ * the pages that this connection reads, and then opens a new one.
+ */
 function connector(databases: LocalDatabases, name: string): () => Connection {
   let connection: Connection | undefined
   return () => {
@@ -119,7 +128,10 @@ function isAlive(connection: Connection): boolean {
   }
 }
 
-/** Opens another connection, whose error states whether the node was closed, or the database dropped. */
+/**
+ * Finds out why a connection has lost its pages, by opening another one. The error of that says
+ * whether the node was closed, or the database dropped.
+ */
 function whyGone(databases: LocalDatabases, name: string, cause: unknown): unknown {
   try {
     databases.connect(name)[Symbol.dispose]()

@@ -3,8 +3,8 @@ import type { OpenPastOptions, PastDatabase } from './past-database.ts'
 import type { RestoreClusterOptions, RestoredCluster } from './restore-cluster.ts'
 
 /**
- * What an archiver or `backup` has written to a URL. It needs no cluster, and holds no resources.
- * Each call sees the archive as it is then.
+ * Read access to what an archiver or `backup` has written to a URL. This object needs no cluster,
+ * and holds no resources. Each call sees the archive as it is then.
  */
 export interface Archive extends Omit<base.Archive, 'readCluster'> {
   /**
@@ -18,9 +18,10 @@ export interface Archive extends Omit<base.Archive, 'readCluster'> {
   open(name: string, options?: OpenPastOptions): Promise<PastDatabase>
 
   /**
-   * Writes the data directory of the first node of a new cluster, with all databases as they were at
-   * `at`. Start that node as usual; nodes with empty directories join it. After a failure no node
-   * starts on the directory, and the call can be repeated. It also reads a backup of release 0.2.
+   * Writes the data directory of the first node of a new cluster, with all databases as they were
+   * at `at`. Start that node as usual; nodes with empty directories join it. After a failure no
+   * node starts on the directory, and the call can be repeated. It also reads a backup of release
+   * 0.2.
    *
    * @throws as `restoreFile`; BACKUP_DAMAGED for a backup of release 0.2
    * @example

@@ -1,5 +1,5 @@
-// The functions for the keys of an encrypted archive: docs/archive-encryption.md. Each loads the
-// package `archive` when it is first called.
+// The public functions for the keys of an encrypted archive: see docs/archive-encryption.md. Each
+// loads @quorumlite/archive when it is first called.
 
 import type * as base from '@quorumlite/archive'
 
@@ -19,7 +19,8 @@ export async function addArchiveKey(file: string): Promise<string> {
 /**
  * Resolves with the ids of the keys, the oldest first. An id has 12 hex digits, and is no secret.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the file is missing, open to other users, or not a key file
+ * @throws QuorumliteError INVALID_ARGUMENT if the file is missing, open to other users, or not a
+ *   key file
  * @example
  * const [oldest] = await listArchiveKeys({ file: 'archive.keys' })
  */

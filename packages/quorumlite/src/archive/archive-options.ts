@@ -4,7 +4,8 @@ import type { ArchiveSettings, StoreOptions } from '@quorumlite/archive'
 export type ArchiveOptions = ArchiveSettings
 
 /**
- * A wrong URL is no error here: like a store that is down, it must not keep the node from serving.
+ * Validates the option `archive` of a node. A wrong URL is no error here: like a store that is
+ * down, it must not keep the node from serving.
  *
  * @throws OptionError
  */

@@ -1,5 +1,5 @@
-// The functions of the package `archive`, with what needs a node or SQLite. Each loads its code when
-// it is first called.
+// The public functions of @quorumlite/archive, extended by the features that need a node or SQLite.
+// Each loads its code when it is first called.
 
 import type * as base from '@quorumlite/archive'
 import type { Client } from '@quorumlite/client'
@@ -24,8 +24,8 @@ export async function openArchive(url: string, options?: base.StoreOptions): Pro
  * option `archive` of `open`, the leader does this.
  *
  * @throws OptionError; QuorumliteError CLOSED, PERMISSION_DENIED, AUTHENTICATION_FAILED,
- * WRONG_CLUSTER; ARCHIVE_INCOMPLETE at the end, if the archive still lacks acknowledged writes after
- * `drainMs`. Other failures of the store go to `onStatus`, and are retried for ever
+ *   WRONG_CLUSTER; ARCHIVE_INCOMPLETE at the end, if the archive still lacks acknowledged writes
+ *   after `drainMs`. Other failures of the store go to `onStatus`, and are retried for ever
  * @example
  * await runArchiver(client, { url: 's3://backups/shop', keep: '7d', signal })
  */
@@ -35,11 +35,12 @@ export async function runArchiver(client: Client, options: base.ArchiverOptions)
 
 /**
  * Adds the present state of all databases to an archive, and ends. It has every write that was
- * acknowledged before the call. Only pages that the archive lacks are uploaded. It succeeds only after
- * it has read back all that a restore of this state needs, and has written again what was damaged.
+ * acknowledged before the call. Only pages that the archive lacks are uploaded. It succeeds only
+ * after it has read back all that a restore of this state needs, and has written again what was
+ * damaged.
  *
- * @throws QuorumliteError ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_DAMAGED, DISK_FULL, TIMEOUT;
- * PERMISSION_DENIED without the role `admin` for all databases
+ * @throws QuorumliteError ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_DAMAGED, DISK_FULL,
+ *   TIMEOUT; PERMISSION_DENIED without the role `admin` for all databases
  * @example
  * const { index, databases } = await backup(client, '/mnt/backups/shop')
  */

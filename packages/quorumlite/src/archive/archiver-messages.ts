@@ -8,13 +8,19 @@ import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
 
 export interface ArchiverThreadData extends Pick<LeaderArchiverOptions, 'secret'> {
   readonly info: NodeInfo
-  /** A function stays in the host thread: `credentials` is then undefined. */
+  /**
+   * The option `archive`. If its `credentials` is a function, that stays in the host thread, and
+   * the field is undefined here.
+   */
   readonly archive: LeaderArchiverOptions['archive']
   readonly asksForCredentials: boolean
 }
 
 export type ArchiverRequest =
-  /** Its frames then travel on `port`, without the host thread. */
+  /**
+   * Asks for a connection to the node. Its frames then travel on `port`, without passing through
+   * the host thread.
+   */
   | { readonly kind: 'connect'; readonly peerId: string; readonly port: MessagePort }
   | { readonly kind: 'credentials'; readonly id: number }
   /** The last message of the thread. */

@@ -30,7 +30,7 @@ function askForCredentials(): Promise<S3Credentials> {
 
 const node: LocalNode = {
   info,
-  // The host thread ends this one when the node fails.
+  // This never resolves, because the host thread stops the archiver's thread when the node fails.
   failed: new Promise(() => undefined),
   connect(peerId) {
     const { port1, port2: port } = new MessageChannel()

@@ -1,6 +1,6 @@
-// After the loss of all disks, a supervisor starts the nodes with their usual options. They would found
-// an empty cluster, and the service would continue without its data. So nodes that are about to found a
-// cluster first look at their archive, and then do what its option `ifExists` says.
+// After the loss of all disks, a supervisor starts the nodes with their usual options. They would
+// found an empty cluster, and the service would continue without its data. So nodes that are about
+// to found a cluster first look at their archive, and then do what its option `ifExists` says.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ArchiveProgress } from '@quorumlite/archive'
@@ -13,7 +13,10 @@ type StartOptions = Pick<NodeOptions, 'dataDir' | 'signal'>
 /** A store that does not answer in this time does not keep a new cluster from being founded. */
 const CHECK_MS = 10_000
 const RETRY_MS = 2_000
-/** Each new reason for waiting is a line of the log. */
+/**
+ * Progress is reported in steps of this size, because each new reason for waiting becomes a line of
+ * the node's log.
+ */
 const PROGRESS_STEP_PERCENT = 10
 
 /** Returns the hook for `openNode`. `archive` has passed `checkNodeArchive`. */
@@ -22,7 +25,8 @@ export function checkArchiveBeforeFounding(
   options: StartOptions,
 ): BeforeFounding {
   const { ifExists = 'refuse' } = archive
-  // A later check could find the archive of the very cluster that is being founded.
+  // The check runs only once, because a later one could find the archive of the very cluster that
+  // is being founded.
   let checked: Promise<void> | undefined
   return async (context) => {
     const { isFounder, onWaiting } = context
@@ -45,7 +49,8 @@ async function refuseIfUsed(archive: ArchiveOptions, { signal }: StartOptions): 
     archive,
     signal ? AbortSignal.any([signal, timeout]) : timeout,
   ).catch(
-    // The archiver reports a store that cannot be used, and later the other cluster in it.
+    // A store that cannot be used counts as empty. The archiver reports that store, and later any
+    // other cluster in it.
     (error: unknown) => (signal?.aborted ? Promise.reject(error) : []),
   )
   if (ids.length === 0) return
@@ -82,7 +87,10 @@ async function restore(
   emit({ kind: 'archiveRestored', message })
 }
 
-/** A user who has asked for a restore must not get an empty cluster because the store is down. */
+/**
+ * Repeats an attempt for as long as the store is unavailable. A user who has asked for a restore
+ * must not get an empty cluster because the store is down.
+ */
 async function untilReachable<Result>(
   attempt: () => Promise<Result>,
   { signal }: StartOptions,

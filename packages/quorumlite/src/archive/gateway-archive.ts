@@ -2,7 +2,10 @@ import type { ArchiveSettings } from '@quorumlite/archive'
 import type { GatewayArchive } from '@quorumlite/http'
 import { openArchive } from './archive.ts'
 
-/** Opens the archive for each request, so that a wrong URL fails those, and not the start of a node. */
+/**
+ * Gives the HTTP gateway access to an archive. The archive is opened for each request, so that a
+ * wrong URL fails these requests, and not the start of the node.
+ */
 export function toGatewayArchive({ url, credentials, keys }: ArchiveSettings): GatewayArchive {
   const open = () => openArchive(url, { credentials, keys })
   return {

@@ -1,4 +1,5 @@
-// The work of the option `archive` on one node: it checks the store, and archives while the node leads.
+// The work of the option `archive` on one node: it checks the store, and archives while the node
+// leads.
 
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -25,7 +26,10 @@ export interface LeaderArchiverOptions {
 }
 
 export interface ArchiverStop {
-  /** How long it may take until the archive has the commits of this node. With 0, nothing is awaited. */
+  /**
+   * How long the archiver may take to get this node's commits into the archive. With 0, it does not
+   * wait at all.
+   */
   readonly drainMs: number
   /** The last write of this process, which the node may not have applied yet. */
   readonly position: LogPosition | undefined
@@ -33,9 +37,12 @@ export interface ArchiverStop {
 
 const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
-/** A former leader uploads its last commits for so long. Its successor does so, too. */
+/** A former leader has this long to upload its last commits. Its successor uploads them too. */
 const HANDOVER_MS = 3_000
-/** A leader that was replaced notices that within 2 s, and then has its time for the handover. */
+/**
+ * With `singleArchiver`, a new leader waits this long before it archives. The former leader notices
+ * within 2 s that it was replaced, and then has its time for the handover.
+ */
 const PREDECESSOR_MS = HANDOVER_MS + 3_000
 
 /**
@@ -48,7 +55,8 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
   const { addresses, members, nodeId } = node.info
   const others = members.filter((member) => member.nodeId !== nodeId)
   const transport = new LocalTransport(node, await createIdentity())
-  // A job that opens a node and closes it at once asks for the stop before this client has connected.
+  // Connecting is aborted only after the time for the drain, because a job that opens a node and
+  // closes it at once asks for the stop before this client has connected.
   const ended = new AbortController()
   const endLater = (): void =>
     void wait((signal.reason as ArchiverStop).drainMs, ended.signal).then(() => ended.abort())
@@ -72,7 +80,10 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
   }
 }
 
-/** A follower does so too: otherwise its wrong credentials would show only after a failover. */
+/**
+ * Checks that this node can use the store, until that succeeds, and reports the result to the node.
+ * Followers check too: otherwise their wrong credentials would show only after a failover.
+ */
 async function checkStore(
   client: Client,
   { node, archive, signal }: LeaderArchiverOptions,
@@ -97,7 +108,10 @@ async function checkStore(
   }
 }
 
-/** The election is the lease. Two archivers overlap briefly after a change, which the archive allows. */
+/**
+ * Runs an archiver whenever this node is the leader, so no separate lease is needed. Two archivers
+ * overlap briefly after a change of leader, which the archive allows.
+ */
 async function archiveWhileLeading(
   client: Client,
   { node, archive, signal }: LeaderArchiverOptions,
@@ -117,7 +131,8 @@ async function archiveWhileLeading(
   }
   const { ifExists, keepTokens: _keepTokens, closeTimeout: _closeTimeout, ...settings } = archive
   const options = { ...settings, sharedWith, startAnew: ifExists === 'start-anew' }
-  // Any node runs an archiver when it stops: the leader may be stopping as well.
+  // A follower also runs an archiver once when it stops, because the leader may be stopping as
+  // well.
   for (let isLast = false; !isLast;) {
     await waitFor(true, signal)
     const term = new AbortController()
@@ -132,13 +147,15 @@ async function archiveWhileLeading(
         : { drainMs: HANDOVER_MS }
     }
     try {
-      // The store may be unable to keep two archivers apart. Then only an established leader writes.
+      // With `singleArchiver`, the store may be unable to keep two archivers apart. Then a node
+      // writes only after it has led long enough for its predecessor to have stopped.
       const takesTurns = archive.singleArchiver === true && client.members.length > 1
       if (takesTurns) await wait(PREDECESSOR_MS, term.signal)
       const role = { planDrain, onlyChecks: takesTurns && term.signal.aborted }
       await runReportingArchiver(client, { ...options, signal: term.signal }, nodeId, role)
     } catch (error) {
-      // The URL is wrong, which the check has reported.
+      // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits
+      // for the stop.
       if (error instanceof OptionError && !signal.aborted) await once(signal, 'abort')
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     } finally {
@@ -148,7 +165,10 @@ async function archiveWhileLeading(
   }
 }
 
-/** The node's own state needs no leader, which the last node of a cluster that shuts down does not have. */
+/**
+ * Plans the drain of a node that stops. Its target is the node's own state, which can be read
+ * without a leader: the last node of a cluster that shuts down has none. A spare has no such state.
+ */
 function lastDrain(client: Client, nodeId: number, { drainMs, position }: ArchiverStop): DrainPlan {
   const isSpare = client.members.some((member) => member.nodeId === nodeId && member.spare)
   if (isSpare) return { drainMs }

@@ -1,4 +1,5 @@
-// The option `archive` in the host thread. The package `archive` is loaded only if it is given.
+// Starts, restarts and stops the thread that implements a node's option `archive`. This file runs
+// in the host thread. @quorumlite/archive is loaded only if the option is given.
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -13,8 +14,8 @@ import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
 export interface NodeArchiver {
   /**
    * Waits until the archive has the commits of the node and those up to `position`, for at most the
-   * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports that
-   * as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
+   * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports
+   * that as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
    */
   close(drainMs: number, position?: LogPosition): Promise<QuorumliteError | undefined>
   /** Stops the thread without waiting for the archive. */
@@ -23,10 +24,15 @@ export interface NodeArchiver {
 
 const RESTART_MS = 5_000
 const CLOSE_TIMEOUT = '10s'
-/** Besides its time for the drain, the thread gets this much to end a handover and close its client. */
+/**
+ * Besides its time for the drain, the thread gets this much to end a handover and close its client.
+ */
 const EXIT_MS = 5_000
 
-/** Starts the thread, and again whenever it fails. `archive` has passed `checkNodeArchive`. */
+/**
+ * Starts the archiver's thread, and restarts it whenever it fails. `archive` must have passed
+ * `checkNodeArchive`.
+ */
 export function startNodeArchiver(
   node: MonitoredNode,
   archive: ArchiveOptions,
@@ -35,7 +41,8 @@ export function startNodeArchiver(
   const stop = new AbortController()
   const { signal } = stop
   const secret = options.secret ?? { file: join(options.dataDir, SECRET_FILE) }
-  // It also starts once more after the stop, if that has come while it was not running.
+  // If the stop comes during the pause before a restart, the archiver starts once more, to upload
+  // the last commits.
   const run = async (): Promise<QuorumliteError | undefined> => {
     for (;;) {
       try {
@@ -53,7 +60,8 @@ export function startNodeArchiver(
   }
   const running = run()
   const abort = (): void => stop.abort({ drainMs: 0, position: undefined } satisfies ArchiverStop)
-  // The other nodes archive what a failed one has acknowledged, or it does so after its restart.
+  // After a failure of the node there is no drain. The other nodes archive what it has
+  // acknowledged, or it does so itself after its restart.
   void node.failed.then(abort)
   return {
     async close(drainMs, position) {
@@ -79,7 +87,10 @@ function toIncomplete(cause: unknown): QuorumliteError {
   return new QuorumliteError('ARCHIVE_INCOMPLETE', message, { cause })
 }
 
-/** Compression and hashing would otherwise take time from the application, and a busy application would delay the archive. */
+/**
+ * Runs the archiver in a worker thread. Compression and hashing would otherwise take time from the
+ * application, and a busy application would delay the archive.
+ */
 async function runInThread(
   { node, secret, archive, signal }: LeaderArchiverOptions,
   connectPort: NonNullable<MonitoredNode['connectPort']>,
@@ -94,7 +105,8 @@ async function runInThread(
   }
   // Workers run built files, also if a test runs this file from its source.
   const entry = new URL('../../dist/archive/archiver-thread-entry.js', import.meta.url)
-  // They must not inherit the condition by which such a test resolves packages to their sources.
+  // The worker must not inherit the Node.js condition with which such a test resolves packages to
+  // their sources.
   const isSource = import.meta.url.endsWith('.ts')
   const worker = new Worker(workerEntry(entry), { workerData, ...(isSource && { execArgv: [] }) })
   const send = (command: ArchiverCommand): void => worker.postMessage(command)

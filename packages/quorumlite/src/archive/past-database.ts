@@ -15,26 +15,32 @@ import { createLocalDatabase, type LocalDatabase } from '../local-database.ts'
 import { toWriteError } from '../write-error.ts'
 
 export interface OpenPastOptions extends Omit<RestoreFileOptions, 'replace'>, ScratchOptions {
-  /** As in the options of `connect`. Default: `number`. */
+  /** How integers are returned, as in the options of `connect`. Default: `number`. */
   readonly integers?: IntegerMode | undefined
 }
 
 /**
- * A database as it was, for synchronous reads without a time limit. It is a temporary file, so it can
- * have any size. It never changes, and `waitFor` resolves at once.
+ * A past state of a database, for synchronous reads without a time limit. It is kept in a temporary
+ * file, so it can have any size. It never changes, and `waitFor` resolves at once.
  */
 export interface PastDatabase extends LocalDatabase, Disposable {
-  /** Which state this is. */
+  /** Describes the restored state: its log position, time, size and checksum. */
   readonly state: RestoredDatabase
   /** Deletes the file. Later reads throw CLOSED. Idempotent. */
   close(): void
 }
 
-/** Little, since the operating system caches the file. */
+/** The page cache is small, since the operating system caches the file. */
 const PAGE_MEMORY_BYTES = 8 << 20
-/** The page store only hands a root to its source. All zeros would mean that there are no pages. */
+/**
+ * A dummy root. The page store only passes it on to its page source, which ignores it. It must not
+ * be all zeros, which would mean that there are no pages.
+ */
 const ROOT = new Uint8Array(32).fill(1)
-/** Bytes 18 and 19 of page 1: the file is in rollback-journal mode, and the page store needs WAL mode. */
+/**
+ * Bytes 18 and 19 of page 1 state the journal mode. The file is in rollback-journal mode, and the
+ * page store needs WAL mode, so they are patched when the page is read.
+ */
 const MODE_RANGE = [18, 20] as const
 const WAL_MODE = 2
 
@@ -58,7 +64,8 @@ export async function openPastDatabase(
     const local = createLocalDatabase({ name, databases, integers, waitFor: async () => undefined })
     return Object.assign(local, { state, close, [Symbol.dispose]: close })
   } finally {
-    // The open file outlives its name, and ends with the process at the latest.
+    // The file can be deleted at once: it stays readable through its descriptor, and so disappears
+    // with the process at the latest.
     await rm(directory, { recursive: true, force: true })
   }
 }

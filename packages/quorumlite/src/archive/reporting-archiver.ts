@@ -11,7 +11,10 @@ import { type ArchiveReport, type ArchiveStatus, QuorumliteError } from '@quorum
 
 const REPORT_MS = 1_000
 
-/** Runs an archiver, and sends its status to all members. `nodeId`: the node in this process, or 0. */
+/**
+ * Runs an archiver, and sends its status to all members. `nodeId` is the id of the node in this
+ * process, or 0 if there is none.
+ */
 export async function runReportingArchiver(
   client: Client,
   options: ArchiverOptions,
@@ -25,7 +28,8 @@ export async function runReportingArchiver(
     timer = clock.setTimer(REPORT_MS, report)
     if (!latest || options.signal.aborted) return
     const intervalMs = parseDuration(options.every ?? '1s')
-    // An archiver that hangs calls no listener.
+    // An archiver that hangs stops calling `onStatus`, so the time for which its status is overdue
+    // is added to the lag.
     const overdueMs = Math.max(0, clock.nowMs() - latest.atMs - intervalMs - REPORT_MS)
     const status = toReport(latest.status, { nodeId, intervalMs, overdueMs })
     for (const member of client.members)
@@ -46,7 +50,10 @@ export async function runReportingArchiver(
   }
 }
 
-/** Resolves with whether the node has received it. A node that does not answer gets the next one. */
+/**
+ * Sends a report to a node, and resolves with whether it has arrived. It is not repeated, since the
+ * next report replaces it.
+ */
 export function sendReport(client: Client, nodeId: number, value: ArchiveReport): Promise<boolean> {
   return nodeRequestsOf(client)
     .requestNode(nodeId, { kind: 'reportArchive', value }, 'done', { timeoutMs: 2 * REPORT_MS })
@@ -56,7 +63,7 @@ export function sendReport(client: Client, nodeId: number, value: ArchiveReport)
     )
 }
 
-/** One line with what to do, for the status and the log. */
+/** Describes an error and its hint in one line, for the status and the log. */
 export function describeFailure(error: unknown): string {
   if (!(error instanceof QuorumliteError)) return String(error)
   return `${error.message} (${error.code}). ${error.hint}`

@@ -14,27 +14,35 @@ import { toWriteError } from '../write-error.ts'
 export interface RestoreClusterOptions extends ReadClusterOptions {
   /** The data directory of the first node. It must not have the data of a node. */
   readonly dataDir: string
-  /** The new cluster has no principals, and so no grants. */
+  /** If true, the new cluster has no principals, and so no grants. */
   readonly withoutPrincipals?: boolean | undefined
   /**
-   * The tokens of that time are valid again, also those that were revoked later. By default the new
-   * cluster accepts no token of the original one.
+   * If true, the tokens of the restored state are valid again, also those that were revoked later.
+   * By default the new cluster accepts no token of the original one.
    */
   readonly keepTokens?: boolean | undefined
 }
 
-/** `clusterId` and `timeline` are those of the original cluster. */
+/**
+ * The result of `restoreCluster`. Its `clusterId` and `timeline` are those of the original cluster.
+ */
 export interface RestoredCluster extends ArchivedState {
-  /** Hexadecimal. */
+  /** The id of the new cluster, in hexadecimal. */
   readonly newClusterId: string
   readonly databases: readonly StoredDatabase[]
-  /** The tokens of that time, whether they were kept or not. */
+  /** The tokens of the restored state, whether they were kept or not. */
   readonly tokens: readonly TokenDescription[]
-  /** Damaged objects that the restore has done without. The state is the requested one. */
+  /**
+   * The damaged objects that the restore has worked around. The restored state is still the
+   * requested one.
+   */
   readonly damaged: readonly string[]
 }
 
-/** Implements `Archive.restoreCluster`. `isAtStart`: a node restores its own directory, to start on it. */
+/**
+ * Implements `Archive.restoreCluster`. `isAtStart` is true if a starting node restores its own
+ * directory.
+ */
 export async function restoreCluster(
   read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
   { dataDir, withoutPrincipals, keepTokens, ...options }: RestoreClusterOptions,
@@ -45,7 +53,8 @@ export async function restoreCluster(
   checkOption('keepTokens', keepTokens, rule.boolean)
   if (withoutPrincipals && keepTokens)
     throw new QuorumliteError('INVALID_ARGUMENT', 'tokens cannot be kept without their principals')
-  // Each database is first rebuilt in a scratch file, and then stored. Each step counts half.
+  // Each database is first rebuilt in a scratch file, and then stored in the data directory. Each
+  // of the two steps counts as half of the progress.
   const done = { rebuilt: 0, stored: 0 }
   let bytesTotal = 0
   const advance = (step: keyof typeof done, ratio: number): void => {
@@ -86,7 +95,10 @@ export async function restoreCluster(
   return { ...state, newClusterId, databases, tokens, damaged: source.damaged }
 }
 
-/** A node could not open a database whose first page the page store refuses. */
+/**
+ * Passes the pages through, after checking that the page store accepts the first one. Otherwise the
+ * restore would succeed, but the node could not open the database.
+ */
 async function* withUsableHeader(
   batches: AsyncIterable<readonly Page[]>,
   engine: Engine,

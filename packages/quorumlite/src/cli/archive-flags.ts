@@ -26,7 +26,7 @@ export function keyFile(file: string): { readonly file: string } {
   return { file }
 }
 
-/** The archive checks the unit and the range. */
+/** Checks only the form of a duration. The archive package checks its unit and its range. */
 export function archiveDuration(text: string): string {
   if (/^(\d[\d.]* ?[a-z]+|forever|never)$/.test(text)) return text
   throw usage('It must be a duration from 10ms to forever, like 1s, 5m or 30d.')

@@ -1,7 +1,10 @@
 import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 import type { ProgressLine } from './progress-line.ts'
 
-/** Gives a command its help, options and action. Without an error, the default exit code is 0. */
+/**
+ * Gives a command its help, options and action. The exit code is 0 unless the action throws or
+ * calls `setExitCode`.
+ */
 export type DefineCommand = (
   command: Command,
   io: CommandIo,
@@ -12,9 +15,9 @@ export type DefineCommand = (
 export interface CommandIo {
   readonly out: (line: string) => void
   readonly err: (line: string) => void
-  /** The next output removes it. */
+  /** Shows a progress line, which the next output removes. */
   readonly progress: ProgressLine
-  /** For commands that read standard input. */
+  /** The raw streams, for commands that read standard input or need the terminal. */
   readonly streams?: CommandStreams
   /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal

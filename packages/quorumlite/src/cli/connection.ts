@@ -50,7 +50,10 @@ export function connectOptions(flags: ConnectFlags): ConnectOptions {
   return { addresses, ...credentialOf(flags), timeoutMs, integers: 'mixed' }
 }
 
-/** Options come before the environment. There a token comes first, because it allows less. */
+/**
+ * Chooses the credential. Options have priority over the environment. In the environment a token
+ * has priority over the secret, because it allows less.
+ */
 function credentialOf({ token, secret }: ConnectFlags): Pick<ConnectOptions, 'secret' | 'token'> {
   if (token !== undefined) return { token: { file: token } }
   if (secret !== undefined) return { secret: { file: secret } }

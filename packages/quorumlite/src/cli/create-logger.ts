@@ -12,7 +12,8 @@ export function createLogger(
     (level: LogLevel): Logger[LogLevel] =>
     (fields, msg) => {
       if (LOG_LEVELS.indexOf(level) < lowest && fields.event !== 'audit') return
-      // The command ends with the same error as text.
+      // The event `failed` is left out of a text log, because the command prints the same error
+      // when it ends.
       if (fields.event === 'failed' && !json) return
       const time = new Date().toISOString()
       if (json) io.err(toJson({ time, level, msg, ...fields }))

@@ -35,13 +35,15 @@ export async function exportToFile(
   if (!replace && existsSync(file)) throw fileExists(file)
   const partial = `${file}.tmp`
   await using stream = database.export(options)
-  // Requested before the file is created, so that an error leaves no file.
+  // The head of the export is requested before the file is created, so that an error leaves no
+  // file.
   const { bytesTotal, nodeId, position } = await stream.head().catch((error: unknown) => {
     throw options.consistency === 'stale' ? error : withRescueHint(error)
   })
   let ownsName = false
   try {
-    // An export that still runs continues with a file without a name, and fails at its end.
+    // If another export still writes this temporary file, it continues with the unlinked file, and
+    // fails at its end.
     await rm(partial, { force: true })
     // An exclusive open follows no symbolic link.
     const output = await open(partial, 'wx', 0o600)
@@ -72,7 +74,8 @@ async function renameExclusively(partial: string, file: string): Promise<void> {
   try {
     await link(partial, file)
   } catch {
-    // The name exists, or the file system has no hard links: then an empty file reserves the name.
+    // Either the name exists, or the file system has no hard links. In the second case, an empty
+    // file reserves the name.
     await writeFile(file, '', { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
       throw cause.code === 'EEXIST' ? fileExists(file) : cause
     })
@@ -103,7 +106,10 @@ function replacedByOther(file: string): QuorumliteError {
   )
 }
 
-/** A client that has never seen a leader cannot tell a lost majority from a slow start, and reports a timeout. */
+/**
+ * Adds the hint to export from a remaining node to NO_LEADER and TIMEOUT errors. A client that has
+ * never seen a leader cannot tell a lost majority from a slow start, and reports a timeout.
+ */
 function withRescueHint(error: unknown): unknown {
   if (!(error instanceof QuorumliteError)) return error
   const { code, message } = error

@@ -43,7 +43,11 @@ export function withHttpFlags<Flags extends OptionValues>(
   return command as Command<[], Flags & HttpFlags>
 }
 
-/** Undefined without an address. @throws a usage error */
+/**
+ * Converts the gateway's flags to its options. Returns undefined if no address is given.
+ *
+ * @throws a usage error if the flags are invalid or do not fit together
+ */
 export function toHttpOptions(listen: string, flags: HttpFlags): HttpOptions
 export function toHttpOptions(listen: string | undefined, flags: HttpFlags): HttpOptions | undefined
 export function toHttpOptions(

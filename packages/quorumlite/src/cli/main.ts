@@ -6,11 +6,13 @@ const progress = createProgressLine(process.stderr)
 
 function print(stream: NodeJS.WriteStream, line: string): void {
   progress('')
-  // Rows, names and error messages come from other clients and nodes.
+  // Control characters are escaped, because rows, names and error messages come from other clients
+  // and nodes.
   stream.write(`${printableLines(line)}\n`)
 }
 
-// A node has to outlive the process that reads its log.
+// Errors of standard error are ignored, because a node has to outlive the process that reads its
+// log.
 process.stderr.on('error', () => undefined)
 const interrupted = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

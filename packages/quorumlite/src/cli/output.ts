@@ -13,7 +13,10 @@ export function printable(text: string): string {
   return text.replace(CONTROLS, (control) => ESCAPES[control] ?? hexEscape(control))
 }
 
-/** As `printable`, but keeps line feeds and tabs. The escapes are those of JSON, so that JSON keeps its meaning. */
+/**
+ * As `printable`, but keeps line feeds and tabs. The escapes are those of JSON, so that JSON keeps
+ * its meaning.
+ */
 export function printableLines(text: string): string {
   return text.replace(CONTROLS, (control) =>
     '\n\t'.includes(control)
@@ -26,7 +29,10 @@ function hexEscape(control: string): string {
   return `\\u{${control.codePointAt(0)!.toString(16)}}`
 }
 
-/** Includes marks that reverse the direction of text, which could make a value look like another one. */
+/**
+ * The characters that are escaped. They include the marks that reverse the direction of text, which
+ * could make a value look like another one.
+ */
 const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 

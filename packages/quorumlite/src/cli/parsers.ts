@@ -13,7 +13,10 @@ type Parser<Value> = (text: string) => Value
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 }
 
-/** The default maximum is the longest delay of a timer. */
+/**
+ * Returns a parser for whole numbers in a range. The default maximum is the longest delay of a
+ * timer.
+ */
 export function integer(min: number, max: number = 2 ** 31 - 1): Parser<number> {
   return (text) => {
     if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
@@ -37,13 +40,16 @@ export function durationMs(text: string): number {
   throw usage('It must be a duration from 1s to 36500d, like 90s, 30m or 6h.')
 }
 
-/** Digits are an id, everything else is a name. */
+/** Parses a reference to a node: digits are an id, and anything else is a name. */
 export function nodeReference(text: string): NodeReference {
   if (text === '') throw usage("It must be an id or a name of 'quorumlite status'.")
   return /^\d+$/.test(text) ? Number(text) : text
 }
 
-/** Applies a check of the API before the command connects. */
+/**
+ * Makes a parser from a validation function of the API, so that a wrong value fails before the
+ * command connects.
+ */
 export function checkedBy(check: (text: string) => unknown): Parser<string> {
   return (text) => {
     try {
@@ -58,7 +64,7 @@ export function checkedBy(check: (text: string) => unknown): Parser<string> {
 
 export const databaseName: Parser<string> = checkedBy(checkDatabaseName)
 
-/** `ALIAS=DATABASE`, added to the earlier ones. */
+/** Parses `ALIAS=DATABASE`, and adds it to the attachments of earlier options. */
 export function attachment(text: string, earlier: Attachment[] = []): Attachment[] {
   const [alias = '', database, ...rest] = text.split('=')
   if (database === undefined || rest.length > 0) throw usage('It must be ALIAS=DATABASE.')

@@ -1,5 +1,5 @@
-// Time travel for `quorumlite sql`. The shell needs a driver, so a private node serves the restored
-// database, to a client that may only read.
+// Implements `quorumlite sql --archive`. The shell needs a driver, so a temporary node serves the
+// restored database to a client that may only read.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,9 @@ import type { CommandIo } from './command.ts'
 
 type PastFlags = PointFlags & { readonly db: string; readonly archiveKeys?: ArchiveKeys }
 
-/** In the shell, the errors of writes name it. */
+/**
+ * The name of the read-only client's principal. The shell shows it in the error of a refused write.
+ */
 const PRINCIPAL = 'read-only-past'
 
 /** Calls `use` with the options of a client that sees the database as it was. */

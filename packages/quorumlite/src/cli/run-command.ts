@@ -7,7 +7,10 @@ import { toJson } from './output.ts'
 
 const EXIT_FAILURE = 1
 const EXIT_USAGE = 2
-/** A secret or token that was given in the wrong place would be quoted by the error. */
+/**
+ * Matches secrets and tokens, to redact them. An error would otherwise quote one that was given in
+ * the wrong place.
+ */
 const CREDENTIAL = /(ql[stj]_)[\w-]{16,}/g
 
 /** Runs a command line and prints its error, if any. Resolves with the exit code. */
@@ -25,7 +28,8 @@ export async function runCommand(args: readonly string[], io: CommandIo): Promis
     })
   }
   try {
-    // Commander's own help command would not run the hook.
+    // `help COMMAND` is rewritten, because commander's own help command would not run the hook that
+    // loads the command.
     const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
     await program.enablePositionalOptions().parseAsync(words, { from: 'user' })
     return exitCode
@@ -49,10 +53,12 @@ function createProgram(io: CommandIo): Command {
     .helpCommand(false)
     .addHelpText('after', "\n'quorumlite COMMAND --help' explains a command.")
     .configureHelp({
-      // The actions of a command have its options; --version is only for the program.
+      // The help of an action also lists the options of its command, but not those of the program,
+      // such as --version.
       showGlobalOptions: true,
       visibleGlobalOptions: ({ parent }) => (parent?.parent ? [...parent.options] : []),
-      // Commander wraps paragraphs to the terminal. Indented lines stay apart.
+      // The lines of a paragraph are joined, so that commander wraps it to the terminal. Indented
+      // lines stay apart.
       commandDescription: (command) => command.description().replaceAll(/(?<=.)\n(?=\S)/g, ' '),
     })
     .configureOutput({ writeOut: print, writeErr: print, outputError: () => undefined })
@@ -72,12 +78,15 @@ class Subcommand extends Command {
       }
     }
     const { operands, unknown } = super.parseOptions(args)
-    // With commander's default command, a misspelled action would be an argument of `list`.
+    // `list` is the default action. It is not commander's default command, with which a misspelled
+    // action would become an argument of `list`.
     if (this.commands.length > 0 && operands.length + unknown.length === 0) operands.push('list')
-    // Commander finds the nearest name only without `=value`.
+    // `=value` is cut from an unknown option, because commander suggests a similar name only
+    // without it.
     const [name] = unknown[0]?.split('=') ?? []
     if (!name || find(name)) return { operands, unknown }
-    // Nor does it find one of which a word was left out, as in --role for --fixed-role.
+    // Commander does not suggest an option of which a word was left out, such as --fixed-role for
+    // --role.
     const longer = this.options.find(({ long }) => `${long}-`.includes(`-${name.slice(2)}-`))
     if (longer && /^--\w/.test(name))
       throw usage(`unknown option '${name}'. Did you mean ${longer.long}?`)

@@ -15,7 +15,10 @@ import { TemporaryFile } from '../load/temporary-file.ts'
 const ON = ['on', 'true', 'yes', '1']
 const OFF = ['off', 'false', 'no', '0']
 
-/** They choose the layout and the locks of a file, and cannot change a result. A page store has its own. */
+/**
+ * Pragmas that a script may contain, but that are skipped. They choose the layout and the locks of
+ * a file, and cannot change a result. The page store has its own layout and locks.
+ */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'auto_vacuum',
   'journal_mode',
@@ -23,17 +26,21 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'page_size',
 ])
 
-/** SQLite would misread other values, or compare text in another order. */
+/**
+ * The values to which these pragmas may be set. With others, SQLite would misread the value, or
+ * compare text in another order.
+ */
 const ALLOWED_VALUES: ReadonlyMap<string, readonly string[]> = new Map([
   ['encoding', ['utf-8', 'utf8']],
   ['foreign_keys', [...ON, ...OFF]],
 ])
 
 /**
- * Runs a script on an empty database in a temporary file, and returns that. Each of the `parts` has
- * whole lines. `functions`: the path of a module with SQL functions.
+ * Runs a script on an empty database in a temporary file, and returns that file. Each of the
+ * `parts` consists of whole lines. `functions` is the path of a module with SQL functions.
  *
- * @throws QuorumliteError SQL_ERROR, STATEMENT_REFUSED, DISK_FULL; UNSUPPORTED_DATABASE_FILE if it creates nothing
+ * @throws QuorumliteError SQL_ERROR, STATEMENT_REFUSED, DISK_FULL; UNSUPPORTED_DATABASE_FILE if it
+ *   creates nothing
  */
 export async function runScript(
   parts: string | Iterable<string>,
@@ -45,7 +52,8 @@ export async function runScript(
   restore.put(1, owner.blankPage1())
   restore.finish(1)
   const file = new TemporaryFile()
-  // An overlay has its pages in its first scratch file, which has to outlive it.
+  // The overlay keeps its pages in its first scratch file. That file is the result and has to
+  // outlive the overlay, so the overlay gets a `close` that does nothing.
   const first = [{ read: file.read.bind(file), write: file.write.bind(file), close() {} }]
   using engine = owner.createLocalReader(
     owner.attachReader(),
@@ -93,13 +101,14 @@ class LocalScript {
     const splitter = new StatementSplitter()
     for (const lines of parts) {
       for (const statement of splitter.push(lines)) this.#run(statement)
-      // For signals.
+      // The event loop gets a turn, so that signals such as SIGINT are handled.
       await nextTurn()
     }
     for (const statement of splitStatements(splitter.pending)) this.#run(statement)
     if (!connection.autocommit)
       throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
-    // A failed backup leaves such a file, and loading it would delete everything.
+    // A script that creates nothing is refused: a failed backup leaves such a file, and loading it
+    // would delete everything.
     if (connection.cached('SELECT 1 FROM sqlite_schema').all().length > 0) return
     const message = 'the file is empty, or a script that creates nothing'
     throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message, {
@@ -109,7 +118,7 @@ class LocalScript {
 
   #run({ text, verb }: SplitStatement): void {
     const pragma = verb === 'pragma' ? parsePragma(text) : undefined
-    // Not even compiled, because that applies some of them.
+    // These pragmas are not even compiled, because compiling already applies some of them.
     if (pragma && WITHOUT_EFFECT.has(pragma.name)) return
     if (pragma) this.#applyPragma(pragma)
     const keepsChildren = verb === 'drop' && this.#wereForeignKeysTurnedOff

@@ -7,7 +7,10 @@ const UNITS: Readonly<Record<string, number>> = {
   GIB: 2 ** 30,
 }
 
-/** Parses `512MiB`, `1.5 GiB` or `1048576` to bytes, and `none` to null. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Parses `512MiB`, `1.5 GiB` or `1048576` to bytes, and `none` to null. @throws QuorumliteError
+ * INVALID_ARGUMENT
+ */
 export function parseSize(text: string): number | null {
   if (text === 'none') return null
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) ?([KMG]iB)?$/i.exec(text) ?? []

@@ -3,11 +3,14 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { FileContent } from '../load/database-pages.ts'
 
 const PART_BYTES = 256 * 1024
-/** Half of what a string of JavaScript can hold. */
+/** The longest line of a script. It is half of what a JavaScript string can hold. */
 const LINE_BYTES_MAX = 256 * 1024 * 1024
 const LINE_FEED = 10
 
-/** Reads a script in parts of whole lines. `onRead` gets the number of bytes so far. @throws as `decodeLines` */
+/**
+ * Reads a script in parts of whole lines. `onRead` gets the number of bytes so far. @throws as
+ * `decodeLines`
+ */
 export function* readLines(
   file: FileContent,
   source: string,

@@ -10,7 +10,10 @@ export interface NodeAccess extends GatewayOptions {
   readonly createTransport: NonNullable<GatewayOptions['createTransport']>
 }
 
-/** `attached` returns undefined while the node starts. Requests then get status 503. */
+/**
+ * Returns the options with which a gateway reaches the node. `attached` returns that node, or
+ * undefined while it starts. Requests then get status 503.
+ */
 export function besideNode(attached: () => LocalNode | undefined): NodeAccess {
   const node = (): LocalNode => {
     const started = attached()

@@ -2,7 +2,10 @@ import type { GatewayLogger } from '@quorumlite/http'
 import type { Logger } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** Gives `logger` only plain data, which can also be sent to another thread. */
+/**
+ * Adapts a node's logger for the gateway. It passes on only plain data, which can also be sent to
+ * another thread.
+ */
 export function toGatewayLogger(logger: Pick<Logger, 'info' | 'error'>): GatewayLogger {
   const at = (level: 'info' | 'error') => (fields: { err?: unknown }, message: string) => {
     const { err, ...facts } = fields

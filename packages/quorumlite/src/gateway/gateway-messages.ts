@@ -8,19 +8,25 @@ import type { ArchiveOptions } from '../archive/archive-options.ts'
 
 export type ThreadOptions = ListenOptions & Omit<GatewaySettings, 'logger' | 'archive'>
 
-/** A node that has started. */
+/** What the gateway's thread needs to reach a node that has started. */
 export interface Attachment {
   readonly info: NodeInfo
-  /** For `connectThrough`. */
+  /** The port over which `connectThrough` opens connections to the node. */
   readonly connector: MessagePort
 }
 
 export interface GatewayThreadData {
   readonly options: ThreadOptions
-  /** That of the node, without a function for its credentials; or `host` for an object, which stays in the host thread. */
+  /**
+   * The node's option `archive`, without a function for its credentials. `host` means that the
+   * gateway was given an archive object, which stays in the host thread.
+   */
   readonly archive: ArchiveOptions | 'host' | undefined
   readonly asksForCredentials: boolean
-  /** Set when the thread replaces one that has ended. */
+  /**
+   * Set if the node has started already, which happens when this thread replaces one that has
+   * ended.
+   */
   readonly attachment: Attachment | undefined
 }
 
@@ -64,7 +70,10 @@ export type GatewayCommand =
     }
   | { readonly kind: 'close'; readonly drainMs: number }
 
-/** An error loses its class and its fields between threads. */
+/**
+ * An error in the form in which it is sent between threads. An Error object would lose its class
+ * and its fields.
+ */
 export type SentError = { readonly option: string; readonly problem: string } | Failure
 
 export function toSentError(error: unknown): SentError {

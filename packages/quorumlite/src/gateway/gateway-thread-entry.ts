@@ -19,7 +19,10 @@ import {
   toSentError,
 } from './gateway-messages.ts'
 
-/** Clients can cause errors, and each line of the log takes time of the host thread. */
+/**
+ * The log is rate-limited, because clients can cause errors, and each line takes time of the host
+ * thread.
+ */
 const LOG_LINES_PER_SECOND = 10
 
 const { options, archive, asksForCredentials, attachment } = workerData as GatewayThreadData
@@ -77,7 +80,8 @@ function logAt(level: 'info' | 'error') {
   }
 }
 
-// The limit of the heap does not cover buffers. The budget bounds those in use, and this the rest.
+// The thread's heap limit does not cover buffers. The gateway's memory budget bounds the buffers in
+// use, and this collector frees the unused ones.
 startBufferCollector(systemClock)
 try {
   const server = await serveGateway({

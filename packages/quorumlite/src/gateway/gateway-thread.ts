@@ -22,21 +22,27 @@ import {
 } from './gateway-messages.ts'
 
 const DRAIN_MS = 5000
-/** After the requests have drained, the clients of the tokens take up to this long to close. */
+/**
+ * After the requests have drained, the gateway's clients (one for each token) take up to this long
+ * to close.
+ */
 const CLOSE_MS = 8000
-/** The pause before a new thread starts. It doubles while they fail to listen. */
+/** The pause before a new thread starts. It doubles each time that a thread fails to listen. */
 const RESTART_MS = { first: 100, max: 5000 } as const
-/** The code, and what the budget does not count: the clients of the tokens. */
+/**
+ * The part of the thread's heap limit for its code, and for what the memory budget does not count:
+ * the client of each token.
+ */
 const HEAP_BASE_MIB = 128
-/** The budget counts estimates, so the heap has room for this multiple of it. */
+/** The gateway's memory budget counts estimates, so the heap limit allows this multiple of it. */
 const HEAP_PER_BUDGET = 1.5
 const YOUNG_GENERATION_MIB = 24
 
 export interface GatewayThreadOptions {
   readonly options: ThreadOptions
-  /** The limit `memoryBytesMax`. */
+  /** The gateway's memory budget: its limit `memoryBytesMax`. */
   readonly budgetBytes: number
-  /** The option `archive` of the gateway, or else that of the node. */
+  /** The gateway's own option `archive`. Without it, `nodeArchive` is used. */
   readonly ownArchive: GatewayArchive | undefined
   readonly nodeArchive: ArchiveOptions | undefined
   readonly logger: GatewayLogger | undefined
@@ -98,7 +104,10 @@ export class GatewayThread implements GatewayServer {
     timer.cancel()
   }
 
-  /** Resolves when the thread listens. If it does not, it has ended when this rejects. */
+  /**
+   * Starts the thread, and resolves when it listens. If it fails to, this rejects after the thread
+   * has ended.
+   */
   #start(): Promise<void> {
     const worker = (this.#worker = this.#createWorker())
     if (this.#hasNodeFailed) this.#send({ kind: 'nodeFailed' })
@@ -135,7 +144,8 @@ export class GatewayThread implements GatewayServer {
     this.#settings.logger?.error({ err }, 'the thread of the gateway has ended, and starts again')
     this.#restart = systemClock.setTimer(pauseMs, () => {
       const nextPauseMs = Math.min(2 * pauseMs, RESTART_MS.max)
-      // Also for an error that the creation of the thread throws.
+      // The async wrapper also catches an error that the creation of the thread throws
+      // synchronously.
       void (async () => this.#start())().catch((cause: Error) =>
         this.#restartAfter(cause, nextPauseMs),
       )
@@ -155,7 +165,8 @@ export class GatewayThread implements GatewayServer {
     }
     // Workers run built files, also if a test runs this file from its source.
     const entry = new URL('../../dist/gateway/gateway-thread-entry.js', import.meta.url)
-    // They must not inherit the condition by which such a test resolves packages to their sources.
+    // The worker must not inherit the Node.js condition with which such a test resolves packages to
+    // their sources.
     const isSource = import.meta.url.endsWith('.ts')
     return new Worker(workerEntry(entry), {
       workerData,
@@ -200,7 +211,8 @@ export class GatewayThread implements GatewayServer {
       return { accessKeyId, secretAccessKey, sessionToken }
     }
     if (call.kind === 'list') return ownArchive!.list({ ...call.options, signal })
-    // A client cannot leave its thread, so the restore gets another one with the same token.
+    // The gateway's client cannot be passed between threads, so the restore gets a new client with
+    // the same token.
     const { addresses, createTransport } = besideNode(() => this.#node)
     const transport = await createTransport()
     try {

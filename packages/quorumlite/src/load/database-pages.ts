@@ -12,7 +12,10 @@ export function isPageSize(bytes: number): boolean {
   return bytes >= 512 && bytes <= 65_536 && (bytes & (bytes - 1)) === 0
 }
 
-/** `file`, truncated or extended with zeros to `pageCount`, with some pages from `log`. `offsets`: theirs in it, by page number. */
+/**
+ * Returns `file`, truncated or extended with zeros to `pageCount`, with some pages replaced from
+ * `log`, a WAL or a journal. `offsets` gives the offsets of those pages in `log`, by page number.
+ */
 export function withPages(
   file: FileContent,
   { pageCount, pageBytes }: { readonly pageCount: number; readonly pageBytes: number },

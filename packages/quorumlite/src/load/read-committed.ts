@@ -20,20 +20,23 @@ export async function readCommitted(path: string): Promise<FileContent> {
   // SQLite keeps the other files beside the target of a symbolic link. Only the native function
   // resolves `..` after a link as the system does.
   const real = fs.realpathSync.native(path)
-  // Node cannot take SQLite's file locks. Files that are the same in two passes are of one moment.
-  // The second pass over the database is that of the caller.
+  // Node cannot take SQLite's file locks. Instead each file is read twice: if none has changed,
+  // they show one moment. The caller's reads are the second pass over the database file.
   const journal = await UnchangedFile.open(real, '-journal')
   const wal = await UnchangedFile.open(real, '-wal')
   const file = await UnchangedFile.open(real, '')
   journal.requireEqual(await UnchangedFile.open(real, '-journal'))
   wal.requireEqual(await UnchangedFile.open(real, '-wal'))
-  // SQLite deletes the other files of an empty database.
+  // SQLite deletes the WAL and the journal of an empty database, so they are ignored.
   if (file.size === 0) return file
   const rolledBack = rollBack(file, journal)
   return rolledBack.size === 0 ? rolledBack : applyWal(rolledBack, wal)
 }
 
-/** Has a checksum of each block of a file, and refuses to read one that has changed since. It keeps no file open. */
+/**
+ * A file that must not change while it is read. It remembers a checksum of each block, and refuses
+ * to read a block that has changed since. It keeps no file open.
+ */
 class UnchangedFile implements FileContent {
   size = 0
   readonly #database: string
@@ -45,7 +48,7 @@ class UnchangedFile implements FileContent {
     this.#path = database + suffix
   }
 
-  /** A missing file counts as empty. */
+  /** Reads the file once, to compute its checksums. A missing file counts as empty. */
   static async open(database: string, suffix: string): Promise<UnchangedFile> {
     const file = new UnchangedFile(database, suffix)
     try {

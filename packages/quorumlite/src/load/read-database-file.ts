@@ -17,10 +17,11 @@ import { TemporaryFile } from './temporary-file.ts'
 const CHUNK_BYTES = 256 * 1024
 
 /**
- * Opens an SQLite file of any size for `Client.importDatabase`, as `quorumlite load` does: with the commits of
- * its `-wal` file, without the incomplete transaction of its `-journal` file, and converted from
- * other page sizes and encodings. It changes no file. A conversion writes a temporary file, and
- * blocks the thread. Otherwise the import reads the files again, and fails if they have changed.
+ * Opens an SQLite file of any size for `Client.importDatabase`, as `quorumlite load` does: with the
+ * commits of its `-wal` file, without the incomplete transaction of its `-journal` file, and
+ * converted from other page sizes and encodings. It changes no file. A conversion writes a
+ * temporary file, and blocks the thread. Otherwise the import reads the files again, and fails if
+ * they have changed.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if there is no such file; UNSUPPORTED_DATABASE_FILE,
  * also for an empty file, and if a program writes to it meanwhile
@@ -49,8 +50,8 @@ export async function toImportable(file: FileContent): Promise<ImportFile> {
   const { pageBytes, readVersion, reservedBytes, isUtf8 } = header
   if (readVersion > FILE_VERSION.wal) throw unreadable('it has a newer file format')
   if (!isPageSize(pageBytes)) throw unreadable(`it is damaged (pages of ${pageBytes} bytes)`)
-  // SQLite ignores bytes after the last page. If that page is incomplete, the header has one more
-  // than the file, which is refused.
+  // SQLite ignores bytes after the last whole page. If a page was cut off, the header states more
+  // pages than the file has, which the node refuses.
   const size = file.size - (file.size % pageBytes)
   if (size === 0) throw unreadable('it was cut off')
   const read = (offset: number, length: number): Buffer => {

@@ -1,11 +1,16 @@
-// https://sqlite.org/fileformat2.html#the_rollback_journal, and pager_playback() in SQLite's pager.c
+// Applies the rollback journal of a database file, as SQLite would when it opens the file. See
+// https://sqlite.org/fileformat2.html#the_rollback_journal, and pager_playback() in SQLite's
+// pager.c.
 import { existsSync, statSync } from 'node:fs'
 import { isPageSize, unreadable, withPages, type FileContent } from './database-pages.ts'
 
 const MAGIC = Buffer.from('d9d505f920a163d7', 'hex')
 const HEADER_BYTES = 28
 const SECTOR_BYTES_MIN = 32
-/** The page with this byte is never written. Its number marks the name of a super-journal. */
+/**
+ * SQLite never writes the page that contains this byte. In a journal, that page's number marks the
+ * name of a super-journal.
+ */
 const LOCK_BYTE = 2 ** 30
 
 /**
@@ -35,7 +40,10 @@ export function rollBack(file: FileContent, journal: FileContent): FileContent {
   return withPages(file, { pageCount, pageBytes }, journal, offsets)
 }
 
-/** A journal has a segment for each time that it was synced. Each begins with a header in a sector of its own. */
+/**
+ * A journal has a segment for each time that it was synced. Each begins with a header in a sector
+ * of its own.
+ */
 function* readRecords(
   journal: FileContent,
   sectorBytes: number,
@@ -45,7 +53,8 @@ function* readRecords(
   for (let at = 0; ; at = Math.ceil(at / sectorBytes) * sectorBytes) {
     const header = headerAt(journal, at)
     if (!header) return
-    // 0xffffffff: up to the end of the file.
+    // The number of records in this segment. 0xffffffff means that they continue to the end of the
+    // file.
     const count = header.readUInt32BE(8)
     at += sectorBytes
     for (let i = 0; i < count; i++, at += recordBytes) {
@@ -64,14 +73,18 @@ function headerAt(journal: FileContent, at: number): Buffer | undefined {
   return header.length === HEADER_BYTES && MAGIC.equals(header.subarray(0, 8)) ? header : undefined
 }
 
-/** A transaction over several databases is committed by deleting the file that the end of each journal names. */
+/**
+ * Whether the journal belongs to a committed transaction over several databases. Such a transaction
+ * commits by deleting its super-journal, the file that the end of each journal names.
+ */
 function isCommittedBySuperJournal(journal: FileContent): boolean {
   const end = journal.size - 16
   const trailer = journal.read(end, 16)
   const length = trailer.readUInt32BE(0)
   if (!MAGIC.equals(trailer.subarray(8)) || length === 0 || length > end) return false
   const name = journal.read(end - length, length)
-  // SQLite adds the bytes as `char`, whose sign depends on the platform.
+  // Only the lowest byte of the checksum is compared: SQLite adds the bytes as `char`, whose sign
+  // depends on the platform.
   const sum = name.reduce((total, byte) => total + byte, 0)
   if ((sum & 0xff) !== trailer[7]) return false
   return !existsSync(name) || statSync(name).size === 0

@@ -8,7 +8,10 @@ import type { FileContent } from './database-pages.ts'
 
 const unused = new FinalizationRegistry(closeSync)
 
-/** A file without a name. It ends with `close`, with the process, or when nothing refers to it. */
+/**
+ * A temporary file that has been unlinked. Its space is freed by `close`, at the end of the
+ * process, or when this object is garbage-collected.
+ */
 export class TemporaryFile implements ScratchFile {
   readonly #fd: number
 
@@ -19,7 +22,9 @@ export class TemporaryFile implements ScratchFile {
     unlinkSync(path)
   }
 
-  /** Leaves what is beyond its end. */
+  /**
+   * Reads at an offset. The part of `into` that lies beyond the end of the file stays unchanged.
+   */
   read(into: Uint8Array, offset: number): void {
     for (let done = 0, count = 1; done < into.length && count > 0; done += count)
       count = attempt(() => readSync(this.#fd, into, done, into.length - done, offset + done))
@@ -30,7 +35,7 @@ export class TemporaryFile implements ScratchFile {
       done += attempt(() => writeSync(this.#fd, bytes, done, bytes.length - done, offset + done))
   }
 
-  /** Its first `size` bytes. */
+  /** Returns a view of the first `size` bytes of the file. */
   content(size: number): FileContent {
     const read = (offset: number, length: number): Buffer => {
       const bytes = Buffer.alloc(Math.min(length, size - offset))

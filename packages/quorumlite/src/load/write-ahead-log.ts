@@ -1,9 +1,13 @@
+// Applies the write-ahead log of a database file, as SQLite would when it opens the file. See
 // https://sqlite.org/fileformat2.html#the_write_ahead_log
 import { isPageSize, unreadable, withPages, type FileContent } from './database-pages.ts'
 
 const HEADER_BYTES = 32
 const FRAME_HEADER_BYTES = 24
-/** With the lowest bit set, checksums are computed from big-endian words. */
+/**
+ * The magic number of a WAL. If its lowest bit is set, checksums are computed from big-endian
+ * words.
+ */
 const MAGIC = 0x377f0682
 const FORMAT_VERSION = 3_007_000
 
@@ -44,7 +48,7 @@ export function applyWal(file: FileContent, wal: FileContent): FileContent {
   return pageCount === 0 ? file : withPages(file, { pageCount, pageBytes }, wal, committed)
 }
 
-/** Continues from the header through all frames. */
+/** The running checksum of a WAL, which continues from the header through all frames. */
 class Checksum {
   readonly #isLittleEndian: boolean
   #first = 0

@@ -10,7 +10,7 @@ import { type LoadedMigration, loadMigrations, type MigrationSource } from './lo
 import { applyMissing, type MigrateOptions, type MigrateResult } from './migrate.ts'
 
 export interface DryRunOptions extends MigrateOptions {
-  /** Default: the default database of the client. */
+  /** The database on whose copy the migrations run. Default: the default database of the client. */
   readonly database?: string
 }
 
@@ -19,7 +19,10 @@ export interface DryRunResult extends MigrateResult {
   readonly tables: readonly TableRows[]
 }
 
-/** A count is null if the table does not exist, or is a virtual table that cannot be read in full. */
+/**
+ * The number of rows in a table before and after the migrations. A count is null if the table does
+ * not exist, or is a virtual table that cannot be read in full.
+ */
 export interface TableRows {
   readonly name: string
   readonly rowsBefore: number | null
@@ -86,7 +89,7 @@ async function countRows(db: Database, options: OperationOptions): Promise<Map<s
       const count = `select count(*) as n from "${name.replaceAll('"', '""')}"`
       counts.set(name, Number((await db.query(count, [], options))[0]!['n']))
     } catch (error) {
-      // For example, a full-text index without content.
+      // Some virtual tables cannot be counted, for example a full-text index without content.
       const isSqlError = error instanceof QuorumliteError && error.code === 'SQL_ERROR'
       if (type !== 'virtual' || !isSqlError) throw error
     }

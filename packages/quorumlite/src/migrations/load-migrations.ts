@@ -12,15 +12,23 @@ import { readDirectory } from './read-directory.ts'
 export type MigrationSource = string | URL | readonly Migration[]
 
 export interface LoadedMigration extends Migration {
-  /** Empty for a repeatable migration. */
+  /**
+   * The groups of digits in the migration's name, by which it is ordered. Empty for a repeatable
+   * migration.
+   */
   readonly number: readonly bigint[]
   /** SHA-256 of the whole file, in hex. */
   readonly hash: string
-  /** A baseline of Flyway or a checkpoint of Atlas, which repeats all migrations before it. */
+  /**
+   * Whether this is a baseline of Flyway or a checkpoint of Atlas: a file that repeats all
+   * migrations before it.
+   */
   readonly isSummary: boolean
 }
 
-/** Returns the migrations in the order in which they run. @throws QuorumliteError INVALID_MIGRATIONS */
+/**
+ * Returns the migrations in the order in which they run. @throws QuorumliteError INVALID_MIGRATIONS
+ */
 export async function loadMigrations(source: MigrationSource): Promise<LoadedMigration[]> {
   const { migrations, isOrdered } = isList(source)
     ? { migrations: source, isOrdered: false }
@@ -50,7 +58,8 @@ function toLoaded(migration: Migration): LoadedMigration {
   if (number.length === 0 && !isRepeatable(name)) {
     throw invalid(`the name ${name} does not begin with a number`)
   }
-  // Git may check out the same file with other line endings.
+  // Line endings are normalized for the hash, because Git may check out the same file with other
+  // ones.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
   const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
   return { name, sql, number, hash, isSummary }

@@ -14,15 +14,19 @@ import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
 /** `timeoutMs` applies to each migration of each database. Default: one hour. */
 export interface MigrateAllOptions extends OperationOptions {
   /**
-   * Names, or a test of each name. Default: all that the client has a role for, which includes
-   * `main` and copies that were kept from before a migration.
+   * The databases to migrate: their names, or a function that tests each name. Default: all that
+   * the client has a role for, which includes `main` and copies that were kept from before a
+   * migration.
    */
   readonly databases?: readonly string[] | ((name: string) => boolean)
   /** How many databases are migrated at a time. Default: 4. */
   readonly concurrency?: number
   /** No further database is begun when this many have failed. Default: no limit. */
   readonly stopAfterFailures?: number
-  /** As for `migrate`. A database without tables gets all migrations instead. */
+  /**
+   * The same as the option `baseline` of `migrate`. It is ignored for a database without tables,
+   * which gets all migrations.
+   */
   readonly baseline?: string
   /** Migrates a copy of each database, and drops it, as `dryRunMigrations` does. */
   readonly dryRun?: boolean
@@ -31,17 +35,17 @@ export interface MigrateAllOptions extends OperationOptions {
 }
 
 export interface MigrateAllProgress {
-  /** Databases that have ended, this one included. */
+  /** The number of databases that are done or have failed, including this one. */
   readonly done: number
-  /** It grows if databases are created meanwhile. */
+  /** The number of selected databases. It grows if databases are created meanwhile. */
   readonly total: number
-  /** Undefined for a database that was dropped. */
+  /** The result for this database, or undefined if it was dropped meanwhile. */
   readonly outcome: MigratedDatabase | FailedDatabase | undefined
 }
 
 export interface MigratedDatabase extends MigrateResult {
   readonly database: string
-  /** Only in a dry run. */
+  /** The row counts of the tables. Set only in a dry run. */
   readonly tables?: readonly TableRows[]
 }
 
@@ -54,7 +58,9 @@ export interface FailedDatabase {
 
 /** Each list is sorted by name. */
 export interface MigrateAllResult {
-  /** The databases that have all migrations now. `applied` is empty for those that had them already. */
+  /**
+   * The databases that have all migrations now. `applied` is empty for those that had them already.
+   */
   readonly migrated: readonly MigratedDatabase[]
   readonly failed: readonly FailedDatabase[]
   /** The databases that were not begun, because of `stopAfterFailures`. */
@@ -81,7 +87,8 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
 })
 
 /**
- * Runs `migrate` on many databases, a few at a time. One that fails stops no other: look at `failed`.
+ * Runs `migrate` on many databases, a few at a time. One that fails stops no other: look at
+ * `failed`.
  *
  * Each database records its own migrations. So another call continues where this one was stopped,
  * and all processes of a service may call it at once. Databases that are created meanwhile are
@@ -90,8 +97,9 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
  * @throws QuorumliteError INVALID_MIGRATIONS if the source is wrong for any database; ABORTED,
  *   CLOSED; the errors of `Client.databases`, such as TIMEOUT if the cluster is down
  * @example
- * const { failed } = await migrateAll(client, './migrations', { databases: (name) => name.startsWith('tenant-') })
- * for (const { database, error } of failed) console.error(`${database}: ${error.message}`)
+ * const { failed } = await migrateAll(client, './migrations', { databases: (name) =>
+ * name.startsWith('tenant-') }) for (const { database, error } of failed)
+ * console.error(`${database}: ${error.message}`)
  */
 export async function migrateAll(
   client: Client,
@@ -122,7 +130,8 @@ export async function migrateAll(
       if (outcome) outcomes.set(name, outcome)
       if (outcome && 'error' in outcome) failures++
       options.onProgress?.({ done: ++done, total: seen.size, outcome })
-      // This throws if the cluster is down. Otherwise each database would wait for its own time limit.
+      // This throws if the cluster is down. Otherwise each database would wait for its own time
+      // limit.
       if (outcome && 'error' in outcome && mayBeOutage(outcome.error))
         await client.databases({ ...(options.signal && { signal: options.signal }) })
     }
@@ -133,7 +142,9 @@ export async function migrateAll(
       if (!seen.has(id)) waiting.push(name)
       seen.add(id)
     }
-    // Also after a round that has applied nothing: another process may have migrated the template.
+    // The databases are listed again until no new one appears, even after a pass that has applied
+    // nothing: a database may have been copied from its template before another process migrated
+    // that.
     if (waiting.length === 0) break
     // All workers end before an error is thrown, so that nothing runs after the call.
     await Promise.all(
@@ -150,7 +161,10 @@ export async function migrateAll(
   }
 }
 
-/** The id tells a database from an earlier one with its name. */
+/**
+ * Lists the selected databases. Each has an id, which tells it from an earlier database of the same
+ * name.
+ */
 async function select(
   client: Client,
   { databases = () => true, signal }: MigrateAllOptions,
@@ -159,7 +173,7 @@ async function select(
   const all = await client.databases({ ...(signal && { signal }) })
   return all.filter(({ name }) => {
     const answer: unknown = !isCopyOfDryRun(name) && databases(name)
-    // Any promise would count as true, also for `main`.
+    // Any promise would count as true, and so select all databases, including `main`.
     if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
     return answer
   })

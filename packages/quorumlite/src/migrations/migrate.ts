@@ -18,9 +18,9 @@ export interface MigrateOptions extends OperationOptions {
   /** Called after each migration that this call has committed. */
   readonly onApplied?: (name: string) => void
   /**
-   * The name of the last migration that a database without records has already. It and those before
-   * it are recorded without running. `none`: it has none of them. Default: what the table of another
-   * tool lists, if there is one.
+   * For a database that has no records of migrations yet: the name of the last migration that it
+   * has already. That one and those before it are recorded without being run. `none` means that it
+   * has none of them. Default: what the table of another migration tool lists, if there is one.
    */
   readonly baseline?: string
 }
@@ -28,7 +28,10 @@ export interface MigrateOptions extends OperationOptions {
 export interface MigrateResult {
   /** The names of the migrations that this call has applied, in order. */
   readonly applied: readonly string[]
-  /** How many numbered migrations the database has. That is more than the source has if a newer release has run. */
+  /**
+   * How many numbered migrations the database has. That is more than the source has if a newer
+   * release has run.
+   */
   readonly version: number
 }
 
@@ -72,7 +75,8 @@ export async function applyMissing(
     findPending(migrations, records).map((it) => ({ ...it, sql: upSection(it) }))
   let pending = readPending()
   while (pending.length > 0) {
-    // The version is the primary key, so an insert fails if another process has applied any migration.
+    // The version is the primary key, so an insert fails if another process has applied any
+    // migration.
     const withInserts = pending.map(({ name, sql: text, hash }, i) => ({
       name,
       sql: text,

@@ -1,14 +1,20 @@
-// What the name of a migration says, in the conventions of the common tools.
+// Interprets the name of a migration file, by the conventions of the common migration tools.
 
-/** `001`, `20240115093000`, `0.10`, `2024_01_15`; Flyway's `V1_2` and `B5`. A group like `2fa` is a word. */
+/**
+ * Matches the number at the start of a name: `001`, `20240115093000`, `0.10`, `2024_01_15`, or
+ * Flyway's `V1_2` and `B5`. A group like `2fa` is a word, and no part of the number.
+ */
 const NUMBER = /^[vb]?(\d+(?:[._-]\d+(?![a-z\d]))*)/i
 /** Diesel's `2024-01-15-093000`, which it orders as `20240115093000`. */
 const DATE_AND_TIME = /^(\d{4})-(\d\d)-(\d\d)[-_](\d{6})/
 
-/** The groups of digits with which the parts of a path begin. Empty if there are none. */
+/**
+ * Returns a migration's number: the groups of digits with which the parts of its path begin. Empty
+ * if there are none.
+ */
 export function numberOf(name: string): bigint[] {
   const parts = name.split('/')
-  // The folder of a Flyway file has no meaning.
+  // Flyway orders its files by their names alone, so their folders are ignored.
   return (isFlywayFile(parts.at(-1)!) ? parts.slice(-1) : parts).flatMap((part) => {
     const digits = NUMBER.exec(part.replace(DATE_AND_TIME, '$1$2$3$4'))?.[1]
     return digits?.split(/[._-]/).map(BigInt) ?? []
@@ -27,19 +33,28 @@ export function isFlywayFile(name: string): boolean {
   return /^(R|[VB]\d[\d._]*?)__/.test(name)
 }
 
-/** `U2__users.sql`: Flyway undoes a migration with it, but for refinery it is a migration. */
+/**
+ * Whether the name is like `U2__users.sql`. In Flyway such a file undoes a migration, but in
+ * refinery it is a migration.
+ */
 export function isUndoFile(name: string): boolean {
   return /^U\d[\d._]*?__/.test(name)
 }
 
-/** Whether the `U` file belongs to the other one: a `V` file of its number, or a baseline that includes that. */
+/**
+ * Whether the Flyway `U` file `undo` belongs to `other`: a `V` file with the same number, or a
+ * baseline that includes that number.
+ */
 export function undoes(undo: string, other: string): boolean {
   if (!isFlywayFile(other) || isRepeatable(other)) return false
   const order = compareNumbers(numberOf(undo.slice(1)), numberOf(other))
   return other.startsWith('B') ? order <= 0 : order === 0
 }
 
-/** Flyway's `R__views.sql`, which runs again when it has changed. */
+/**
+ * Whether this is a repeatable migration of Flyway, like `R__views.sql`, which runs again when it
+ * has changed.
+ */
 export function isRepeatable(name: string): boolean {
   return /(^|\/)R__[^/]*$/.test(name)
 }

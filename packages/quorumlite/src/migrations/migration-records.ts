@@ -37,7 +37,10 @@ export async function readRecords(
   return [...records]
 }
 
-/** Records migrations without running them, unless another process has recorded any. Returns all records. */
+/**
+ * Records migrations without running them, unless another process has recorded any. Returns all
+ * records.
+ */
 export async function recordBaseline(
   db: Database,
   migrations: readonly MigrationRecord[],
@@ -54,11 +57,12 @@ export async function recordBaseline(
 }
 
 /**
- * The migrations that have no record, also those with a lower number than an applied one, as after
- * a merge. Records without a migration are those of a newer release.
+ * Returns the migrations that have no record, also those with a lower number than an applied one,
+ * as after a merge. Records without a migration are those of a newer release.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration has another text or number now,
- * or if only a summary leads on from the applied ones
+ * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration has another text or number
+ *   now, or if the only way to continue from the applied ones is a summary (`isSummary`), which
+ *   needs an empty database
  */
 export function findPending(
   migrations: readonly LoadedMigration[],

@@ -1,4 +1,5 @@
-// A loaded database has the records of the tool that has migrated it so far.
+// Reads the tables in which other migration tools record what they have applied. A database that
+// was loaded from such a tool's project can then continue with `migrate`.
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { LoadedMigration } from './load-migrations.ts'
@@ -6,18 +7,21 @@ import { compareNumbers, numberOf } from './migration-name.ts'
 
 interface ToolTable {
   readonly table: string
-  /** Tells the table from others of the same name. */
+  /** Columns that the table must have, which tell it from other tools' tables of the same name. */
   readonly columns: readonly string[]
-  /** The expression for the name, the number or the hash of a migration. */
+  /** The SQL expression for the name, the number or the hash of a migration. */
   readonly id: string
-  /** Conditions: the row counts; its migration has failed halfway; it stands for all earlier migrations, too. */
+  /**
+   * SQL conditions on a row. `counts`: the row is to be considered. `failed`: its migration has
+   * failed halfway. `includesEarlier`: it stands for all earlier migrations too.
+   */
   readonly counts?: string
   readonly failed?: string
   readonly includesEarlier?: string
 }
 
 const TOOL_TABLES: readonly ToolTable[] = [
-  // golang-migrate
+  // The table of golang-migrate.
   {
     table: 'schema_migrations',
     columns: ['version', 'dirty'],
@@ -25,7 +29,7 @@ const TOOL_TABLES: readonly ToolTable[] = [
     failed: 'dirty',
     includesEarlier: 'true',
   },
-  // dbmate
+  // The table of dbmate.
   { table: 'schema_migrations', columns: ['version'], id: 'version' },
   {
     table: 'goose_db_version',
@@ -68,11 +72,11 @@ const TOOL_TABLES: readonly ToolTable[] = [
     includesEarlier:
       "version = (select min(version) from atlas_schema_revisions where version not like '.%')",
   },
-  // wrangler
+  // The table of wrangler, for Cloudflare D1.
   { table: 'd1_migrations', columns: ['name'], id: 'name' },
-  // sql-migrate
+  // The table of sql-migrate.
   { table: 'gorp_migrations', columns: ['id'], id: 'id' },
-  // The npm package `sqlite`
+  // The table of the npm package `sqlite`.
   { table: 'migrations', columns: ['id', 'up', 'down'], id: 'id' },
 ]
 
@@ -95,7 +99,7 @@ export async function readAppliedByOtherTool(
   const tools = TOOL_TABLES.filter(({ table, columns }) =>
     columns.every((column) => present.some(({ tbl, col }) => tbl === table && col === column)),
   )
-  // An application that has changed its tool has several tables.
+  // An application that has switched tools has the tables of several, whose migrations are united.
   const applied = new Set<LoadedMigration>()
   let unknown: QuorumliteError | undefined
   for (const tool of tools.filter((it) => it === tools.find(({ table }) => table === it.table))) {
@@ -115,7 +119,8 @@ export async function readAppliedByOtherTool(
         ? found.filter((each) => !listed.has(each)).slice(0, 1)
         : found)
         listed.add(it)
-      // Without the listed migration, lower numbers may be those of another series.
+      // If the listed migration itself is not among the files, files with lower numbers may belong
+      // to another series, and do not count as a match.
       const isKnown = found.some((it) => isListed(it, row.id, id, false))
       if (!isKnown && (found.length > 0 || !row.earlier)) missing ??= row.id
     }

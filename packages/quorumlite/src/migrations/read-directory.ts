@@ -6,9 +6,12 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { isDownFile, isFlywayFile, isUndoFile, numberOf, undoes } from './migration-name.ts'
 
 export interface MigrationDirectory {
-  /** A name is the path in the directory, with slashes. */
+  /** The migrations. The name of each is its path in the directory, with slashes. */
   readonly migrations: readonly Migration[]
-  /** The order is that of Drizzle's journal, whatever the numbers are. */
+  /**
+   * True if the migrations are in the order of Drizzle's journal, which applies whatever their
+   * numbers are.
+   */
   readonly isOrdered: boolean
 }
 
@@ -16,7 +19,10 @@ export interface MigrationDirectory {
 const FILES_OF_FOLDERS = ['up.sql', 'migration.sql']
 const PROGRAM = /\.(go|[cm]?[jt]s|py|rb|java|kt|rs|php)$/
 
-/** Finds the migrations in the layouts of docs/migrations.md. @throws QuorumliteError INVALID_MIGRATIONS */
+/**
+ * Finds the migrations in the layouts of docs/migrations.md. @throws QuorumliteError
+ * INVALID_MIGRATIONS
+ */
 export async function readDirectory(source: string | URL): Promise<MigrationDirectory> {
   let path = String(source)
   try {
@@ -57,7 +63,10 @@ async function readJournal(directory: string): Promise<MigrationFile[] | undefin
   return entries.map(({ tag }) => ({ name: `${tag}.sql`, file: `${tag}.sql` }))
 }
 
-/** `folder` is empty, or ends with a slash. In a folder without a number, such as `seeds`, only Flyway's files count. */
+/**
+ * Finds the migration files in a folder and below it. `folder` is empty, or ends with a slash. In a
+ * folder without a number, such as `seeds`, only Flyway's files count.
+ */
 async function findFiles(directory: string, folder: string): Promise<MigrationFile[]> {
   const entries = (await readdir(join(directory, folder))).filter((name) => !name.startsWith('.'))
   const isNumbered = folder
@@ -80,7 +89,8 @@ async function findFiles(directory: string, folder: string): Promise<MigrationFi
       files.push(...(await findFiles(directory, `${file}/`)))
     }
   }
-  // Such a folder may be an archive, whose files must not run.
+  // A numbered folder beside plain migration files is refused, because it may hold old files that
+  // must not run.
   const nested = files.find(({ name }) => /\/.*\.sql$/i.test(name) && !isFlywayName(basename(name)))
   if (!folder && nested && files.some(({ file }) => !file.includes('/') && !isUndoFile(file))) {
     const message = `${nested.file} is in a numbered folder, but other migrations are not`
@@ -94,7 +104,10 @@ function isFlywayName(name: string): boolean {
   return isFlywayFile(name) || isUndoFile(name)
 }
 
-/** A `U` file that undoes none of the others may be a migration, and may be left over. Neither guess is safe. */
+/**
+ * Removes Flyway's undo files. A `U` file that undoes none of the others is an error: it may be a
+ * migration of refinery or a leftover, and neither guess is safe.
+ */
 function withoutUndoFiles(files: readonly MigrationFile[]): MigrationFile[] {
   const kept = files.filter(({ file }) => !isUndoFile(basename(file)))
   for (const { file } of files) {

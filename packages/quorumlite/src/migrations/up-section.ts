@@ -1,20 +1,23 @@
 import type { Migration } from '@quorumlite/client'
 import { QuorumliteError, tokenize } from '@quorumlite/wire'
 
-/** The comments with which tools divide a file. */
+/** The comments with which migration tools begin the section that undoes a migration. */
 const DOWN: readonly RegExp[] = [
   /^--\s*\+(goose|migrate)\s+down\b/i,
   /^--\s*migrate:down\b/i,
   /^---- create above \/ drop below ----/,
   /^--\s*\/\/\s*@UNDO\b/,
 ]
-/** `-- Up` of the npm package `sqlite`, `-- !Ups` of Play, `-- == UP ==`. Without the first comment, the second may be an ordinary one. */
+/**
+ * Plain section comments: `-- Up` of the npm package `sqlite`, `-- !Ups` of Play, `-- == UP ==`. A
+ * "down" comment without an "up" comment before it may be an ordinary comment.
+ */
 const PLAIN_UP = /^--[^\p{L}\d]*up(s| migration)?[^\p{L}\d]*$/iu
 const PLAIN_DOWN = /^--[^\p{L}\d]*down(s| migration)?[^\p{L}\d]*$/iu
 const UP = /^--\s*(\+(goose|migrate)\s+up|migrate:up)\b/i
-/** A statement before these needs no semicolon. */
+/** Comments that end a statement, which then needs no semicolon. */
 const END_OF_STATEMENT = /^(--\s*\+(goose|migrate)\s+StatementEnd\b|--> statement-breakpoint)/i
-/** These change the meaning of the text. */
+/** Directives that change the meaning of the text, and are refused. */
 const UNSUPPORTED = /^--\s*(\+goose\s+envsub\s+on|atlas:txtar|atlas:delimiter)\b/i
 
 /**

@@ -17,25 +17,28 @@ export interface DatabaseCopyOptions {
   readonly bytesMax: number
   readonly timeLimitMs: number
   readonly functions: readonly FunctionDefinition[]
-  /** All connections were closed, with their engine. */
+  /**
+   * Called when the copy has been discarded, and all its connections were closed with their engine.
+   */
   readonly onDiscarded: () => void
 }
 
 interface CopiedDatabase {
   readonly id: number
   readonly store: PageStore
-  /** It was created for a load that may still fail, and clients do not see it. */
+  /** True if the database was created for a load that may still fail. Clients do not see it yet. */
   isProvisional: boolean
 }
 
-/** For caches and sorts, also if the database is small. */
+/** The memory that the engine gets beyond its pages, for the caches and sorts of queries. */
 const QUERY_BYTES = 64 << 20
 
 /**
- * The pages of one database and its drafts, in an engine of their own: the memory of WebAssembly never
- * shrinks, and is only freed as a whole. The page store verifies the checksum of each change.
+ * The pages of a read replica: one database and its drafts. They have an SQLite engine of their
+ * own, because the memory of WebAssembly never shrinks, and is only freed as a whole. The page
+ * store verifies the checksum of each change.
  *
- * After any error but that of the stream, the copy has to be discarded.
+ * After any error that does not come from the stream of pages, the copy has to be discarded.
  */
 export class DatabaseCopy implements LocalDatabases {
   readonly name: string
@@ -43,7 +46,7 @@ export class DatabaseCopy implements LocalDatabases {
   readonly #drafts = new Map<number, PageStore>()
   readonly #connections = new Set<Connection>()
   #engine: Engine | undefined
-  /** Undefined while no database has the name. */
+  /** Undefined while the cluster has no database of this name. */
   #database: CopiedDatabase | undefined
   #storeCount = 0
 
@@ -83,8 +86,9 @@ export class DatabaseCopy implements LocalDatabases {
   }
 
   /**
-   * Takes the state of a catalog, in one step at the end. `batches` has the changed pages of
-   * `databaseId`, and all pages of the others. `onLoaded` is called in that step.
+   * Brings the copy to the state of a catalog. `batches` has the changed pages of the database that
+   * the copy has already, and all pages of any other. Readers see the new state in one synchronous
+   * step at the end, in which `onLoaded` is called.
    */
   async load(
     { databases }: Catalog,
@@ -114,13 +118,17 @@ export class DatabaseCopy implements LocalDatabases {
     onLoaded()
   }
 
-  /** Returns false, and changes nothing, if the event needs the pages of another database. */
+  /**
+   * Applies an event of the stream of commits. Returns false, and changes nothing, if the event
+   * needs the pages of another database.
+   */
   apply(event: CommitEvent): boolean {
     try {
       return this.#apply(event)
     } catch (error) {
       if (!(error instanceof PageStoreError) || error.code !== 'NO_MEMORY') throw error
-      // Open iterators keep old pages. They fail with SNAPSHOT_TOO_OLD, and other reads connect again.
+      // Memory is freed by closing all connections, whose open iterators keep old pages. The
+      // iterators then fail with SNAPSHOT_TOO_OLD, and other reads connect again.
       for (const connection of this.#connections) connection[Symbol.dispose]()
       this.#engine!.evictPages(this.#options.bytesMax)
       return this.#apply(event)
@@ -168,7 +176,10 @@ export class DatabaseCopy implements LocalDatabases {
     return true
   }
 
-  /** Returns the new stores by their ids. */
+  /**
+   * Stages the pages of the database `keptId` in `changes`, and writes those of others to new
+   * stores. Returns the new stores by database id.
+   */
   async #receive(
     engine: Engine,
     batches: AsyncIterable<PageBatch>,
@@ -234,7 +245,8 @@ export class DatabaseCopy implements LocalDatabases {
     target.adopt(draft)
     this.#database!.isProvisional = false
     this.#dropDraft(draftId)
-    // The store only hides the pages beyond the new size. No others can be evicted: it has no disk.
+    // Adopting only hides the pages beyond the new size, and this frees them. No other pages can be
+    // evicted, because the store has no disk.
     this.#engine!.evictPages(this.#options.bytesMax)
   }
 

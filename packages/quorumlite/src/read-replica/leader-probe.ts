@@ -2,25 +2,31 @@ import { type DatabaseOrigin, Deadline } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
 import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
-/** All writes that were acknowledged before `atMs` are at or before `position`. */
+/**
+ * The answer to one probe of the cluster: all writes that were acknowledged before `atMs` are at or
+ * before `position`.
+ */
 export interface Probe {
-  /** From 1, in the order in which they have begun. */
+  /** Probes are numbered from 1, in the order in which they have begun. */
   readonly number: number
-  /** On the monotonic clock of the client. */
+  /** When the probe began, on the monotonic clock of the client. */
   readonly atMs: number
   readonly position: LogPosition
 }
 
 export interface ProbeListener {
-  /** From the beginning of one probe to that of the next, at most. */
+  /**
+   * The longest time that this listener allows from the start of one probe to the start of the
+   * next.
+   */
   readonly intervalMs: number
   onProbe(probe: Probe): void
 }
 
 /**
- * Asks the cluster again and again how far a linearizable read would see, for all replicas of a client.
- * The stream of commits cannot tell that: its node may be behind, and its events may have waited in
- * buffers.
+ * Asks the cluster periodically which position a linearizable read would see, so that the read
+ * replicas of a client know how stale they are. The stream of commits cannot tell that: its node
+ * may be behind, and its events may have waited in buffers.
  */
 export class LeaderProbe {
   /** Why the last probe has failed, until one succeeds. */
@@ -32,7 +38,7 @@ export class LeaderProbe {
   #requested = 0
   /** Ends the wait for the next probe. */
   #pause: Deadline | undefined
-  /** Set while there are listeners. */
+  /** Aborts the loop of probes. It is set while there are listeners. */
   #running: AbortController | undefined
 
   constructor({ background, clock }: DatabaseOrigin) {
@@ -52,7 +58,10 @@ export class LeaderProbe {
     }
   }
 
-  /** Returns the number of the first probe that begins after this call, as soon as possible. */
+  /**
+   * Asks for a probe as soon as possible. Returns the number of the first probe that begins after
+   * this call.
+   */
   request(): number {
     this.#requested = this.#begun + 1
     this.#pause?.end(new QuorumliteError('ABORTED', 'a probe is requested'))
@@ -77,7 +86,10 @@ export class LeaderProbe {
     }
   }
 
-  /** A stream of notices begins where a linearizable read would. Unlike a query, it needs no database and no right. */
+  /**
+   * Makes one probe by opening a stream of notices, which begins at the position of a linearizable
+   * read. Unlike a query, that needs no database and no right.
+   */
   async #ask(signal: AbortSignal): Promise<LogPosition | undefined> {
     try {
       for await (const { position } of this.#reads.notices({ signal })) {

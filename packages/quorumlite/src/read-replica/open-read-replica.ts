@@ -23,20 +23,19 @@ const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
 })
 
 /**
- * Copies a database into the memory of this process, and keeps it current: see docs/read-replicas.md.
- * Resolves when it has all writes that were acknowledged before the call. The process needs no node
- * and no disk. Writes go through the client.
+ * Copies a database into the memory of this process, and keeps it current: see
+ * docs/read-replicas.md. Resolves when it has all writes that were acknowledged before the call.
+ * The process needs no node and no disk. Writes go through the client.
  *
- * It needs the role `admin` for the database, because its pages contain deleted rows. All replicas of
- * a client share one stream of commits.
+ * It needs the role `admin` for the database, because its pages contain deleted rows. All replicas
+ * of a client share one stream of commits.
  *
- * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`, TIMEOUT,
- * ABORTED, INVALID_ARGUMENT, INVALID_NAME; UPGRADE_REQUIRED from a node of release 0.2
+ * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`,
+ *   TIMEOUT, ABORTED, INVALID_ARGUMENT, INVALID_NAME; UPGRADE_REQUIRED from a node of release 0.2
  * @example
- * await using replica = await openReadReplica(client, 'shop')
- * const { position } = await client.database('shop').execute('update item set price = 5 where id = 1')
- * await replica.waitFor(position)
- * const item = replica.get('select * from item where id = ?', [1])
+ * await using replica = await openReadReplica(client, 'shop') const { position } = await
+ * client.database('shop').execute('update item set price = 5 where id = 1') await
+ * replica.waitFor(position) const item = replica.get('select * from item where id = ?', [1])
  */
 export async function openReadReplica(
   client: Client,

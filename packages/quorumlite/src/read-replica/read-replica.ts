@@ -4,22 +4,28 @@ import type { LocalDatabase } from '../local-database.ts'
 
 export interface ReadReplicaOptions {
   /**
-   * Reads throw STALE if the replica may lack a write that was acknowledged longer ago than this, in
-   * milliseconds. From 100; `Infinity` serves the last state through any outage. Default: 10,000.
+   * Reads throw STALE if the replica may lack a write that was acknowledged longer ago than this,
+   * in milliseconds. From 100; `Infinity` serves the last state through any outage. Default:
+   * 10,000.
    */
   readonly maxStalenessMs?: number | undefined
   /**
-   * The size of the largest database that it accepts, in bytes; at most 3 GiB. With old pages of open
-   * iterators, a load and the memory of queries, it takes up to twice that and 64 MiB. Default: 1 GiB.
+   * The size of the largest database that the replica accepts, in bytes; at most 3 GiB. With the
+   * old pages of open iterators, a load and the memory of queries, the replica takes up to twice
+   * that plus 64 MiB. Default: 1 GiB.
    */
   readonly bytesMax?: number | undefined
-  /** A read is interrupted after this time, in milliseconds: it blocks the thread. Default: 1,000. */
+  /**
+   * A read is interrupted after this time, in milliseconds: it blocks the thread. Default: 1,000.
+   */
   readonly timeLimitMs?: number | undefined
-  /** Default: as in the options of the client. */
+  /** How integers are returned. Default: as in the options of the client. */
   readonly integers?: IntegerMode | undefined
   /** The path or file URL of a module with SQL functions, as in the options of `open`. */
   readonly functions?: string | URL | undefined
-  /** Called while it opens, for every 256 KiB. If it throws, opening fails. */
+  /**
+   * Called for every 256 KiB that is loaded while the replica opens. If it throws, opening fails.
+   */
   readonly onProgress?: ((progress: ReadReplicaProgress) => void) | undefined
   /** For how long opening may make no progress, in milliseconds. Default: 60,000. */
   readonly timeoutMs?: number | undefined
@@ -27,7 +33,7 @@ export interface ReadReplicaOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** After the loss of a node, it starts again. */
+/** How much of the database has been loaded. It starts again from 0 if the sending node is lost. */
 export interface ReadReplicaProgress {
   readonly bytes: number
   readonly bytesTotal: number
@@ -35,33 +41,36 @@ export interface ReadReplicaProgress {
 
 /**
  * A copy of one database in the memory of this process, which follows the cluster. It is read
- * synchronously, as `db.local` is. It changes only between turns of the event loop, from one committed
- * state to a later one.
+ * synchronously, as `db.local` is. It changes only between turns of the event loop, from one
+ * committed state to a later one.
  *
  * Besides the errors of {@link LocalDatabase}, reads throw:
  * - STALE: it has been cut off, or behind, for longer than `maxStalenessMs`.
  * - UNAVAILABLE: it has discarded its pages, and loads them again.
- * - DATABASE_NOT_FOUND: the database was dropped. The replica continues with a new one of that name.
+ * - DATABASE_NOT_FOUND: the database was dropped. The replica continues with a new one of that
+ *   name.
  * - The error of {@link ReadReplica.failed}, from then on.
  */
 export interface ReadReplica extends LocalDatabase, AsyncDisposable {
   readonly name: string
-  /** Reads see exactly the commits up to here. */
+  /** Reads see exactly the commits up to this position. */
   readonly position: LogPosition
   /**
-   * Reads see all writes that were acknowledged longer ago than this, in milliseconds. It is an upper
-   * bound, which is checked with the leader once a second. The usual delay is much shorter.
+   * An upper bound of the replica's staleness, in milliseconds: reads see all writes that were
+   * acknowledged longer ago than this. It is checked with the leader once a second, so the usual
+   * delay is much shorter.
    */
   readonly lagMs: number
   /**
-   * Resolves with the cause if the replica ends by itself, and has freed its memory: PERMISSION_DENIED
-   * or AUTHENTICATION_FAILED after a revocation, MEMORY_LOW above `bytesMax`, CANCELLED by an operator,
-   * CLOSED with its client. It outlasts outages, recoveries and restores of the cluster.
+   * Resolves with the cause if the replica ends by itself, and has freed its memory:
+   * PERMISSION_DENIED or AUTHENTICATION_FAILED after a revocation, MEMORY_LOW above `bytesMax`,
+   * CANCELLED by an operator, CLOSED with its client. It outlasts outages, recoveries and restores
+   * of the cluster.
    */
   readonly failed: Promise<QuorumliteError>
   /**
-   * Resolves when reads see this position, which may be that of any result of any database. Default:
-   * the latest that the client has received, so the replica has all its writes.
+   * Resolves when reads see this position, which may be that of any result of any database.
+   * Default: the latest that the client has received, so the replica has all its writes.
    *
    * @throws QuorumliteError TIMEOUT, ABORTED, TIMELINE_CHANGED, and the error of `failed`
    */

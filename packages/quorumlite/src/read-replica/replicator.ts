@@ -27,17 +27,20 @@ interface Shared {
 }
 
 const SHARED = new WeakMap<Client, Shared>()
-/** Half of the streams of pages that a node allows a client. */
+/**
+ * The most replicas of a client that load at once. It is half of the streams of pages that a node
+ * allows a client.
+ */
 const LOADS_MAX = 4
 const RELOAD: LoadOptions = { timeoutMs: 60_000 }
 const PROBE_INTERVAL_MS = 1_000
-/** Probes that a replica has not reached yet. */
+/** The most probes that are remembered while the replica has not reached their positions. */
 const AHEAD_MAX = 64
 const RETRY_FIRST_MS = 50
 const RETRY_MAX_MS = 2_000
-/** Streams of pages that may break while a replica opens. */
+/** Opening a replica fails after this many broken streams of pages. */
 const OPEN_ATTEMPTS = 5
-/** Trying again would not help, or is not wanted. */
+/** These errors end the replica, because trying again would not help, or is not wanted. */
 const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'CANCELLED',
   'MEMORY_LOW',
@@ -47,8 +50,9 @@ const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /**
- * Keeps a copy current, and knows how current it is. It loads pages, and then follows commits. Whatever
- * ends that, it continues with a load: of the changed pages, or of all if the copy cannot be trusted.
+ * Keeps the copy of a read replica current, and knows how current it is. It loads the pages, and
+ * then follows the commits. Whenever following ends, it loads again: the changed pages, or all
+ * pages if the copy cannot be trusted.
  */
 export class Replicator implements Follower {
   readonly name: string
@@ -58,13 +62,13 @@ export class Replicator implements Follower {
   readonly #copy: DatabaseCopy
   readonly #maxStalenessMs: number
   readonly #shared: Shared
-  /** Ends with the reason for which nothing can be read any more. */
+  /** Ends when the replica does. Its reason is the error that later reads throw. */
   readonly #lifetime: Deadline
   readonly #waiters = new Set<() => void>()
   /** The newest probe whose position the copy has. */
   #reached: Pick<Probe, 'number' | 'atMs'> = { number: 0, atMs: -Infinity }
   #ahead: Probe[] = []
-  /** Why it does not follow at the moment. */
+  /** The error that currently keeps the replica from following, if any. */
   #error: unknown
   #isClosed = false
 
@@ -90,7 +94,10 @@ export class Replicator implements Follower {
     return this.#origin.clock.nowMs() - this.#reached.atMs
   }
 
-  /** Leaves nothing behind if it fails. */
+  /**
+   * Loads the database, starts following, and waits until the copy is current. If that fails, the
+   * replica is closed.
+   */
   async open({
     signal,
     ...options
@@ -127,9 +134,10 @@ export class Replicator implements Follower {
     const position = given ?? client.position ?? this.position
     checkCallOptions({ position })
     checkCallOptions(options)
-    // The result of a call that has needed no node.
+    // Index 0 is the position of a call that needed no node, so there is no commit to wait for.
     if (position.index === 0) return this.#until(() => true, options)
-    // Either of the two may be from before a recovery. The nodes know which.
+    // Either the given position or the replica's may be from before a recovery. The nodes know
+    // which, and reject an outdated position.
     if (!isSameTimeline(position, this.position)) await client.waitFor(position, options)
     let wasOnTimeline = false
     await this.#until(() => {
@@ -165,7 +173,8 @@ export class Replicator implements Follower {
     const { clock } = this.#origin
     for (let pauseMs = 0; !lifetime.reason;) {
       const startedMs = clock.nowMs()
-      // The stream serves several databases, and its error may be about another one. The load tells.
+      // PERMISSION_DENIED is not final here: the shared stream serves several databases, and the
+      // error may be about another one. The next load finds out.
       await this.#shared.commits.follow(this, lifetime).catch((error: unknown) => {
         if (codeOf(error) === 'PERMISSION_DENIED') this.#error = error
         else this.#onError(error)
@@ -199,7 +208,10 @@ export class Replicator implements Follower {
     this.#lifetime.end(reason)
   }
 
-  /** The driver tries other nodes until one has sent the catalog. After that, its stream cannot move. */
+  /**
+   * Makes the first load, with retries. The driver tries other nodes only until one has sent the
+   * catalog. After that, the loss of this node breaks the stream.
+   */
   async #loadFirst(scope: Deadline, options: LoadOptions): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -235,7 +247,7 @@ export class Replicator implements Follower {
         throw scope.reason ?? explainRefusal(error, this.name)
       } finally {
         unsubscribe()
-        // It may have been closed while its engine started.
+        // The replica may have been closed while the copy's engine was starting.
         if (this.#lifetime.reason) copy.close()
       }
     }, scope)
@@ -243,7 +255,7 @@ export class Replicator implements Follower {
 
   #onProbe(probe: Probe): void {
     if (this.#ahead.length === AHEAD_MAX) this.#ahead.pop()
-    // Those of an earlier timeline will never be reached.
+    // Probes of an earlier timeline are dropped, because their positions will never be reached.
     this.#ahead = this.#ahead.filter(({ position }) => isSameTimeline(position, probe.position))
     this.#ahead.push(probe)
     if (this.#has(this.#ahead[0]!.position)) this.advance(this.position)
@@ -253,7 +265,7 @@ export class Replicator implements Follower {
     return position.index <= this.position.index && isSameTimeline(position, this.position)
   }
 
-  /** Also waits until reads do not throw STALE or UNAVAILABLE. */
+  /** Waits until `isReached` holds, and reads do not throw STALE or UNAVAILABLE. */
   async #until(isReached: () => boolean, options: OperationOptions): Promise<void> {
     const isDone = (): boolean =>
       isReached() && this.#copy.isLoaded && this.lagMs <= this.#maxStalenessMs

@@ -1,15 +1,18 @@
 import type { CommitEvent, CommitStream, DatabaseOrigin, Deadline } from '@quorumlite/client'
 import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
-/** A copy of one database that gets its commits. */
+/** A read replica, as the receiver of one database's commits. */
 export interface Follower {
   readonly name: string
   readonly position: LogPosition
-  /** Of its database and the drafts of that. */
+  /** The ids of the follower's database and of that database's drafts. */
   readonly ids: readonly number[]
-  /** Called with the events of its name after `position`. If it throws, `follow` ends. */
+  /**
+   * Called with each event of the follower's database after `position`. If it throws, `follow`
+   * ends.
+   */
   apply(event: CommitEvent): void
-  /** It has had all its events up to this position, which is after `position`. */
+  /** Tells the follower that it has received all its events up to a later position than its own. */
   advance(position: LogPosition): void
 }
 
@@ -19,13 +22,13 @@ interface Member {
 }
 
 /**
- * One stream of commits for all replicas of a client: a node allows few streams, and each of them scans
- * its whole log. When a replica comes or goes, the stream is opened again after the oldest position.
- * The other replicas skip what they have.
+ * One stream of commits for all replicas of a client: a node allows few streams, and each of them
+ * scans its whole log. When a replica comes or goes, the stream is opened again after the oldest
+ * position. The other replicas skip what they have.
  */
 export class SharedCommits {
   readonly #reads: DatabaseOrigin['background']
-  /** In the order in which they have joined. */
+  /** The followers, in the order in which they have joined. */
   readonly #members = new Set<Member>()
   #stream: CommitStream | undefined
   #hasCaughtUp = false
@@ -36,7 +39,11 @@ export class SharedCommits {
     this.#reads = background
   }
 
-  /** @throws the reason of `scope`, the error of `apply`, or that of the stream */
+  /**
+   * Delivers commits to the follower until something fails, or `scope` ends.
+   *
+   * @throws the reason of `scope`, the error of `apply`, or that of the stream
+   */
   async follow(follower: Follower, scope: Deadline): Promise<never> {
     scope.throwIfEnded()
     let member!: Member
@@ -54,7 +61,10 @@ export class SharedCommits {
     this.#onMembersChanged()
   }
 
-  /** A stream catches up before it is replaced. Otherwise replicas that keep opening would starve the others. */
+  /**
+   * Has the stream reopened for the new set of followers, but only after it has caught up.
+   * Otherwise replicas that keep opening would starve the others.
+   */
   #onMembersChanged(): void {
     this.#isOutdated = true
     if (this.#hasCaughtUp || this.#members.size === 0) void this.#stream?.close()
@@ -95,7 +105,8 @@ export class SharedCommits {
       this.#advance(members, last)
     } catch (error) {
       this.#advance(members, last)
-      // The nodes may still have what those further on need.
+      // After POSITION_TOO_OLD, followers with a later position stay, since the nodes may still
+      // have the commits that they need.
       const isTooOld = error instanceof QuorumliteError && error.code === 'POSITION_TOO_OLD'
       for (const member of members)
         if (!isTooOld || member.follower.position.index <= last.index) this.#remove(member, error)
@@ -121,7 +132,10 @@ export class SharedCommits {
   }
 }
 
-/** Finds the members that an event is about. Commits name only an id. */
+/**
+ * Finds the followers that an event concerns. Followers are known by database name, but commits
+ * carry only an id, so this keeps track of the names of ids.
+ */
 class Routes {
   readonly #members = new Map<string, Member[]>()
   readonly #names = new Map<number, string>()
@@ -138,7 +152,10 @@ class Routes {
     return [...this.#members.keys()]
   }
 
-  /** Called for all events, in their order. */
+  /**
+   * Returns the followers for an event. It must be called for all events in their order, because it
+   * learns new ids from them.
+   */
   of(event: CommitEvent): readonly Member[] {
     if (event.kind === 'commit') return this.#ofId(event.databaseId)
     if (event.kind === 'discarded')

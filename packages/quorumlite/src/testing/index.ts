@@ -4,7 +4,7 @@
  * @module quorumlite/testing
  */
 
-// First, because it defines Symbol.dispose where Node 20 lacks it.
+// This import comes first, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
 export { createTestCluster, type TestCluster, type TestClusterOptions } from './test-cluster.ts'

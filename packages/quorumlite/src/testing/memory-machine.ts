@@ -27,20 +27,28 @@ export type MemoryMachineOptions = Pick<
   'client' | 'functions' | 'limits' | 'timing' | 'onEvent' | 'logger'
 >
 
-/** Shorter than in production: there is no disk or network to wait for. */
+/**
+ * Raft's intervals are shorter than in production, because there is no disk or network to wait for.
+ */
 const TIMING: RaftTiming = { tickMs: 20, heartbeatMs: 40, electionTimeoutMs: 400 }
-/** The size of journal files, which are allocated at once. */
+/**
+ * The size of each journal file. It is small, because a file is allocated in full when it is
+ * created.
+ */
 const SEGMENT_BYTES = 256 * 1024
 
-/** A machine with a simulated disk, which runs one node and its client. The disk is kept when they are killed. */
+/**
+ * A machine with a simulated disk, which runs one node and its client. The disk is kept when they
+ * are killed.
+ */
 export class MemoryMachine {
-  /** The names of its node and of its client in the network. */
+  /** The names of this machine's node and client in the simulated network. */
   readonly peerIds: readonly [node: string, client: string]
   readonly #network: MemoryNetwork
   readonly #options: OpenOptions
   readonly #disk = createSimulatedDisk({ random: systemRandom })
   #service: Quorumlite | undefined
-  /** Exists from the start of a node, which ends when it is aborted. */
+  /** Set from the start of a node until its end. Aborting it kills the node. */
   #life: AbortController | undefined
 
   constructor(index: number, network: MemoryNetwork, options: MemoryMachineOptions) {
@@ -76,7 +84,8 @@ export class MemoryMachine {
     const isNew = this.#disk.counters.writes === 0
     const clock = createScopedClock(this.#network.clock)
     const life = (this.#life = new AbortController())
-    // Without its clock, a node that is killed while it starts would neither resolve nor reject.
+    // Killing the node rejects this promise. The start of a node whose clock has stopped would
+    // otherwise never settle.
     const killed = new Promise<never>((_, reject) => {
       life.signal.addEventListener('abort', () => {
         clock.close()
@@ -139,7 +148,7 @@ export class MemoryMachine {
       whenReady: () => monitor.whenReady(),
       announceStop: () => monitor.beginStop(),
       stop: async (stopOptions?: StopOptions) => {
-        // The clock of a killed node has stopped, so that it never finishes draining.
+        // A killed node is not drained: its clock has stopped, so it would never finish.
         if (life.signal.aborted) return
         await Promise.race([node.drain(stopOptions), once(life.signal, 'abort')]).finally(() =>
           life.abort(),
@@ -170,7 +179,10 @@ export class MemoryMachine {
   }
 }
 
-/** Ends all machines of a network. The clients close first, which is fastest while their cluster still answers. */
+/**
+ * Ends all machines of a network. The clients close first, which is fastest while their cluster
+ * still answers.
+ */
 export async function closeMachines(
   machines: readonly MemoryMachine[],
   network: MemoryNetwork,

@@ -4,7 +4,9 @@ import { generateSecret } from '@quorumlite/transport'
 
 /** What the machines of a test share. */
 export interface MemoryNetwork {
-  /** Real time. Closing it cancels every timer of the test's nodes and clients. */
+  /**
+   * A clock that runs in real time. Closing it cancels every timer of the test's nodes and clients.
+   */
   readonly clock: ScopedClock
   readonly links: SimulatedNetwork
   /** The address of each machine's node. */
@@ -15,7 +17,8 @@ export interface MemoryNetwork {
 export function createMemoryNetwork(machines: number): MemoryNetwork {
   const clock = createScopedClock({
     ...systemClock,
-    // A timer of Node takes at least a millisecond, which every packet would add to a test.
+    // A delay of 0 uses setImmediate, because a timer of Node takes at least a millisecond, which
+    // every packet would add to a test.
     setTimer: (delayMs, callback) =>
       delayMs > 0 ? systemClock.setTimer(delayMs, callback) : systemClock.setImmediate(callback),
   })

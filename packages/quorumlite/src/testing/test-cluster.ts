@@ -11,19 +11,40 @@ export interface TestClusterOptions extends TestDatabaseOptions {
   readonly nodes?: number
 }
 
-/** Nodes are named by their index, from 0. Methods throw QuorumliteError INVALID_ARGUMENT for other numbers, and CLOSED after `close`. */
+/**
+ * A cluster in memory, whose nodes a test can kill, restart and partition. Nodes are named by their
+ * index, from 0. Methods throw QuorumliteError INVALID_ARGUMENT for other numbers, and CLOSED after
+ * `close`.
+ */
 export interface TestCluster extends AsyncDisposable {
-  /** What `connect()` returns in a process without a node. It reaches all running nodes, also during a partition. */
+  /**
+   * A client like the one that `connect()` returns in a process without a node. It reaches all
+   * running nodes, also during a partition.
+   */
   readonly db: Client
-  /** What `open()` returns in the process of this node. A restart creates a new one. @throws QuorumliteError CLOSED if it is killed */
+  /**
+   * What `open()` returns in the process of this node. A restart creates a new one. @throws
+   * QuorumliteError CLOSED if it is killed
+   */
   node(index: number): Quorumlite
-  /** Waits for a leader that a majority confirms, and returns its index. @throws the errors of `query` if there is none */
+  /**
+   * Waits for a leader that a majority confirms, and returns its index. @throws the errors of
+   * `query` if there is none
+   */
   leader(options?: OperationOptions): Promise<number>
-  /** Ends a node without warning, and closes its client. Its disk keeps what was synced. Idempotent. */
+  /**
+   * Ends a node without warning, and closes its client. Its disk keeps what was synced. Idempotent.
+   */
   kill(index: number): Promise<void>
-  /** Starts a node from its disk, after killing it if it runs. Does not wait for a leader, or until the node has caught up. */
+  /**
+   * Starts a node from its disk, after killing it if it runs. Does not wait for a leader, or until
+   * the node has caught up.
+   */
   restart(index: number): Promise<Quorumlite>
-  /** Cuts these nodes and their clients off from the other nodes. No side is notified. Adds to earlier partitions. */
+  /**
+   * Cuts these nodes and their clients off from the other nodes. No side is notified. Adds to
+   * earlier partitions.
+   */
   partition(...indexes: readonly number[]): void
   /** Ends all partitions. */
   heal(): void
@@ -57,7 +78,7 @@ export async function createTestCluster(options: TestClusterOptions = {}): Promi
     const transport = links.createTransport('client', { listen: false })
     const db = await connect({ ...options.client, addresses, secret, transport, clock })
     if (migrations !== undefined) await migrate(db, migrations)
-    // Local and stale reads of every node see the schema from the start.
+    // Waiting for every node makes local and stale reads see the schema from the start.
     const { position } = await db.query('select 1')
     await Promise.all(services.map((service) => service.db.local.waitFor(position)))
     return new MemoryCluster(db, machines, network)

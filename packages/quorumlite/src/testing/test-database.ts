@@ -24,7 +24,7 @@ export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
   ),
 }
 
-/** The same as `db` of `open()`, with `local`. */
+/** A database in memory, with the same methods as `db` of `open()`, including `local`. */
 export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
   /** Creates, copies and imports further databases. */
   readonly client: Client

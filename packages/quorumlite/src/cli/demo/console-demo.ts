@@ -1,4 +1,5 @@
-// `quorumlite demo --console`. The gateway runs in this process, so it outlasts each leader.
+// Implements `quorumlite demo --console`. The gateway runs in this process, so it stays up when a
+// leader is killed.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -35,7 +35,10 @@ export class Display {
     this.#print(`    ${words}`)
   }
 
-  /** Replaces the progress line. Without a terminal it is printed as a normal line, and only if `always` is set. */
+  /**
+   * Replaces the progress line. Without a terminal it is printed as a normal line, and only if
+   * `always` is set.
+   */
   live(words: string, always = false): void {
     if (this.#live) this.#progress(`    ${this.#styled('dim', words)}`)
     else if (always) this.plain(words)

@@ -9,7 +9,7 @@ export interface ReadyLine {
   readonly peerId: string
   readonly addresses: readonly string[]
   readonly clusterId: string
-  /** With --http: the URL of its gateway. */
+  /** The URL of the node's gateway, if it was started with --http. */
   readonly http?: string
   readonly pid: number
 }
@@ -18,9 +18,9 @@ export interface NodeProcessOptions {
   /** The node continues to run when this process ends. */
   readonly detached?: boolean
   readonly wrapper?: readonly string[]
-  /** The file of the command line. Default: that of this build. */
+  /** The script of the command line to run. Default: the one of this build. */
   readonly main?: string
-  /** Options of Node.js. */
+  /** Command-line options for Node.js itself. */
   readonly execArgv?: readonly string[]
   /** Gets the log of the node, and what V8 prints with flags such as --trace-gc. */
   readonly onOutput?: (line: string) => void

@@ -7,11 +7,14 @@ export interface OrderWriterSettings {
   readonly concurrency: number
 }
 
-/** Sent by that process over its IPC channel, four times a second. */
+/** What the process that writes orders sends over its IPC channel, four times a second. */
 export type OrderWriterReport =
   | {
       readonly kind: 'progress'
-      /** Orders acknowledged since the last report, with their latencies below. */
+      /**
+       * The number of orders acknowledged since the last report. `p50Ms` and `p99Ms` are their
+       * latencies.
+       */
       readonly acknowledged: number
       readonly p50Ms: number
       readonly p99Ms: number
@@ -21,7 +24,9 @@ export type OrderWriterReport =
       /** The longest time without any acknowledgement since the last report. */
       readonly gapMs: number
     }
-  /** The last report: the numbers of all orders that were acknowledged, and of those that failed. */
+  /**
+   * The last report: the numbers of all orders that were acknowledged, and of those that failed.
+   */
   | {
       readonly kind: 'done'
       readonly acknowledged: readonly number[]

@@ -38,7 +38,10 @@ export class OrderStream {
     return this.#acknowledged
   }
 
-  /** The longest time without an acknowledgement since the last call. */
+  /**
+   * Returns the longest time without an acknowledgement since the last call, and starts measuring
+   * again.
+   */
   resetGapMs(): number {
     const gapMs = this.#gapMs
     this.#gapMs = 0
@@ -51,7 +54,10 @@ export class OrderStream {
     return () => this.#watchers.delete(onProgress)
   }
 
-  /** Resolves at the first report for which the condition holds; rejects if the client ends or time is over. */
+  /**
+   * Resolves at the first report for which the condition holds; rejects if the client ends or time
+   * is over.
+   */
   until(condition: (progress: OrderProgress) => boolean, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const unwatch = this.watch(() => {

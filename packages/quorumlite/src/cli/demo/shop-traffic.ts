@@ -2,10 +2,13 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Database } from '@quorumlite/client'
 
 const CUSTOMERS = 12
-/** The table keeps so many, so that the demo can run for a day. */
+/** The table `visit` is trimmed to this many rows, so that the demo can run for a day. */
 const VISITS_KEPT = 100_000
 
-/** Writes and reads in slow waves, which leave most of a small machine to the browser. */
+/**
+ * Generates the load of the console demo: writes and reads whose rate rises and falls slowly. It is
+ * light enough to leave most of a small machine to the browser.
+ */
 export class ShopTraffic {
   acknowledged = 0
   failed = 0
@@ -15,7 +18,10 @@ export class ShopTraffic {
     this.#shop = shop
   }
 
-  /** Until the signal. Its pauses do not keep the process alive. */
+  /**
+   * Generates load until the signal aborts. The pauses between requests do not keep the process
+   * alive.
+   */
   async run(signal: AbortSignal): Promise<void> {
     await this.#shop.execute(`create table if not exists visit (
   id integer primary key,

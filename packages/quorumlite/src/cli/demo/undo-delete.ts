@@ -21,7 +21,8 @@ export async function undoDelete(
   const readAll = async (): Promise<string> => JSON.stringify(await db.query(ALL_ORDERS))
   const before = await readAll()
   const at = new Date()
-  // The mistake needs a later millisecond.
+  // The DELETE has to happen in a later millisecond than `at`, or the restored state would include
+  // it.
   await pause(2)
   const { changes, position } = await db.execute('delete from placed_order')
   display.step(`deleted ${changes} orders, on all three nodes: replication does not help`)

@@ -6,7 +6,10 @@ import type { OrdersDone } from './order-stream.ts'
 const AGREEMENT_TIMEOUT_MS = 30_000
 const POLL_MS = 100
 
-/** Compares the acknowledged orders with the databases of all nodes. Returns whether everything is correct. */
+/**
+ * Compares the acknowledged orders with the databases of all nodes. Returns whether everything is
+ * correct.
+ */
 export async function verifyOrders(
   client: Client,
   database: string,

@@ -9,7 +9,10 @@ const CODES_WITHOUT_HINT: ReadonlySet<string> = new Set([
   'INVALID_ARGUMENT',
 ])
 
-/** The message, the position in the statement, the outcome of a write, and a hint. */
+/**
+ * Formats an error for the shell: its message, its position in the statement, the outcome of a
+ * write, and a hint.
+ */
 export function describeError(error: unknown, statement?: string): string {
   if (!(error instanceof QuorumliteError)) {
     return `error: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`
@@ -37,7 +40,7 @@ function pointAt(statement: string, byteOffset: number): string[] {
   const lineEnd = statement.indexOf('\n', before.length)
   const line = statement.slice(lineStart, lineEnd < 0 ? undefined : lineEnd)
   const column = before.length - lineStart
-  // Of a long line only the part around the mark is shown.
+  // If the line is long, only the part around the mark is shown.
   const from = Math.max(0, column - 40)
   const shown = line.slice(from, from + 78).replaceAll('\t', ' ')
   return [`  ${shown}`, `  ${' '.repeat(column - from)}^`]

@@ -200,7 +200,7 @@ export async function runDotCommand(line: string, context: DotContext): Promise<
   await command.run(context, args)
 }
 
-/** A word can be quoted. */
+/** Splits a dot command into words, each of which may be in single or double quotes. */
 function wordsOf(line: string): string[] {
   return Array.from(
     line.matchAll(/"([^"]*)"|'([^']*)'|\S+/g),

@@ -20,14 +20,15 @@ export class History {
     return this.#failure
   }
 
-  /** The latest line first, as readline expects them. */
+  /** Returns the stored lines with the latest first, as readline expects them. */
   load(): string[] {
     const file = this.#file
     if (file === undefined || !existsSync(file)) return []
     try {
       const lines = readFileSync(file, 'utf8').split('\n').filter(Boolean)
       const kept = lines.slice(-LINES_MAX)
-      // Otherwise lines are only appended, so that concurrent shells do not overwrite each other's.
+      // The file is rewritten only when it has grown too long. At other times lines are only
+      // appended, so that concurrent shells do not overwrite each other's.
       if (lines.length > 2 * LINES_MAX) {
         writeFileSync(file, `${kept.join('\n')}\n`, { mode: PRIVATE_MODE })
       }
@@ -48,7 +49,10 @@ export class History {
   }
 }
 
-/** `$QUORUMLITE_HISTORY`, or a file in the home directory. Undefined if the variable is empty: no history is stored. */
+/**
+ * `$QUORUMLITE_HISTORY`, or a file in the home directory. Undefined if the variable is empty: no
+ * history is stored.
+ */
 export function historyFile(env: NodeJS.ProcessEnv): string | undefined {
   const chosen = env['QUORUMLITE_HISTORY']
   if (chosen === '') return undefined

@@ -111,7 +111,8 @@ export class ScriptInput implements ShellInput {
 
 async function* linesOf(input: CommandStreams['input']): AsyncGenerator<string, undefined> {
   let number = 1
-  // Lines are split as latin1, in which each byte is one character.
+  // The input is split into lines as latin1, in which each byte is one character. Each line is then
+  // decoded as UTF-8.
   const decode = (line: string): string =>
     decodeLines(Buffer.from(line, 'latin1'), 'the script', number++)
   let rest = ''

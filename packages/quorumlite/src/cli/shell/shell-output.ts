@@ -10,7 +10,7 @@ export class ShellOutput {
 
   constructor(stream: CommandStreams['output']) {
     this.#stream = stream
-    // The reader has closed the pipe, as `head` and pagers do.
+    // An error usually means that the reader has closed the pipe, as `head` and pagers do.
     stream.on('error', (error: Error) => {
       this.#failure = error
       this.#onDrained()
@@ -29,7 +29,8 @@ export class ShellOutput {
 
   /** @throws QuorumliteError CLOSED */
   async write(text: string): Promise<void> {
-    // A file or a pipe gets CSV and schemas unchanged.
+    // Control characters are escaped only for a terminal. A file or a pipe gets CSV and schemas
+    // unchanged.
     const shown = this.#stream.isTTY ? printableLines(text.replaceAll('\r\n', '\n')) : text
     if (text !== '' && !this.isClosed && !this.#stream.write(shown)) {
       await new Promise<void>((resolve) => (this.#onDrained = resolve))

@@ -12,12 +12,14 @@ import { ShellOutput } from './shell-output.ts'
 
 export interface ShellOptions extends SessionOptions {
   readonly streams: CommandStreams
-  /** For the errors of a script. At a terminal they are printed between the results. */
+  /**
+   * Prints the errors of a script. At a terminal, errors are printed between the results instead.
+   */
   readonly err: (line: string) => void
   /** Ends the shell. */
   readonly signal: AbortSignal
   readonly version: string
-  /** Undefined: no history is stored. */
+  /** The file for the history of lines, or undefined to store none. */
   readonly historyFile: string | undefined
 }
 
@@ -63,7 +65,8 @@ class Shell {
   }
 
   async run(): Promise<number> {
-    // The node at the given address may be gone by the first statement: it names the others now.
+    // The shell connects at once, to learn the addresses of the other nodes. The node at the given
+    // address may be gone by the first statement.
     this.#session.startConnecting()
     await this.#greet()
     while (!this.#hasEnded) {
@@ -106,7 +109,10 @@ class Shell {
     return `${this.#session.database}${mark}> `
   }
 
-  /** Returns false after an error. The rest of the line is then not executed. */
+  /**
+   * Runs a dot command, or the statements that this line completes. Returns false after an error,
+   * and then skips the rest of the line.
+   */
   async #runLine(line: string): Promise<boolean> {
     if (!this.#splitter.isPending && line.trimStart().startsWith('.')) {
       return this.#attempt((signal) =>
@@ -124,7 +130,10 @@ class Shell {
     return true
   }
 
-  /** The last statement of a script needs no semicolon. Returns false if the script ends within a statement or a transaction. */
+  /**
+   * Handles the end of the input, and runs a last statement that lacks its semicolon. Returns false
+   * if that fails, or the script ends within a statement or a transaction.
+   */
   async #runEnd(): Promise<boolean> {
     if (this.#input.isInteractive) {
       await this.#output.line('')
@@ -172,7 +181,7 @@ class Shell {
     }
   }
 
-  /** Returns false if nothing is running. */
+  /** Aborts the running statement or dot command. Returns false if nothing is running. */
   #interrupt(): boolean {
     const running = this.#running
     if (!running) return false

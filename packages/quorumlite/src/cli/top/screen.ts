@@ -3,12 +3,15 @@ import type { CommandStreams } from '../command.ts'
 import { fit, pad } from '../shell/rendering/display-width.ts'
 import type { ViewLine } from './top-view.ts'
 
-/** The alternate screen, without a cursor. */
+/** The escape sequences that switch to the terminal's alternate screen, and hide the cursor. */
 const ENTER = '\x1b[?1049h\x1b[?25l'
 const LEAVE = '\x1b[?25h\x1b[?1049l'
 const INVERSE = '\x1b[7m'
 const RED = '\x1b[31m'
-/** q, Ctrl-C and Ctrl-D: a terminal in raw mode sends no signals. */
+/**
+ * The keys q, Ctrl-C and Ctrl-D. Ctrl-C has to be read as a key, because a terminal in raw mode
+ * sends no signals.
+ */
 const QUIT_KEYS = ['q', '\x03', '\x04']
 
 /** Takes over a terminal until it is disposed. */

@@ -12,7 +12,7 @@ type Column = readonly [title: string, cell: (node: NodeFigures) => string]
 const NAME_WIDTH_MAX = 14
 const SLOW_STATEMENTS_MAX = 10
 
-/** Each fits into 80 columns. */
+/** The columns of the three tables of `top`. Each table fits into 80 characters. */
 const TABLES: readonly (readonly Column[])[] = [
   [
     ['state', ({ state }) => state],
@@ -69,7 +69,7 @@ function renderTable(columns: readonly Column[], nodes: readonly NodeFigures[]):
     fit(`${node.nodeId} ${node.name}`, NAME_WIDTH_MAX),
     ...columns.map(([, cell]) => cell(node)),
   ])
-  // The minimum keeps the columns in place when figures change.
+  // A minimum width keeps the columns in place when figures change.
   const widths = titles.map((_, i) =>
     Math.max(5, ...[titles, ...rows].map((row) => displayWidth(row[i]!))),
   )

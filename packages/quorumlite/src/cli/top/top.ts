@@ -7,7 +7,7 @@ import { toJson } from '../output.ts'
 import { Screen } from './screen.ts'
 import { renderView } from './top-view.ts'
 
-/** A silent node delays each view by this time. */
+/** The time for a node's answer. A node that does not answer delays each view by this long. */
 const NODE_TIMEOUT_MS = 2_000
 
 export const define: DefineCommand = (command, io) => {
@@ -26,7 +26,7 @@ shown with the reason.`)
       const views = (options.count ?? (isLive ? 0 : 1)) || Infinity
       const quit = new AbortController()
       const signal = AbortSignal.any([io.signal, quit.signal])
-      // For example, `head` has closed the pipe.
+      // The command ends if its output fails, for example because `head` has closed the pipe.
       streams?.output.on('error', () => quit.abort())
       await using client = await connectBy(options, { signal: io.signal })
       using screen = isLive ? new Screen(streams, () => quit.abort()) : undefined
@@ -52,7 +52,10 @@ shown with the reason.`)
     })
 }
 
-/** As after a restore: the nodes do not accept this client, and no later view would show more. */
+/**
+ * Throws if no node answers and some refuse this client, as after a restore of the cluster. No
+ * later view would show more.
+ */
 function throwIfRefused(members: readonly MemberMetrics[]): void {
   const errors = members.flatMap((member) => member.error ?? [])
   const refusal = errors.find(

@@ -75,7 +75,8 @@ async function create(
     if (!(await createPrivateFile(file, Buffer.from(`${token}\n`))))
       throw usage(`${file} exists already`)
   } catch (error) {
-    // Only tidies the list: no client has this token.
+    // The revocation only tidies the list of tokens, since no client has this one. So its failure
+    // is ignored.
     await access.revokeToken(created.id).catch(() => undefined)
     throw error
   }

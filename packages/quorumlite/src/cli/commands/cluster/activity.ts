@@ -26,7 +26,7 @@ function withErrorTexts(activity: ClusterActivity): object {
   return { ...activity, unanswered }
 }
 
-/** SQL is cut to `width`. */
+/** Formats the output of `activity`. Lines with SQL are cut to `width` columns. */
 function describeActivity(
   { activities, omitted, unanswered }: ClusterActivity,
   width: number,
@@ -49,7 +49,10 @@ function describeActivity(
   ].join('\n\n')
 }
 
-/** The SQL is on a line of its own, below its row. */
+/**
+ * Formats the table of statements and transactions. The SQL of each is on a line of its own, below
+ * its row.
+ */
 function describeWork(work: readonly Activity[], width: number): string {
   const [head, rule, ...rows] = table(
     ['id', 'kind', 'state', 'age', 'database', 'principal', 'address', 'waits for'],

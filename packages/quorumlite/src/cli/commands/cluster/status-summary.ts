@@ -6,11 +6,14 @@ import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib } from '../../size.ts'
 
 const SCREEN_COLUMNS = 100
-/** Of 24, the next prompt takes one. */
+/** A standard terminal has 24 rows, of which the next prompt takes one. */
 const SCREEN_ROWS = 23
-/** The verdict, the head of the table, and the empty lines around the table. */
+/**
+ * The rows that the summary always needs: the verdict, the head of the table, and the empty lines
+ * around the table.
+ */
 const FRAME_ROWS = 5
-/** Rows that problems leave to the table of nodes. */
+/** The table of nodes gets at least this many rows, however many problems there are. */
 const NODE_ROWS_MIN = 4
 
 /** The verdict, the problems and the nodes, on one screen. What does not fit is counted. */
@@ -106,7 +109,10 @@ function wrap(problem: string): string[] {
   return [...lines, line]
 }
 
-/** If not all fit: the leader, then the voters, then other nodes that do not answer. */
+/**
+ * Formats the table of nodes. If not all fit, the leader has priority, then the voters, then other
+ * nodes that do not answer.
+ */
 function listNodes({ nodes, leaderId }: ClusterStatus, rowsMax: number): string {
   const rank = ({ member, voter, status }: NodeReport): number =>
     member.nodeId === leaderId ? 0 : (voter ? 1 : 3) + (status ? 1 : 0)
@@ -119,7 +125,10 @@ function listNodes({ nodes, leaderId }: ClusterStatus, rowsMax: number): string 
   return count < nodes.length ? `${text}\nand ${counted(nodes.length - count, 'more node')}` : text
 }
 
-/** By the leader, or else by the node that has applied most. */
+/**
+ * Describes the number and size of the databases, as the leader reports them, or else the node that
+ * has applied the most entries.
+ */
 function describeSize({ nodes, leaderId }: ClusterStatus): string[] {
   const statuses = nodes.flatMap(({ status }) => status ?? [])
   const known =

@@ -91,7 +91,7 @@ function optionalMib(bytes: number | undefined): string | undefined {
   return bytes === undefined ? undefined : toMib(bytes)
 }
 
-/** A row for each node that has answered. */
+/** Formats a table with a row for each node that has answered. */
 function nodeTable({ nodes }: ClusterStatus, columns: readonly Column[]): string {
   const headings = columns.map(([heading]) => heading)
   const rows = nodes.flatMap(({ member, status }) =>
@@ -100,7 +100,10 @@ function nodeTable({ nodes }: ClusterStatus, columns: readonly Column[]): string
   return table(['node', ...headings], rows)
 }
 
-/** Keeps the table of nodes visible with thousands of databases. Checksums are compared for all of them. */
+/**
+ * The table of databases is cut to this many rows, so that the table of nodes stays visible with
+ * thousands of databases. Checksums are still compared for all of them.
+ */
 const DATABASE_ROWS_MAX = 60
 
 /** The verdict and all problems, then tables of nodes and databases. */
@@ -172,7 +175,10 @@ function describeDatabases({ nodes }: ClusterStatus): string[] {
   ]
 }
 
-/** Snapshots in transfer, as their receivers report them, or the senders if the receivers have not reported yet. */
+/**
+ * Snapshots in transfer, as their receivers report them, or the senders if the receivers have not
+ * reported yet.
+ */
 function describeTransfers({ nodes }: ClusterStatus): string[] {
   const rows = new Map<number, (string | number)[]>()
   const add = (to: number, from: number, progress: SnapshotProgress): void => {

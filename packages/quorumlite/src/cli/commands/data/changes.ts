@@ -175,7 +175,10 @@ async function print(
   }
 }
 
-/** Resolves when the line has left, so that a slow reader takes no memory here. */
+/**
+ * Resolves when the line has been written out, so that a slow reader does not make lines pile up in
+ * memory.
+ */
 function writeLine(output: NodeJS.WritableStream, line: string): Promise<void> {
   return new Promise((resolve, reject) => {
     output.write(`${line}\n`, (error) => (error ? reject(error) : resolve()))

@@ -42,7 +42,10 @@ An empty file is refused.`)
     })
 }
 
-/** Imports a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace` is not set */
+/**
+ * Imports a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace`
+ * is not set
+ */
 export async function loadImage(
   client: Client,
   database: string,
@@ -60,7 +63,7 @@ export async function loadImage(
   await client.importDatabase(database, image, options)
 }
 
-/** A database file, or the database that a script creates. */
+/** Reads a database file, or runs an SQL script and returns the database that it creates. */
 export async function readImage(
   file: string,
   functions?: string,

@@ -104,7 +104,10 @@ function attachOf({ attach }: SqlFlags): AttachOptions['attach'] {
   return attach && Object.fromEntries(attach.map(({ alias, database }) => [alias, database]))
 }
 
-/** A single reading statement is a query. Everything else is executed by the leader, as one transaction. */
+/**
+ * A single reading statement is a query. Everything else is executed by the leader, as one
+ * transaction.
+ */
 function isQuery(sql: string): boolean {
   const [only, ...others] = splitStatements(sql)
   return only !== undefined && others.length === 0 && READING_VERBS.has(only.verb)

@@ -40,7 +40,7 @@ SIGINT and SIGTERM stop it.`)
         http: { listen: `${HOST}:${httpPort}`, cors },
         archive: { url: pathToFileURL(join(directory, 'archive')).href, keep: '7d' },
         ...(functions !== undefined && { functions }),
-        // Without the audit events, which a log has at any level.
+        // `info` is muted to hide audit events, which the logger writes regardless of its level.
         logger: { ...log, info: () => undefined },
         signal: io.signal,
       }).catch(withHintForDev)
@@ -63,7 +63,10 @@ function withHintForDev(cause: unknown): never {
   throw new QuorumliteError(cause.code, cause.message, { cause, hint })
 }
 
-/** The token of earlier starts, so that settings and links stay valid; a new one if it was revoked. */
+/**
+ * Returns the token of earlier starts, so that settings and links stay valid. Creates a new one if
+ * there is none, or it was revoked.
+ */
 async function provideToken({ access }: Cluster, file: string): Promise<string> {
   await access.grant(PRINCIPAL, 'admin', ALL_DATABASES)
   const stored = (await readFile(file, 'utf8').catch(() => '')).trim()

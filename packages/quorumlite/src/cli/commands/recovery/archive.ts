@@ -27,7 +27,10 @@ import { toMib } from '../../size.ts'
 import { defineDecrypt, defineKeys } from './archive-keys.ts'
 
 const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'
-/** Of each timeline. Options show the rest. */
+/**
+ * The most ranges and databases that `archive list` shows for each timeline. `--json` and `--db`
+ * show the rest.
+ */
 const ROWS_MAX = 40
 
 export const define: DefineCommand = (command, io) => {
@@ -102,7 +105,10 @@ ${URL_HELP}`)
   defineDecrypt(command.command('decrypt'), io, isJson)
 }
 
-/** Usually a mistyped URL, which must not look like an archive that has lost its content. */
+/**
+ * Creates the error for an empty listing. Its usual cause is a mistyped URL, which must not look
+ * like an archive that has lost its content.
+ */
 function nothingToList(timeline: string | undefined): QuorumliteError {
   const what = timeline
     ? `no timeline ${timeline}`
@@ -113,7 +119,7 @@ function nothingToList(timeline: string | undefined): QuorumliteError {
 
 function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void {
   const connected = withConnection(command)
-  // The command above has it.
+  // The help of the parent command `archive` lists --json already.
   connected.options.find(({ long }) => long === '--json')?.hideHelp()
   connected
     .summary('archives a cluster until it is stopped')
@@ -139,7 +145,8 @@ it is stopped, it uploads the last commits; the exit code is 1 if the archive st
       const archive = { url, every, ltxEvery, keep, verifyEvery, keys, singleArchiver }
       checkArchiveOptions(archive)
       const settings = { ...connectOptions(options), waitForMajority: true, signal }
-      // A store that is down may come back, unlike one that refuses the credentials.
+      // The command continues if the store is only down, since it may come back. It ends if the
+      // store refuses the credentials.
       await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })

@@ -3,7 +3,9 @@ import { table } from '../../shell/rendering/table-layout.ts'
 
 export const KEEP_TOKENS_HELP = 'tokens stay valid, also those that were revoked since'
 
-/** Lists the tokens of a backup or a survivor, and says what becomes of them. Empty without tokens. */
+/**
+ * Lists the tokens of a backup or a survivor, and says what becomes of them. Empty without tokens.
+ */
 export function describeTokens(tokens: readonly TokenDescription[], areKept: boolean): string[] {
   if (tokens.length === 0) return []
   const rows = tokens.map(({ id, principal, createdAtMs }) => [

@@ -110,7 +110,8 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
     lines.push(
       'These nodes are a majority of the voters that they know. Start them: they should need no recovery.',
     )
-  // The voters may have changed after the end of this log.
+  // The warning is printed even for a majority, because the voters may have changed after the end
+  // of this log.
   lines.push(
     `May be missing: acknowledged writes after index ${commitIndex} that reached only ${absent || 'other nodes'}.`,
   )

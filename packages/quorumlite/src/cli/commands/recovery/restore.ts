@@ -8,7 +8,10 @@ import { databaseName } from '../../parsers.ts'
 import { pagesToMib } from '../../size.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
-/** The option that chooses a form of the command, and the options that not all forms have. */
+/**
+ * The three forms of the command. Each key is the option that selects a form, and its value lists
+ * the form-specific options that it accepts.
+ */
 const FORMS = {
   output: ['db', 'database-id', 'replace'],
   connect: ['db', 'database-id', 'replace', 'as'],

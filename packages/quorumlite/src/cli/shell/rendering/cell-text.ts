@@ -2,7 +2,10 @@ import type { SqlValue } from '@quorumlite/wire'
 import { printable, toJson } from '../../output.ts'
 
 const BLOB_BYTES_SHOWN = 32
-/** No terminal has more columns. */
+/**
+ * A text in a table is cut to this length before it is measured, since no terminal has more
+ * columns.
+ */
 const TEXT_CHARACTERS_SHOWN = 4_096
 
 /** The complete value on one line. Control characters are escaped. */
@@ -11,12 +14,12 @@ export function formatValue(value: SqlValue): string {
   return value === null ? 'NULL' : printable(String(value))
 }
 
-/** The text 'NULL' is quoted, to distinguish it from NULL. */
+/** Formats a value for the mode `line`. The text 'NULL' is quoted, to distinguish it from NULL. */
 export function formatForLine(value: SqlValue): string {
   return value === 'NULL' ? "'NULL'" : formatValue(value)
 }
 
-/** Long values are shortened. */
+/** Formats a value for the mode `table`, which shortens long values. */
 export function formatForTable(value: SqlValue): string {
   if (value instanceof Uint8Array && value.length > BLOB_BYTES_SHOWN) {
     const shown = Buffer.from(value.subarray(0, BLOB_BYTES_SHOWN)).toString('hex')

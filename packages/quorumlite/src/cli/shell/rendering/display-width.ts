@@ -1,6 +1,9 @@
 import stringWidth from 'string-width'
 
-/** A longer text fits no terminal, and Node 20 takes quadratic time to find its graphemes. */
+/**
+ * The width of a longer text is not measured: it fits no terminal, and Node 20 takes quadratic time
+ * to find its graphemes.
+ */
 const MEASURED_UNITS_MAX = 4_096
 const GRAPHEMES = new Intl.Segmenter('und', { granularity: 'grapheme' })
 

@@ -55,7 +55,7 @@ function tableWriter(columns: readonly string[], width: number): RowWriter {
   }
 }
 
-/** One array of objects, on one line. */
+/** Writes the rows as one JSON array of objects, on one line. */
 function jsonWriter(columns: readonly string[]): RowWriter {
   const names = distinctNames(columns)
   let separator = '['
@@ -69,7 +69,8 @@ function jsonWriter(columns: readonly string[]): RowWriter {
       return text
     },
     end: () => (separator === '[' ? '[]\n' : ']\n'),
-    // Without its end the array is invalid JSON, which cannot be mistaken for the complete result.
+    // After an error the array is not closed. It is then invalid JSON, which cannot be mistaken for
+    // the complete result.
     abort: () => (separator === '[' ? '' : '\n'),
   }
 }

@@ -4,7 +4,10 @@ import { printable } from '../../output.ts'
 import { displayWidth, fit, pad } from './display-width.ts'
 
 const GAP = '  '
-/** Narrower columns would be unreadable. A table with too many columns is wider than the terminal instead. */
+/**
+ * Columns are not shrunk below this width, at which they would be unreadable. A table with too many
+ * columns is wider than the terminal instead.
+ */
 const COLUMN_WIDTH_MIN = 4
 
 /**
