@@ -197,6 +197,8 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
       await tab.page.keyboard.insertText(sql)
       await tab.press('Control+Enter')
     }
+    // Each of these replaces highlighted text, often before the editor knows of the selection.
+    for (let i = 0; i < 30; i++) await editor.fill(`select ${i}`)
     await editor.fill('select * from big where ')
     await tab.page.keyboard.type('sco')
     await tab.page.getByRole('option', { name: 'score' }).click()

@@ -51,8 +51,11 @@ const THEME = EditorView.theme({
  */
 const TYPING_OVER_SELECTION = EditorView.domEventHandlers({
   beforeinput({ inputType, data }, view) {
+    if (inputType !== 'insertText' || data === null) return false
+    // The editor reads a new selection at this event, which the browser may send after the input.
+    document.dispatchEvent(new Event('selectionchange'))
     const { state } = view
-    if (inputType !== 'insertText' || data === null || state.selection.main.empty) return false
+    if (state.selection.main.empty) return false
     const replacement = state.update(state.replaceSelection(data), { userEvent: 'input.type' })
     view.dispatch(insertBracket(state, data) ?? replacement)
     return true
