@@ -79,6 +79,7 @@ async function measure(
   await using client = await cluster.connect()
   const before = await clusterOf(client).status()
   for (const { ready } of cluster.nodes) resetPeakResidentBytes(ready.pid)
+  const bytesBefore = cluster.nodes.map(({ ready }) => peakResidentBytes(ready.pid))
   const stop = new AbortController()
   const [{ gapMs, writes, errors }, outcomes] = await Promise.all([
     runBystander(client, stop.signal),
@@ -89,17 +90,23 @@ async function measure(
   )
   for (const error of new Set(errors)) remark(`${name}: the other client got ${error}`)
   let peakMiB = 0
+  let grownMiB = 0
   let nodesEnded = 0
   for (const [i, { ready, running }] of cluster.nodes.entries()) {
     if (running) {
-      peakMiB = Math.max(peakMiB, peakResidentBytes(ready.pid) / MIB)
+      const peakBytes = peakResidentBytes(ready.pid)
+      peakMiB = Math.max(peakMiB, peakBytes / MIB)
+      grownMiB = Math.max(grownMiB, (peakBytes - bytesBefore[i]!) / MIB)
     } else {
       nodesEnded++
       await cluster.startNode(i)
     }
   }
   const elections = (await clusterOf(client).status()).term - before.term
-  return { name, extra: { gapMs, writes, errors: errors.length, nodesEnded, elections, peakMiB } }
+  return {
+    name,
+    extra: { gapMs, writes, errors: errors.length, nodesEnded, elections, peakMiB, grownMiB },
+  }
 }
 
 /** Returns how many of their requests had each outcome. */

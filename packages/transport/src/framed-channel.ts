@@ -334,9 +334,9 @@ class FramedChannel implements BufferingChannel {
     this.#outboxBytes = 0
     this.#toFree = []
     this.#inbox = []
-    // The reader is replaced to free its incomplete frame, which may be large. The closed channel
-    // may stay referenced for a long time.
-    this.#reader = new FrameReader()
+    // An incomplete frame may be large. A peer that leaves one after the other would fill the memory
+    // before the garbage collector frees them.
+    freeBuffer(this.#reader.discard())
     const waiters = this.#drainWaiters
     this.#drainWaiters = []
     for (const waiter of waiters) waiter.reject(this.#closedError())

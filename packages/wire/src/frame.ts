@@ -98,6 +98,13 @@ export class FrameReader {
     return this.#headerBytes === 0
   }
 
+  /** Gives up the incomplete frame of a stream that has ended. Returns its buffer, for the caller to free. */
+  discard(): Uint8Array {
+    const body = this.#body
+    this.#reset()
+    return body
+  }
+
   #readHeader(chunk: Uint8Array, start: number): number {
     let at = start
     while (at < chunk.length && this.#headerBytes < FRAME_HEADER_BYTES) {
