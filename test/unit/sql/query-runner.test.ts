@@ -37,6 +37,30 @@ describe('a query', () => {
     expect(worker.rowsOf(requestId)).toEqual(numbersTo(25))
   })
 
+  test('with large rows is refused while its client holds several in other open queries', async () => {
+    const open = async (stream: number, text = 'SELECT zeroblob(6000000) FROM t') => {
+      const statement = sql(text)
+      const requestId = worker.request({
+        kind: 'query',
+        database: MAIN,
+        statement,
+        credit: 1,
+        stream,
+      })
+      await worker.runPending()
+      const [answer] = worker.answers(requestId)
+      return { requestId, outcome: answer?.kind === 'refused' ? answer.failure.code : answer?.kind }
+    }
+    await fill(2)
+    const held = [await open(1), await open(1), await open(1)]
+    expect(held.map(({ outcome }) => outcome)).toEqual(['rows', 'rows', 'rows'])
+    expect((await open(1)).outcome).toBe('TOO_MANY_REQUESTS')
+    expect((await open(1, 'SELECT id FROM t')).outcome).toBe('rows')
+    expect((await open(2)).outcome).toBe('rows')
+    worker.post({ kind: 'cancel', requestId: held[0]!.requestId })
+    expect((await open(1)).outcome).toBe('rows')
+  })
+
   test('without rows returns its columns in one chunk', async () => {
     const requestId = worker.query('SELECT id, v FROM t')
     await worker.runPending()

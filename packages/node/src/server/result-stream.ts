@@ -248,13 +248,14 @@ export class ResultStream {
    * Sends rows to the client. A row that is too large for one frame is split into several chunks.
    */
   #sendRows(rows: Rows): void {
-    if (this.#hasFailed) return
+    if (this.#hasFailed) return freeBuffer(rows.cells)
     const chunks = rowChunkCount(rows.cells.length)
     // A read that has begun is bounded by its credit, so the quota of unread bytes is only checked
     // for its first rows, and for rows that need more than `CHUNKS_AHEAD_MAX` chunks.
     const isBounded = this.#bytesSent > 0 && chunks <= CHUNKS_AHEAD_MAX
     const refusal = isBounded ? undefined : this.#quotas.unreadBytes.refusal(this.#responder.stream)
     if (refusal) {
+      freeBuffer(rows.cells)
       this.cancel()
       return this.fail(refusal)
     }

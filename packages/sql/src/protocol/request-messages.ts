@@ -61,7 +61,7 @@ export interface FromStream {
 }
 
 /** On whose behalf a request runs. */
-export interface RequestOwner extends Pick<FromStream, 'principal'> {
+export interface RequestOwner extends FromStream {
   readonly database: number
 }
 

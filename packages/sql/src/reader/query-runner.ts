@@ -1,5 +1,7 @@
+import { freeBuffer } from '@quorumlite/runtime'
 import { SqliteError, type CellBatch, type Connection, type Statement } from '@quorumlite/sqlite'
 import {
+  limitExceeded,
   rowChunkCount,
   QuorumliteError,
   type Statement as StatementText,
@@ -55,18 +57,16 @@ export class QueryRunner {
       }
       const statement = prepareQuery(connection, text)
       const hasTypes = text.columnTypes === true
-      const { done, chunks } = this.#stepSlice({ requestId, index, owner, statement, hasTypes })
+      const stepped = { requestId, index, owner, statement, hasTypes }
+      const { done, bytes } = this.#stepSlice(stepped)
       if (done) return pool.release(connection)
-      const creditLeft = credit - chunks
+      credit -= rowChunkCount(bytes)
       this.#keepRunning({
-        requestId,
-        index,
-        owner,
+        ...stepped,
         pool,
         connection,
-        statement,
-        hasTypes,
-        credit: creditLeft,
+        credit,
+        sliceBytes: bytes,
         sql: text.sql,
         time,
       })
@@ -168,8 +168,9 @@ export class QueryRunner {
   #advance(query: RunningQuery): void {
     try {
       this.#limitTime(query.time)
-      const { done, chunks } = this.#stepSlice(query)
-      query.credit -= chunks
+      const { done, bytes } = this.#stepSlice(query)
+      query.credit -= rowChunkCount(bytes)
+      query.sliceBytes = bytes
       if (!done) {
         if (query.credit > 0) this.#makeReady(query)
         return
@@ -182,17 +183,37 @@ export class QueryRunner {
     query.pool.release(query.connection)
   }
 
-  /** Reports the next rows, and returns how many chunks they take on the wire. */
+  /** Reports the next rows, and returns their encoded size. */
   #stepSlice({ requestId, index, owner, statement, hasTypes }: SteppedQuery): {
     done: boolean
-    chunks: number
+    bytes: number
   } {
     const { running, limits } = this.#services
     running.begin(requestId, owner.database, owner.principal)
     const batch = statement.stepCells(limits.sliceRowsMax, ROWS_CHUNK_BYTES)
     running.end()
+    const bytes = batch.cells.length
+    if (isLarge(bytes) && !this.#running.has(requestId) && this.#holdsLargeRows(owner)) {
+      freeBuffer(batch.cells)
+      const message = 'other open queries of this client hold too many large rows'
+      throw limitExceeded('TOO_MANY_REQUESTS', 'unreadBytesPerStreamMax', message)
+    }
     this.#reportRows(requestId, index, statement, batch, hasTypes)
-    return { done: batch.done, chunks: rowChunkCount(batch.cells.length) }
+    return { done: batch.done, bytes }
+  }
+
+  /**
+   * SQLite keeps the current row of each open query, and the memory of WebAssembly never shrinks.
+   * So a client with several such rows cannot begin another large result. The driver retries it.
+   */
+  #holdsLargeRows({ stream }: RequestOwner): boolean {
+    const sizes = [...this.#running.values()]
+      .filter(({ owner, sliceBytes }) => owner.stream === stream && isLarge(sliceBytes))
+      .map(({ sliceBytes }) => sliceBytes)
+    const bytes = sizes.reduce((sum, size) => sum + size, 0)
+    return (
+      sizes.length >= LARGE_ROWS_MIN && bytes >= this.#services.limits.unreadBytesPerStreamMax / 2
+    )
   }
 
   #describe(requestId: number, index: number, connection: Connection, text: StatementText): void {
@@ -246,6 +267,14 @@ export class QueryRunner {
  */
 const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 
+/** A client may always have this many queries open at rows of any size, as in nested loops. */
+const LARGE_ROWS_MIN = 3
+
+/** Whether a slice of this size ends with a row that alone takes more than a chunk. */
+function isLarge(sliceBytes: number): boolean {
+  return rowChunkCount(sliceBytes) > 1
+}
+
 interface SteppedQuery {
   readonly requestId: number
   /** The log index of the query's snapshot. */
@@ -265,6 +294,8 @@ interface RunningQuery extends SteppedQuery, OpenSnapshot {
    * a whole.
    */
   credit: number
+  /** The encoded size of the rows that were reported last. */
+  sliceBytes: number
 }
 
 function prepareQuery(connection: Connection, text: StatementText): Statement {

@@ -19,7 +19,7 @@ import type {
 } from '../protocol/messages.ts'
 import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
-import { placeRead, type ReadOwner, type ThreadLoad } from './thread-placement.ts'
+import { placeRead, type ThreadLoad } from './thread-placement.ts'
 
 /** The data that a reader thread is started with. */
 export interface ReaderSetup {
@@ -106,7 +106,7 @@ export class ReaderThreads {
 
   query(
     requestId: number,
-    owner: ReadOwner,
+    owner: RequestOwner,
     stores: ReadStores,
     statement: Statement,
     credit: number,
@@ -134,7 +134,7 @@ export class ReaderThreads {
 
   begin(
     { requestId, transaction, time }: BeginCommand,
-    owner: ReadOwner,
+    owner: RequestOwner,
     stores: ReadStores,
   ): void {
     const thread = this.#place(owner)
@@ -172,7 +172,7 @@ export class ReaderThreads {
     this.#threads.clear()
   }
 
-  #place(owner: ReadOwner): ReaderThread {
+  #place(owner: RequestOwner): ReaderThread {
     const { threadsMax, reserve } = this.#options
     const thread = placeRead([...this.#threads], owner, threadsMax, reserve) ?? this.#start()
     if (thread.blockedBy) this.#services.report({ kind: 'readDelayed' })
@@ -254,14 +254,14 @@ class ReaderThread implements ThreadLoad {
     return this.#reads.size + this.#transactions.size
   }
 
-  get blockedBy(): ReadOwner | undefined {
+  get blockedBy(): RequestOwner | undefined {
     const { signals } = this.#running
     const thread = threadOfReader(this.reader)
     const isLong = this.#clock.wallMs() - signals.runningSinceMs(thread) >= BLOCKED_MS
     return isLong ? this.#reads.get(signals.running(thread))?.owner : undefined
   }
 
-  hasOwner(matches: (owner: ReadOwner) => boolean): boolean {
+  hasOwner(matches: (owner: RequestOwner) => boolean): boolean {
     return this.#hasRead(({ owner }) => matches(owner))
   }
 
@@ -378,7 +378,7 @@ class ReaderThread implements ThreadLoad {
 }
 
 interface Read {
-  readonly owner: ReadOwner
+  readonly owner: RequestOwner
   readonly stores: ReadStores
   /** The transaction that the request begins. */
   readonly begins?: number
@@ -398,8 +398,8 @@ function addressesOf({ store, attached }: ReadStores): Pick<ReaderBegin, 'store'
  * Copies only the fields of an owner. The object is usually a whole command, whose statement must
  * not be cloned for the thread.
  */
-function copyOf({ database, principal }: RequestOwner): RequestOwner {
-  return { database, principal }
+function copyOf({ database, principal, stream }: RequestOwner): RequestOwner {
+  return { database, principal, stream }
 }
 
 function transferOf(report: ReaderReport): ArrayBuffer[] {

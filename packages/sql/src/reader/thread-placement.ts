@@ -5,20 +5,17 @@
 // scopes within it. So no stream, database or principal can occupy all threads that the others may
 // use.
 
-import type { FromStream, RequestOwner } from '../protocol/request-messages.ts'
-
-/** On whose behalf a read runs. */
-export type ReadOwner = RequestOwner & FromStream
+import type { RequestOwner } from '../protocol/request-messages.ts'
 
 export interface ThreadLoad {
   /** The number of reads and open transactions in the thread. */
   readonly load: number
   /** The owner of the thread's current statement, if that has been running for a long time. */
-  readonly blockedBy: ReadOwner | undefined
-  hasOwner(matches: (owner: ReadOwner) => boolean): boolean
+  readonly blockedBy: RequestOwner | undefined
+  hasOwner(matches: (owner: RequestOwner) => boolean): boolean
 }
 
-type Scope = (a: ReadOwner, b: ReadOwner) => boolean
+type Scope = (a: RequestOwner, b: RequestOwner) => boolean
 
 const isSamePrincipal: Scope = (a, b) => (a.principal ?? 0) === (b.principal ?? 0)
 
@@ -40,7 +37,7 @@ const SCOPES: readonly (readonly [Scope, reserves: number])[] = [
  */
 export function placeRead<Thread extends ThreadLoad>(
   threads: readonly Thread[],
-  owner: ReadOwner,
+  owner: RequestOwner,
   base: number,
   reserve: number,
 ): Thread | undefined {
@@ -66,7 +63,7 @@ export function placeRead<Thread extends ThreadLoad>(
  * statement, and not for the reads that wait behind it. Otherwise their owners' further reads would
  * have to wait there, too.
  */
-function isOccupied(thread: ThreadLoad, matches: (owner: ReadOwner) => boolean): boolean {
+function isOccupied(thread: ThreadLoad, matches: (owner: RequestOwner) => boolean): boolean {
   const { blockedBy } = thread
   return blockedBy ? matches(blockedBy) : thread.hasOwner(matches)
 }
