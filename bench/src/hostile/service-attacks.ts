@@ -185,6 +185,27 @@ export const SERVICE_ATTACKS: readonly ServiceAttack[] = [
     },
   },
   {
+    name: 'many rows from writes and within transactions',
+    run(target) {
+      const rows = rowsOf(2_000_000, 'null')
+      const returning = `insert into t ${rowsOf(1000, '1')} returning ${'null,'.repeat(1900)}null`
+      const bodies = [
+        ['begin transaction readonly', rows],
+        ['begin', returning, 'rollback'],
+        [returning],
+      ]
+      const requests = bodies.map((texts) =>
+        toRequest('POST', PIPELINE, target.tokens.write, {
+          requests: [
+            ...texts.map((sql) => ({ type: 'execute', stmt: { sql } })),
+            { type: 'close' },
+          ],
+        }),
+      )
+      return target.flood(3, cycle(...requests))
+    },
+  },
+  {
     name: 'statements of a million tokens',
     run(target) {
       const texts = [

@@ -76,6 +76,7 @@ export async function connectWithHooks(
     lifetime,
     dials,
     onClosed: hooks?.onConnectionClosed,
+    meter: hooks?.meter,
   })
   const operations = new Deadline({ clock, parent: lifetime })
   const { waitForMajority = false } = options

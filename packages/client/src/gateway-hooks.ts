@@ -1,8 +1,6 @@
 // What the HTTP gateway needs from its clients beyond the public API: it serves many callers with one
 // client, and has to bound the memory of all their results together.
 
-import { decodedBytes, type StatementResult } from '@quorumlite/wire'
-
 export interface GatewayHooks {
   /** The IP address of the HTTP client for which a connection is opened now, or `unknown`. */
   readonly forwardedFor: () => string
@@ -11,7 +9,7 @@ export interface GatewayHooks {
   readonly onConnectionClosed: () => void
 }
 
-/** Counts the memory of results from their arrival until the caller gets them. */
+/** Counts the memory and the time that results take from their arrival until the caller gets them. */
 export interface ResultMeter {
   /**
    * Called before the memory is taken. `totalBytes` is what this result holds then.
@@ -20,13 +18,9 @@ export interface ResultMeter {
    */
   hold(bytes: number, totalBytes: number): void
   release(bytes: number): void
-}
-
-/** For results that are decoded at once. @throws the error of the meter */
-export function admitResults(results: readonly StatementResult[], meter: ResultMeter): void {
-  let bytes = 0
-  for (const { cells, rowCount } of results) bytes += decodedBytes(cells, rowCount)
-  if (bytes === 0) return
-  meter.hold(bytes, bytes)
-  meter.release(bytes)
+  /**
+   * Called before each piece of a large result is decoded. If it returns a promise, the next piece
+   * waits for it, so that decoding cannot keep the thread from other work.
+   */
+  awaitTurn(): Promise<void> | undefined
 }

@@ -39,10 +39,16 @@ import type { RowSource, StatementInput } from './api/statement.ts'
 import type { ExportStream, RowStream } from './api/streams.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
-import { decodeStatementResult, type RowFormat, toDescription } from './encoding/decode-result.ts'
+import {
+  decodeInTurns,
+  decodeStatementResult,
+  needsTurns,
+  type RowFormat,
+  toDescription,
+} from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
-import { admitResults, type ResultMeter } from './gateway-hooks.ts'
+import type { ResultMeter } from './gateway-hooks.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
@@ -409,23 +415,28 @@ function decodeResults(
   { results, position }: ExecutedWrite,
   count: number,
   format: RowFormat,
-): ExecuteResult[] {
-  try {
-    if (format.meter) admitResults(results, format.meter)
-  } catch (cause) {
-    const message = `the write is committed, but ${(cause as Error).message}`
-    throw new WriteError('RESULT_NOT_KEPT', 'executed', message, { cause })
-  }
+): ExecuteResult[] | Promise<ExecuteResult[]> {
   try {
     if (results.length !== count) {
       const message = `received ${results.length} results for ${count} statements`
       throw new QuorumliteError('MALFORMED', message)
     }
+    const { meter } = format
+    if (meter && needsTurns(results))
+      return decodeInTurns(results, position, format, meter).catch(throwExecuted)
     return results.map((result) => decodeStatementResult(result, position, format))
   } catch (error) {
-    if (!(error instanceof QuorumliteError)) throw error
-    const { code, message, hint } = error
-    const options = { cause: error, hint }
-    throw new WriteError(code, 'executed', `${message} (the write was executed)`, options)
+    return throwExecuted(error)
   }
+}
+
+function throwExecuted(cause: unknown): never {
+  if (!(cause instanceof QuorumliteError)) throw cause
+  const { code, message, hint } = cause
+  // These are the refusals of a gateway's meter.
+  if (code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_REQUESTS') {
+    const text = `the write is committed, but ${message}`
+    throw new WriteError('RESULT_NOT_KEPT', 'executed', text, { cause })
+  }
+  throw new WriteError(code, 'executed', `${message} (the write was executed)`, { cause, hint })
 }

@@ -18,9 +18,12 @@ export type Answer = (request: IncomingMessage, response: ServerResponse) => Pro
  */
 const PROXY = '(proxy)'
 /**
- * A connection is closed if more than this many pipelined requests wait. The gateway's own server
- * stops reading long before that, but other servers parse everything that arrives.
+ * The connections that have had an answer without showing a token share this account, as if they
+ * came from one network. So however many there are, they barely delay a new connection, whose first
+ * request may have a token.
  */
+const ANSWERED_STRANGERS = '(answered)'
+/** The gateway's own server stops reading long before that. Other servers parse all that arrives. */
 const PIPELINED_MAX = 1024
 
 /**
@@ -47,6 +50,7 @@ export class Connection implements Carrier, Holder {
   #response: ServerResponse | undefined
   #onResponseEnd: (() => void) | undefined
   #isAnswering = false
+  #visitor: 'new' | 'answered stranger' | 'principal' = 'new'
 
   constructor(budget: Budget, socket: Socket, trustsProxy: boolean) {
     this.#budget = budget
@@ -84,6 +88,7 @@ export class Connection implements Carrier, Holder {
   }
 
   onLogin(principal: string): void {
+    this.#visitor = 'principal'
     const payer = this.#trustsProxy ? PROXY : principal
     this.#budget.assign(this.holding, payer, this.#address)
   }
@@ -108,6 +113,7 @@ export class Connection implements Carrier, Holder {
       const headerBytes = headerBytesOf(request)
       this.holding.release(REQUEST_BYTES + headerBytes)
       const exchange = new Exchange(this.#budget, this, this.#addressOf(request), headerBytes)
+      if (this.#visitor === 'answered stranger') this.#countAsAnswered(exchange)
       const taken = new Promise<void>((resolve) => {
         response.on('close', (this.#onResponseEnd = resolve))
         if (this.signal.aborted) resolve()
@@ -117,12 +123,21 @@ export class Connection implements Carrier, Holder {
       const answered = answer(request, response)
       if (this.#waiting.length === 0) this.onCaughtUp?.()
       await answered
+      if (this.#visitor === 'new' && !this.#trustsProxy) {
+        this.#visitor = 'answered stranger'
+        for (const each of [this, exchange]) this.#countAsAnswered(each)
+      }
       await taken
       exchange.end()
       this.exchange = this.#response = this.#onResponseEnd = undefined
       this.holding.activeAtMs = systemClock.nowMs()
     }
     this.#isAnswering = false
+  }
+
+  #countAsAnswered({ holding }: Connection | Exchange): void {
+    const { ip, networks } = this.#address
+    this.#budget.assign(holding, STRANGERS, { ip, networks: [ANSWERED_STRANGERS, ...networks] })
   }
 
   #addressOf({ headers }: IncomingMessage): ClientAddress {

@@ -3,12 +3,10 @@ import { Duplex } from 'node:stream'
 import type { Turns } from './budget/turns.ts'
 import type { Connection } from './connection.ts'
 
-/**
- * The parser gets its input in pieces of this size. A piece holds at most 230 requests, or 700
- * chunks of a body.
- */
+/** This much input holds at most 700 chunks of a body. */
 const PIECE_BYTES = 4096
-/** A paused socket still completes one read of up to this size, so that memory is charged too. */
+const HEAD_END = Buffer.from('\r\n\r\n')
+/** A socket that is paused still completes one read. */
 const READ_AHEAD_BYTES = 64 * 1024
 
 type Done = (error?: Error | null) => void
@@ -35,7 +33,7 @@ export class PacedSocket extends Duplex {
   #isFeeding = false
   #hasInputEnded = false
 
-  constructor(socket: Socket, connection: Connection, turns: Turns) {
+  constructor(socket: Socket, connection: Connection, turns: Turns, firstInput: Buffer) {
     super({ decodeStrings: false, readableHighWaterMark: 1 })
     this.#socket = socket
     this.connection = connection
@@ -51,6 +49,8 @@ export class PacedSocket extends Duplex {
     })
     socket.on('timeout', () => this.emit('timeout'))
     socket.on('error', () => this.destroy()).on('close', () => this.destroy())
+    this.#input = firstInput
+    this.#holdInput()
   }
 
   get encrypted(): boolean {
@@ -126,7 +126,8 @@ export class PacedSocket extends Duplex {
   }
 
   #takePiece(input: Buffer): Buffer {
-    const bytes = Math.min(input.length, Math.max(PIECE_BYTES, this.#bodyBytes))
+    const bytes =
+      this.#bodyBytes > 0 ? Math.min(input.length, this.#bodyBytes) : pieceBytesOf(input)
     this.#bodyBytes = Math.max(0, this.#bodyBytes - bytes)
     this.#input = bytes < input.length ? input.subarray(bytes) : undefined
     return this.#input ? input.subarray(0, bytes) : input
@@ -148,4 +149,15 @@ export class PacedSocket extends Duplex {
       this.#socket.resume()
     }
   }
+}
+
+/**
+ * A piece ends with the headers of its second request at the latest, because the parser creates the
+ * objects of all requests in a piece at once. A small request stays in one piece with its body.
+ */
+function pieceBytesOf(input: Buffer): number {
+  const piece = input.length > PIECE_BYTES ? input.subarray(0, PIECE_BYTES) : input
+  const first = piece.indexOf(HEAD_END)
+  const second = first < 0 ? -1 : piece.indexOf(HEAD_END, first + HEAD_END.length)
+  return second < 0 ? piece.length : second + HEAD_END.length
 }

@@ -101,7 +101,7 @@ export async function serveGateway(options: ServeGatewayOptions): Promise<Gatewa
   const certificate = tls && (await Certificate.load(tls, options.logger))
   const draining = new AbortController()
   const gateway = createDrainedGateway(gatewayOptions, draining)
-  const server = createHttpServer(gateway, certificate, options)
+  const server = createHttpServer(gateway, certificate, options, draining.signal)
   const stop = async (drainMs: number): Promise<void> => {
     certificate?.close()
     draining.abort()
@@ -130,6 +130,7 @@ function createHttpServer(
   gateway: DrainedGateway,
   certificate: Certificate | undefined,
   options: GatewayOptions,
+  draining: AbortSignal,
 ): Server {
   const limits = limitsOf(options)
   const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
@@ -151,40 +152,57 @@ function createHttpServer(
     const secure = (server = createSecureServer(tls, listener))
     certificate.watch((next) => secure.setSecureContext(next))
   } else server = createServer(settings, listener)
-  paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false)
+  paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false, draining)
   return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
 }
 
 /**
  * Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket`
- * for it.
+ * for it when its first bytes arrive. A connection that sends nothing then costs half as much, so a
+ * flood of them leaves the kernel's backlog sooner.
  */
 function paceConnections(
   server: Server,
   { budget }: DrainedGateway,
   isSecure: boolean,
   trustsProxy: boolean,
+  draining: AbortSignal,
 ): void {
   const event = isSecure ? 'secureConnection' : 'connection'
   const [parse] = server.listeners(event) as [(socket: PacedSocket) => void]
   server.off(event, parse)
+  const silent = new Set<Connection>()
+  draining.addEventListener('abort', () => silent.forEach((each) => each.abort()))
+  const parseOnInput = (socket: Socket, connection: Connection): void => {
+    const abort = (): void => connection.abort()
+    silent.add(connection)
+    socket.setTimeout(server.headersTimeout)
+    socket.on('timeout', abort).on('end', abort).on('error', abort)
+    socket.on('close', () => silent.delete(connection))
+    socket.once('data', (input: Buffer) => {
+      silent.delete(connection)
+      socket.off('timeout', abort).off('end', abort)
+      parse.call(server, new PacedSocket(socket, connection, budget.turns, input))
+    })
+  }
   // Node has no public way to get from a TLS socket to its TCP socket, so the two are matched by
   // their addresses and port.
-  const accepted = new Map<string, Connection>()
+  const inHandshake = new Map<string, Connection>()
   const endsOf = (socket: Socket): string =>
     `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
   server.prependListener('connection', (socket: Socket) => {
     const connection = new Connection(budget, socket, trustsProxy)
-    const ends = endsOf(socket)
-    accepted.set(ends, connection)
-    socket.once('close', () => accepted.get(ends) === connection && accepted.delete(ends))
     connection.holding.count(isSecure ? TLS_CONNECTION_BYTES : CONNECTION_BYTES)
     budget.addConnection(connection.holding)
+    if (!isSecure) return parseOnInput(socket, connection)
+    const ends = endsOf(socket)
+    inHandshake.set(ends, connection)
+    socket.once('close', () => inHandshake.get(ends) === connection && inHandshake.delete(ends))
   })
-  server.on(event, (socket: Socket) => {
-    const connection = accepted.get(endsOf(socket))
+  server.on('secureConnection', (socket: Socket) => {
+    const connection = inHandshake.get(endsOf(socket))
     if (!connection || connection.signal.aborted) socket.destroy()
-    else parse.call(server, new PacedSocket(socket, connection, budget.turns))
+    else parseOnInput(socket, connection)
   })
 }
 

@@ -14,6 +14,7 @@ import { type Budget, type Holding, STRANGERS } from './budget/budget.ts'
 import type { ClientAddress } from './budget/client-address.ts'
 import type { Exchange } from './exchange.ts'
 import { endsClient, tooLittleMemory } from './http-error.ts'
+import { ROW_COPIES } from './json/encode-rows.ts'
 
 /** A role for a database, which a route requires before it reads a request body. */
 export type Right =
@@ -235,21 +236,22 @@ export class TokenClient {
   }
 
   #createMeter(): ResultMeter {
-    const { principalBytesMax } = this.#budget
+    const { principalBytesMax, turns } = this.#budget
     return {
       hold: (bytes, totalBytes) => {
-        if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes, 0)
-        if (this.#results.tryHold(bytes)) return
+        if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes * ROW_COPIES, 0)
+        if (this.#results.tryHold(bytes * ROW_COPIES)) return
         // The threshold is below the principal's full share, because the request holds some memory
         // too.
-        if (totalBytes > principalBytesMax * 0.9) {
+        if (totalBytes * ROW_COPIES > principalBytesMax * 0.9) {
           const message = `the rows take more than ${principalBytesMax} bytes of memory (limit memoryBytesMax)`
           throw new ResultRefusal('RESULT_TOO_LARGE', message)
         }
         const { message, hint } = tooLittleMemory()
         throw new ResultRefusal('TOO_MANY_REQUESTS', message, { hint, retryable: false })
       },
-      release: (bytes) => this.#results.release(bytes),
+      release: (bytes) => this.#results.release(bytes * ROW_COPIES),
+      awaitTurn: () => (turns.isDue(this.#results) ? turns.turn(this.#results) : undefined),
     }
   }
 }

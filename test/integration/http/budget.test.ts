@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { generateToken } from '@quorumlite/transport'
 import { createGateway, type GatewayLimits, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { Budget } from '../../../packages/http/src/budget/budget.ts'
+import { Budget, type Holding } from '../../../packages/http/src/budget/budget.ts'
 import {
   CLOSE,
   type GatewayFixture,
@@ -100,6 +100,26 @@ describe('strangers', () => {
     socket.write(`${pair.repeat(600)}GET /v2 HTTP/1.1\r\nhost:x\r\nconnection: close\r\n\r\n`)
     const statuses = (await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)!
     expect(statuses.join('')).toBe(`${'200404'.repeat(600)}200`)
+  })
+
+  test('count as one network after their first answer, so that they do not delay new connections', async () => {
+    const { budget, open } = await serve()
+    const assigned = vi.spyOn(budget, 'assign')
+    onTestFinished(() => assigned.mockRestore())
+    const socket = open()
+    const networksOfRequest = async (): Promise<readonly string[] | undefined> => {
+      assigned.mockClear()
+      socket.write('GET /v2 HTTP/1.1\r\nhost: a\r\n\r\n')
+      await once(socket, 'data')
+      return assigned.mock.lastCall?.[2].networks
+    }
+    await networksOfRequest()
+    expect(await networksOfRequest()).toEqual(['(answered)', '127.0.0.1'])
+  })
+
+  test('lose a connection on which they send nothing', async () => {
+    const { open } = await serve({ bodyTimeoutMs: 200 })
+    await once(open().resume(), 'close')
   })
 
   test('cannot keep others out with idle connections, even from the same address', async () => {
@@ -397,4 +417,26 @@ test('createGateway lets the event loop turn while it works through a body', asy
   clearImmediate(next)
   expect(status).toBe(400)
   expect(turns).toBeGreaterThan(5)
+})
+
+test.each([
+  ['a query', (rows: string) => [rows]],
+  ['a query in a transaction', (rows: string) => ['begin', rows, 'rollback']],
+  ['a write', (rows: string) => [`insert into t ${rows} returning n`]],
+])('the rows of %s are decoded in turns, and arrive unchanged', async (_, toTexts) => {
+  const { url, token, budget } = await serve()
+  const asked = vi.spyOn(budget.turns, 'isDue')
+  onTestFinished(() => asked.mockRestore())
+  const texts = toTexts(rowsOf(30_000, "iif(i % 3, i, 'row ' || i)"))
+  const requests = texts.map((sql) => ({ type: 'execute', stmt: { sql } }))
+  const response = await send(`${url}/v2/pipeline`, token, { requests })
+  const { results } = (await response.json()) as {
+    results: { response: { result: { rows: [{ value: string }][] } } }[]
+  }
+  const values = results.flatMap((each) => each.response.result.rows.map(([{ value }]) => value))
+  const expected = (i: number): string => (i % 3 ? `${i}` : `row ${i}`)
+  expect(values).toEqual(Array.from({ length: 30_000 }, (_, i) => expected(i + 1)))
+  // The account of results is the only one that has no holder.
+  const forResults = asked.mock.calls.filter(([account]) => !(account as Holding).holder)
+  expect(forResults.length).toBeGreaterThan(10)
 })

@@ -21,7 +21,7 @@ import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
 import { staggered } from '../timing/staggered.ts'
 import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.ts'
-import { NodeConnection } from './node-connection.ts'
+import { NodeConnection, type NodeConnectionOptions } from './node-connection.ts'
 import type { PositionTracker } from './position-tracker.ts'
 import { shuffled } from './shuffled.ts'
 import {
@@ -44,6 +44,7 @@ export interface ConnectionPoolOptions {
   /** Limits concurrent connection attempts. */
   readonly dials: Semaphore
   readonly onClosed?: (() => void) | undefined
+  readonly meter?: NodeConnectionOptions['meter']
 }
 
 /**
@@ -309,7 +310,16 @@ export class ConnectionPool {
     const onSilent = (silent: NodeConnection): void => {
       for (const listener of this.#silenceListeners) listener(silent)
     }
-    const connection = new NodeConnection({ channel, nodeId, address, protocol, clock, onSilent })
+    const { meter } = this.#options
+    const connection = new NodeConnection({
+      channel,
+      nodeId,
+      address,
+      protocol,
+      clock,
+      onSilent,
+      meter,
+    })
     connections.set(nodeId, connection)
     this.#channels.set(connection, channel)
     connection.onClosed(() => {

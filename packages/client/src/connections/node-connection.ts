@@ -17,6 +17,7 @@ import {
   type RecordedResult,
   requireKnownRequest,
 } from '@quorumlite/wire'
+import type { ResultMeter } from '../gateway-hooks.ts'
 import {
   CONNECTION_REQUESTS_MAX,
   GROUP,
@@ -50,6 +51,8 @@ export interface NodeConnectionOptions {
   readonly clock: Clock
   /** Called when the node is late with its answer to a probe. */
   readonly onSilent: (connection: NodeConnection) => void
+  /** Set in a gateway, whose clients read large results in turns. */
+  readonly meter?: ResultMeter | undefined
 }
 
 export interface RequestOptions {
@@ -121,7 +124,8 @@ export class NodeConnection {
   readonly #keptAlive = new Set<Disposable>()
   #keepAliveTimer: Timer | undefined
 
-  constructor({ channel, nodeId, address, protocol, clock, onSilent }: NodeConnectionOptions) {
+  constructor(options: NodeConnectionOptions) {
+    const { channel, nodeId, address, protocol, clock, onSilent, meter } = options
     this.#channel = channel
     this.#clock = clock
     this.nodeId = nodeId
@@ -132,7 +136,14 @@ export class NodeConnection {
       { afterMs: PROBE_OVERDUE_MS, run: () => onSilent(this) },
       { afterMs: PROBE_TIMEOUT_MS, run: () => this.abort(noAnswer()) },
     ])
-    channel.onFrame((frame) => this.#onFrame(frame))
+    channel.onFrame((frame) => {
+      const turn = frame.length >= PACED_FRAME_BYTES_MIN ? meter?.awaitTurn() : undefined
+      if (turn) {
+        channel.pause()
+        void turn.then(() => channel.resume())
+      }
+      this.#onFrame(frame)
+    })
     void channel.closed.then((error) => this.#onClosed(error))
   }
 
@@ -411,6 +422,9 @@ export class NodeConnection {
     this.#wakeAll()
   }
 }
+
+/** Every chunk of rows but the last is longer, because it has 1,024 rows or is full. */
+const PACED_FRAME_BYTES_MIN = 1024
 
 const PROBE: ClientRequestBody = { kind: 'status', value: { withoutDatabases: true } }
 

@@ -3,6 +3,7 @@
 import { isUint8Array } from 'node:util/types'
 import {
   decodeCell,
+  decodedBytes,
   decodeDescription,
   decodeRows,
   failureToError,
@@ -12,6 +13,7 @@ import {
   malformed,
   QuorumliteError,
   type RecordedResult,
+  sliceRows,
   type SqlValue,
   type StatementResult,
 } from '@quorumlite/wire'
@@ -29,7 +31,7 @@ export interface RowFormat {
   /** Whether rows are arrays of values instead of objects. */
   readonly values: boolean
   readonly integers: IntegerMode
-  /** Is asked before the results of a write or a transaction are decoded. */
+  /** Set in a gateway, which decodes large results with `decodeInTurns`. */
   readonly meter?: ResultMeter | undefined
 }
 
@@ -83,6 +85,49 @@ export function decodeStatementResult(
     position,
   }
   return columnTypes ? { ...decoded, columnTypes: toColumnTypes(columnTypes) } : decoded
+}
+
+/** This many values or results take less than a millisecond to decode. */
+const VALUES_PER_TURN = 2048
+const NO_ROWS = { cells: new Uint8Array(0), rowCount: 0 }
+
+/** Whether a gateway has to decode these results with `decodeInTurns`. */
+export function needsTurns(results: readonly StatementResult[]): boolean {
+  let values = results.length
+  for (const { cells } of results) values += cells.length / 4
+  return values > VALUES_PER_TURN
+}
+
+/**
+ * Like `decodeStatementResult` for each result, but in pieces that the meter admits one by one.
+ *
+ * @throws also the error of the meter
+ */
+export async function decodeInTurns(
+  results: readonly StatementResult[],
+  position: LogPosition,
+  format: RowFormat,
+  meter: ResultMeter,
+): Promise<ExecuteResult[]> {
+  const decoded: ExecuteResult[] = []
+  let heldBytes = 0
+  try {
+    for (const result of results) {
+      const rows: Row[] = []
+      for (const slice of sliceRows(result, result.columns.length, VALUES_PER_TURN)) {
+        const turn = meter.awaitTurn()
+        if (turn) await turn
+        const bytes = decodedBytes(slice.cells, slice.rowCount)
+        meter.hold(bytes, heldBytes + bytes)
+        heldBytes += bytes
+        rows.push(...(formatRows(slice, result.columns, format) as Row[]))
+      }
+      decoded.push({ ...decodeStatementResult({ ...result, ...NO_ROWS }, position, format), rows })
+    }
+    return decoded
+  } finally {
+    meter.release(heldBytes)
+  }
 }
 
 export function toColumnTypes(types: readonly string[]): ColumnTypes {

@@ -23,13 +23,14 @@ import type { RowSource, StatementInput } from '../api/statement.ts'
 import type { Transaction } from '../api/transaction.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import {
+  decodeInTurns,
   decodeStatementResult,
+  needsTurns,
   formatRows,
   type RowFormat,
   toDescription,
   toRows,
 } from '../encoding/decode-result.ts'
-import { admitResults } from '../gateway-hooks.ts'
 import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import { CounterCheck } from '../scripts/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
@@ -106,8 +107,11 @@ export abstract class TransactionLevel implements Transaction {
   ): Promise<ExecuteResult<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
       const { meter } = this.#context.format
-      if (meter) admitResults([result], meter)
       const format = this.#format(options)
+      if (meter && needsTurns([result])) {
+        const decoding = decodeInTurns([result], this.position, format, meter)
+        return decoding.then(([decoded]) => decoded as ExecuteResult<T>)
+      }
       return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
     })
   }
@@ -190,7 +194,7 @@ export abstract class TransactionLevel implements Transaction {
     input: StatementInput,
     params: SqlParameters | undefined,
     options: RowOptions | undefined,
-    decode: (result: StatementResult) => T,
+    decode: (result: StatementResult) => T | Promise<T>,
   ): Promise<T> {
     let statement: Uint8Array
     try {
@@ -209,7 +213,7 @@ export abstract class TransactionLevel implements Transaction {
       try {
         this.#counters.check(typeof input === 'string' ? input : input.sql)
         const span = this.#context.tracer.startStatement(input)
-        return decode(await traced(span, this.send(statement)))
+        return await decode(await traced(span, this.send(statement)))
       } catch (error) {
         throw callError(error, this.#context, input, params)
       }

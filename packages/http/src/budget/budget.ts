@@ -72,6 +72,7 @@ export class Budget {
    * if there is no other candidate.
    */
   addConnection(holding: Holding): void {
+    this.turns.onAccepted()
     holding.add(0, 1)
     if (this.#root.connections <= this.#connectionsMax) return
     const victim = this.#findVictim(this.#root, 'connections', holding, 0)

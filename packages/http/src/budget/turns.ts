@@ -42,6 +42,8 @@ export class Turns {
   #startMs = 0
   /** The time spent for clients in the current iteration of the event loop. */
   #spentMs = 0
+  #sliceStartMs = 0
+  #hasAccepted = false
   #isServing = false
   #isEndAwaited = false
   #isTickAwaited = false
@@ -68,6 +70,15 @@ export class Turns {
   turn(account: Account): Promise<void> {
     this.#awaitTick()
     return new Promise((resume) => this.#queue.add(account.path, { account, resume }))
+  }
+
+  /**
+   * The server has accepted a connection. libuv accepts only one in each turn of the event loop, so
+   * with a slice of work in every turn, a thousand new connections would wait for five seconds.
+   * While connections keep coming, the loop therefore turns without work for half of the time.
+   */
+  onAccepted(): void {
+    this.#hasAccepted = true
   }
 
   #begin(account: Account, nowMs: number): void {
@@ -114,7 +125,11 @@ export class Turns {
 
   readonly #onTick = (): void => {
     this.#isTickAwaited = false
-    this.#spentMs = 0
+    const nowMs = systemClock.nowMs()
+    const isAccepting = this.#hasAccepted && nowMs - this.#sliceStartMs < 2 * this.#spentMs
+    this.#hasAccepted = false
+    if (isAccepting) this.#awaitTick()
+    else [this.#sliceStartMs, this.#spentMs] = [nowMs, 0]
     this.#serveNext()
   }
 

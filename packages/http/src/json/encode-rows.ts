@@ -76,6 +76,12 @@ export function toBuffer(bytes: Uint8Array): Buffer {
 }
 
 /**
+ * Rows count twice in the budget. Receiving and encoding them leaves as much garbage again, and the
+ * node keeps the current row of an open cursor too.
+ */
+export const ROW_COPIES = 2
+
+/**
  * Returns the size of the rows as the nodes count it for `responseBytesMax`, and an estimate of the
  * memory that they take.
  */
@@ -89,7 +95,7 @@ export function measureRows(rows: readonly Row[]): { encodedBytes: number; memor
       memoryBytes += DECODED_BYTES[kind] + length
     }
   }
-  return { encodedBytes, memoryBytes }
+  return { encodedBytes, memoryBytes: memoryBytes * ROW_COPIES }
 }
 
 function lengthOf(value: SqlValue): number {

@@ -205,9 +205,33 @@ export function decodedBytes(cells: Uint8Array, rowCount: number): number {
     const [type, bytes] = [tag & 7, tag >>> 3]
     if (type === CellType.null) total += DECODED_BYTES.null
     else total += bytes + (type === CellType.blob ? DECODED_BYTES.blob : DECODED_BYTES.value)
-    at += TAG_BYTES + padded(bytes || (NUMBER_BYTES[type] ?? 0))
+    at += cellBytesOf(tag)
   }
   return total
+}
+
+/**
+ * Splits encoded rows into slices of whole rows, each with about `cellsPerSlice` values. Whatever is
+ * malformed stays in the last slice, for `decodeRows` to refuse.
+ */
+export function* sliceRows(
+  { cells, rowCount }: { readonly cells: Uint8Array; readonly rowCount: number },
+  width: number,
+  cellsPerSlice: number,
+): Generator<{ cells: Uint8Array; rowCount: number }, void> {
+  const rowsPerSlice = Math.ceil(cellsPerSlice / width)
+  for (; rowCount > rowsPerSlice; rowCount -= rowsPerSlice) {
+    let at = 0
+    for (let i = 0; i < rowsPerSlice * width && at + TAG_BYTES <= cells.length; i++)
+      at += cellBytesOf(readInt32(cells, at))
+    yield { cells: cells.subarray(0, at), rowCount: rowsPerSlice }
+    cells = cells.subarray(at)
+  }
+  yield { cells, rowCount }
+}
+
+function cellBytesOf(tag: number): number {
+  return TAG_BYTES + padded(tag >>> 3 || (NUMBER_BYTES[tag & 7] ?? 0))
 }
 
 /** Decodes one value; undefined for no bytes, as in `lastInsertRowid` of a statement that inserted nothing. */
