@@ -1308,59 +1308,6 @@ export interface TimelineState {
 
 export declare const TimelineState: MessageCodec<TimelineState>
 
-/** What an applied entry has changed. A driver fails at a kind that it does not know. */
-export interface CommitRecord {
-  /**
-   * In a stream with pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped',
-   * 'settings', or 'fragment' for page records of the commit that follows. In a stream of notices:
-   * 'created', 'changed' or 'dropped'.
-   */
-  readonly kind: string
-  readonly index: number
-  readonly timeMs: number
-  /** For a commit or a notice: the id of the database, and its number of commits. */
-  readonly databaseId: number
-  readonly sequence: number
-  /** For a notice: the name of the database. */
-  readonly name: string
-  /**
-   * For 'commit', the encoded commit, or only its header if fragments came before. For 'fragment',
-   * page records. For 'created', page 1 of the new database.
-   */
-  readonly data: Uint8Array
-  readonly database?: DatabaseState | undefined
-  /** If `database` is a draft: the id of the database that will adopt it. */
-  readonly draftOf: number
-  /**
-   * The id of the source for 'copied', of the draft for 'adopted', or of the drafts for
-   * 'discarded'.
-   */
-  readonly others: readonly number[]
-  /**
-   * For a notice 'changed': the tables written by all commits that the notice covers, encoded as in
-   * a Commit.
-   */
-  readonly tables?: string | undefined
-}
-
-export declare const CommitRecord: MessageCodec<CommitRecord>
-
-/** Pages of one database. */
-export interface PageRun {
-  readonly database: number
-  readonly pageNumbers: readonly number[]
-  /** The hash of each page, 8 bytes each. */
-  readonly hashes: Uint8Array
-  /** The content of each page, 4096 bytes each. */
-  readonly data: Uint8Array
-  /** The ranges of pages that do not exist, as pairs of a first page number and a count. */
-  readonly holes: readonly number[]
-  /** Whether this is the last run of its database. */
-  readonly last: boolean
-}
-
-export declare const PageRun: MessageCodec<PageRun>
-
 /** What the change feed of a database captures, and for how long. */
 export interface CaptureSettings {
   /** The tables to capture. An empty list means all tables. */
@@ -1602,6 +1549,59 @@ export interface SlowStatement {
 }
 
 export declare const SlowStatement: MessageCodec<SlowStatement>
+
+/** What an applied entry has changed. A driver fails at a kind that it does not know. */
+export interface CommitRecord {
+  /**
+   * In a stream with pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped',
+   * 'settings', or 'fragment' for page records of the commit that follows. In a stream of notices:
+   * 'created', 'changed' or 'dropped'.
+   */
+  readonly kind: string
+  readonly index: number
+  readonly timeMs: number
+  /** For a commit or a notice: the id of the database, and its number of commits. */
+  readonly databaseId: number
+  readonly sequence: number
+  /** For a notice: the name of the database. */
+  readonly name: string
+  /**
+   * For 'commit', the encoded commit, or only its header if fragments came before. For 'fragment',
+   * page records. For 'created', page 1 of the new database.
+   */
+  readonly data: Uint8Array
+  readonly database?: DatabaseState | undefined
+  /** If `database` is a draft: the id of the database that will adopt it. */
+  readonly draftOf: number
+  /**
+   * The id of the source for 'copied', of the draft for 'adopted', or of the drafts for
+   * 'discarded'.
+   */
+  readonly others: readonly number[]
+  /**
+   * For a notice 'changed': the tables written by all commits that the notice covers, encoded as in
+   * a Commit.
+   */
+  readonly tables?: string | undefined
+}
+
+export declare const CommitRecord: MessageCodec<CommitRecord>
+
+/** Pages of one database. */
+export interface PageRun {
+  readonly database: number
+  readonly pageNumbers: readonly number[]
+  /** The hash of each page, 8 bytes each. */
+  readonly hashes: Uint8Array
+  /** The content of each page, 4096 bytes each. */
+  readonly data: Uint8Array
+  /** The ranges of pages that do not exist, as pairs of a first page number and a count. */
+  readonly holes: readonly number[]
+  /** Whether this is the last run of its database. */
+  readonly last: boolean
+}
+
+export declare const PageRun: MessageCodec<PageRun>
 
 /** Messages of one node to another: all of one tick, unless they exceed a frame. */
 export interface RaftFrame {

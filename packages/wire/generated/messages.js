@@ -8825,285 +8825,6 @@ export const TimelineState = {
   },
 }
 
-export const CommitRecord = {
-  create: () => ({
-    kind: '',
-    index: 0,
-    timeMs: 0,
-    databaseId: 0,
-    sequence: 0,
-    name: '',
-    data: EMPTY_BYTES,
-    database: undefined,
-    draftOf: 0,
-    others: [],
-    tables: undefined,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.kind != null && m.kind !== '') w.uint32(10).string(m.kind)
-    if (
-      m.index != null &&
-      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
-    )
-      w.uint32(16).uint64(m.index)
-    if (
-      m.timeMs != null &&
-      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
-    )
-      w.uint32(24).uint64(m.timeMs)
-    if (
-      m.databaseId != null &&
-      (typeof m.databaseId === 'object'
-        ? m.databaseId.low || m.databaseId.high
-        : m.databaseId !== 0)
-    )
-      w.uint32(32).uint64(m.databaseId)
-    if (
-      m.sequence != null &&
-      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
-    )
-      w.uint32(40).uint64(m.sequence)
-    if (m.name != null && m.name !== '') w.uint32(50).string(m.name)
-    if (m.data != null && m.data.length) w.uint32(58).bytes(m.data)
-    if (m.database != null) DatabaseState.encode(m.database, w.uint32(66).fork(), q + 1).ldelim()
-    if (
-      m.draftOf != null &&
-      (typeof m.draftOf === 'object' ? m.draftOf.low || m.draftOf.high : m.draftOf !== 0)
-    )
-      w.uint32(72).uint64(m.draftOf)
-    if (m.others != null && m.others.length) {
-      w.uint32(82).uint64s(m.others)
-    }
-    if (m.tables != null) w.uint32(90).string(m.tables)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || CommitRecord.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.kind = v
-          else m.kind = ''
-          continue
-        }
-        case 2: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
-          else m.index = 0
-          continue
-        }
-        case 3: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
-          else m.timeMs = 0
-          continue
-        }
-        case 4: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databaseId = v
-          else m.databaseId = 0
-          continue
-        }
-        case 5: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
-          else m.sequence = 0
-          continue
-        }
-        case 6: {
-          if (u !== 2) break
-          if ((v = r.stringVerify()).length) m.name = v
-          else m.name = ''
-          continue
-        }
-        case 7: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.data = v
-          else m.data = EMPTY_BYTES
-          continue
-        }
-        case 8: {
-          if (u !== 2) break
-          m.database = DatabaseState.decode(r, r.size(), undefined, q + 1, m.database)
-
-          continue
-        }
-        case 9: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draftOf = v
-          else m.draftOf = 0
-          continue
-        }
-        case 10: {
-          if (u === 2) {
-            if (!(m.others && m.others.length)) m.others = []
-            r.uint64s(m.others)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.others && m.others.length)) m.others = []
-          m.others.push(r.uint64())
-          continue
-        }
-        case 11: {
-          if (u !== 2) break
-          m.tables = r.stringVerify()
-
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const PageRun = {
-  create: () => ({
-    database: 0,
-    pageNumbers: [],
-    hashes: EMPTY_BYTES,
-    data: EMPTY_BYTES,
-    holes: [],
-    last: false,
-  }),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.database != null &&
-      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
-    )
-      w.uint32(8).uint64(m.database)
-    if (m.pageNumbers != null && m.pageNumbers.length) {
-      w.uint32(18).uint32s(m.pageNumbers)
-    }
-    if (m.hashes != null && m.hashes.length) w.uint32(26).bytes(m.hashes)
-    if (m.data != null && m.data.length) w.uint32(34).bytes(m.data)
-    if (m.holes != null && m.holes.length) {
-      w.uint32(42).uint32s(m.holes)
-    }
-    if (m.last != null && m.last !== false) w.uint32(48).bool(m.last)
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m, v
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || PageRun.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      var u = t & 7
-      switch ((t >>>= 3)) {
-        case 1: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
-          else m.database = 0
-          continue
-        }
-        case 2: {
-          if (u === 2) {
-            if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
-            r.uint32s(m.pageNumbers)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
-          m.pageNumbers.push(r.uint32())
-          continue
-        }
-        case 3: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.hashes = v
-          else m.hashes = EMPTY_BYTES
-          continue
-        }
-        case 4: {
-          if (u !== 2) break
-          if ((v = r.bytes()).length) m.data = v
-          else m.data = EMPTY_BYTES
-          continue
-        }
-        case 5: {
-          if (u === 2) {
-            if (!(m.holes && m.holes.length)) m.holes = []
-            r.uint32s(m.holes)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.holes && m.holes.length)) m.holes = []
-          m.holes.push(r.uint32())
-          continue
-        }
-        case 6: {
-          if (u !== 0) break
-          if ((v = r.bool())) m.last = v
-          else m.last = false
-          continue
-        }
-      }
-      r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
 export const CaptureSettings = {
   create: () => ({ tables: [], keepMs: 0, keepBytes: 0, bytesMax: 0 }),
   encode: function (m, w, q) {
@@ -10696,6 +10417,285 @@ export const SlowStatement = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastAtMs = v
           else m.lastAtMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CommitRecord = {
+  create: () => ({
+    kind: '',
+    index: 0,
+    timeMs: 0,
+    databaseId: 0,
+    sequence: 0,
+    name: '',
+    data: EMPTY_BYTES,
+    database: undefined,
+    draftOf: 0,
+    others: [],
+    tables: undefined,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.kind != null && m.kind !== '') w.uint32(10).string(m.kind)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(16).uint64(m.index)
+    if (
+      m.timeMs != null &&
+      (typeof m.timeMs === 'object' ? m.timeMs.low || m.timeMs.high : m.timeMs !== 0)
+    )
+      w.uint32(24).uint64(m.timeMs)
+    if (
+      m.databaseId != null &&
+      (typeof m.databaseId === 'object'
+        ? m.databaseId.low || m.databaseId.high
+        : m.databaseId !== 0)
+    )
+      w.uint32(32).uint64(m.databaseId)
+    if (
+      m.sequence != null &&
+      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
+    )
+      w.uint32(40).uint64(m.sequence)
+    if (m.name != null && m.name !== '') w.uint32(50).string(m.name)
+    if (m.data != null && m.data.length) w.uint32(58).bytes(m.data)
+    if (m.database != null) DatabaseState.encode(m.database, w.uint32(66).fork(), q + 1).ldelim()
+    if (
+      m.draftOf != null &&
+      (typeof m.draftOf === 'object' ? m.draftOf.low || m.draftOf.high : m.draftOf !== 0)
+    )
+      w.uint32(72).uint64(m.draftOf)
+    if (m.others != null && m.others.length) {
+      w.uint32(82).uint64s(m.others)
+    }
+    if (m.tables != null) w.uint32(90).string(m.tables)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CommitRecord.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.kind = v
+          else m.kind = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.timeMs = v
+          else m.timeMs = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databaseId = v
+          else m.databaseId = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          else m.sequence = 0
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.data = v
+          else m.data = EMPTY_BYTES
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          m.database = DatabaseState.decode(r, r.size(), undefined, q + 1, m.database)
+
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draftOf = v
+          else m.draftOf = 0
+          continue
+        }
+        case 10: {
+          if (u === 2) {
+            if (!(m.others && m.others.length)) m.others = []
+            r.uint64s(m.others)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.others && m.others.length)) m.others = []
+          m.others.push(r.uint64())
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          m.tables = r.stringVerify()
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PageRun = {
+  create: () => ({
+    database: 0,
+    pageNumbers: [],
+    hashes: EMPTY_BYTES,
+    data: EMPTY_BYTES,
+    holes: [],
+    last: false,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.database != null &&
+      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
+    )
+      w.uint32(8).uint64(m.database)
+    if (m.pageNumbers != null && m.pageNumbers.length) {
+      w.uint32(18).uint32s(m.pageNumbers)
+    }
+    if (m.hashes != null && m.hashes.length) w.uint32(26).bytes(m.hashes)
+    if (m.data != null && m.data.length) w.uint32(34).bytes(m.data)
+    if (m.holes != null && m.holes.length) {
+      w.uint32(42).uint32s(m.holes)
+    }
+    if (m.last != null && m.last !== false) w.uint32(48).bool(m.last)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PageRun.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u === 2) {
+            if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+            r.uint32s(m.pageNumbers)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.pageNumbers && m.pageNumbers.length)) m.pageNumbers = []
+          m.pageNumbers.push(r.uint32())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.hashes = v
+          else m.hashes = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.data = v
+          else m.data = EMPTY_BYTES
+          continue
+        }
+        case 5: {
+          if (u === 2) {
+            if (!(m.holes && m.holes.length)) m.holes = []
+            r.uint32s(m.holes)
+            continue
+          }
+          if (u !== 0) break
+          if (!(m.holes && m.holes.length)) m.holes = []
+          m.holes.push(r.uint32())
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.last = v
+          else m.last = false
           continue
         }
       }
