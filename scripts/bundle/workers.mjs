@@ -1,17 +1,21 @@
 // The task `bundle` of the packages with worker threads. Its arguments are their compiled entry
 // points. A bundle loads in a fifth of the time of its some hundred modules.
 
+import { readFileSync } from 'node:fs'
 import { basename, relative, resolve, sep } from 'node:path'
 import { PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]\w+[\\/]dist[\\/]/
+/** `npm run coverage` needs source maps. The bundles themselves are the same with them. */
+const needsMaps = Boolean(process.env.QUORUMLITE_COVERAGE)
 
 for (const entry of process.argv.slice(2)) {
   await writeBundle(resolve('bundle', basename(entry, '-entry.js')), {
     input: resolve(entry),
     // A native addon cannot be bundled, so the package of the worker depends on it, too.
     external: ['classic-level', /^@quorumlite\/transport\/vendor\//],
-    plugins: [importStatically(), keepLocations()],
+    plugins: [importStatically(), keepLocations(), needsMaps && readSourceMaps()],
+    sourcemap: needsMaps && 'hidden',
   })
 }
 
@@ -30,9 +34,9 @@ function importStatically() {
           /await import\((['"][^'"]+['"])\)/g,
           (_, module) => `imported${modules.push(module) - 1}`,
         )
-        return (
-          rest + modules.map((module, i) => `\nimport * as imported${i} from ${module}`).join('')
-        )
+        const imports = modules.map((module, i) => `\nimport * as imported${i} from ${module}`)
+        // No line has moved, so the source map stays.
+        return { code: rest + imports.join(''), map: null }
       },
     },
   }
@@ -47,8 +51,19 @@ function keepLocations() {
       handler(code, id) {
         const { name, file } = locate(id)
         const url = `new URL('${file}', import.meta.resolve('${name}')).href`
-        return code.replaceAll('import.meta.url', url)
+        return { code: code.replaceAll('import.meta.url', url), map: null }
       },
+    },
+  }
+}
+
+/** A plugin that makes the source map of a bundle lead to TypeScript, and not to the compiled files. */
+function readSourceMaps() {
+  return {
+    name: 'read-source-maps',
+    load: {
+      filter: { id: COMPILED },
+      handler: (id) => ({ code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') }),
     },
   }
 }

@@ -6,7 +6,7 @@ import { listLibraries } from './list-libraries.mjs'
 export const PACKAGES = join(import.meta.dirname, '../../packages')
 
 /** Replaces `folder` with a bundle for Node. It is not minified, so that stack traces stay readable. Warnings are errors. */
-export async function writeBundle(folder, { plugins = [], ...options }) {
+export async function writeBundle(folder, { plugins = [], sourcemap = false, ...options }) {
   const bundle = await rolldown({
     ...options,
     cwd: join(PACKAGES, '..'),
@@ -23,6 +23,7 @@ export async function writeBundle(folder, { plugins = [], ...options }) {
     chunkFileNames: 'shared-[name].js',
     cleanDir: true,
     comments: false,
+    sourcemap,
   })
   await bundle.close()
   rmSync(folder, { recursive: true, force: true })

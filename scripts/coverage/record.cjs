@@ -1,0 +1,36 @@
+// Records which functions run in a worker thread or a child process of the tests. run.mjs has Node
+// load this file into each of them.
+//
+// NODE_V8_COVERAGE writes the same data, but only when a process ends by itself, and the tests kill
+// most nodes. So this file asks V8 at short intervals. What runs in the last interval before a kill
+// is not recorded.
+
+const { appendFileSync } = require('node:fs')
+const { Session } = require('node:inspector')
+const path = require('node:path')
+const { isMainThread, threadId } = require('node:worker_threads')
+const { gzipSync } = require('node:zlib')
+
+const INTERVAL_MS = 200
+const BUILT_FILE = /^file:.*\/packages\/\w+\/(dist|bundle\/[\w-]+)\//
+
+const directory = process.env['QUORUMLITE_COVERAGE']
+// Vitest measures its own processes, and tools such as npm are of no interest.
+const isTool = isMainThread && /node_modules|\bnp[mx]$/.test(process.argv[1] ?? '')
+if (directory && !isTool) record(path.join(directory, `${process.pid}-${threadId}.jsonl.gz`))
+
+function record(file) {
+  const session = new Session()
+  session.connect()
+  session.post('Profiler.enable')
+  // Without counts, V8 reports the call of a function only once, and still optimises it.
+  session.post('Profiler.startPreciseCoverage', { callCount: false, detailed: false })
+  const save = () =>
+    session.post('Profiler.takePreciseCoverage', (error, coverage) => {
+      const result = error ? [] : coverage.result.filter(({ url }) => BUILT_FILE.test(url))
+      if (result.length === 0) return
+      appendFileSync(file, gzipSync(`${JSON.stringify({ result })}\n`, { level: 1 }))
+    })
+  setInterval(save, INTERVAL_MS).unref()
+  process.on('exit', save)
+}
