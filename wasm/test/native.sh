@@ -2,6 +2,7 @@
 # Compiles the page store natively with the address and undefined-behaviour sanitizers, and runs the tests in this folder.
 # Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries imports checkpoints fork faults stress sharing
 #                  misses model threads overlay]
+#        native.sh --quick [--seed N]: all tests with few rounds, and with an unoptimised SQLite, which compiles in seconds
 #        native.sh --races [--seed N] [--rounds N]: only the test of threads, with the thread sanitizer
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -20,7 +21,13 @@ bash fetch-sqlite.sh
 sanitize=(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -g)
 # SQLite itself is not tested, but the address sanitizer must detect if it writes beyond a page buffer of ours.
 sanitize_sqlite=(-fsanitize=address -g1)
+optimise_sqlite=-O1
 binary=build/native-test
+if [ "${1:-}" = --quick ]; then
+  shift
+  set -- --rounds 1000 "$@"
+  optimise_sqlite=-O0
+fi
 if [ "${1:-}" = --races ]; then
   shift
   set -- threads "$@"
@@ -29,10 +36,10 @@ if [ "${1:-}" = --races ]; then
   binary=build/native-races
 fi
 mapfile -t defines < defines.txt
-key=$({ cat sqlite.sha256 defines.txt src/sql/shadow-tables.h; "$compiler" --version | head -1; echo "${sanitize_sqlite[@]}"; } | sha256sum | cut -c1-16)
+key=$({ cat sqlite.sha256 defines.txt src/sql/shadow-tables.h; "$compiler" --version | head -1; echo "$optimise_sqlite ${sanitize_sqlite[*]}"; } | sha256sum | cut -c1-16)
 sqlite_object=.cache/sqlite3-native-$key.o
 if [ ! -f "$sqlite_object" ]; then
-  "$compiler" -O1 "${sanitize_sqlite[@]}" "${defines[@]}" -I.cache/sqlite -w -c .cache/sqlite/sqlite3.c -o "$sqlite_object.part"
+  "$compiler" "$optimise_sqlite" "${sanitize_sqlite[@]}" "${defines[@]}" -I.cache/sqlite -w -c .cache/sqlite/sqlite3.c -o "$sqlite_object.part"
   mv "$sqlite_object.part" "$sqlite_object"
 fi
 
