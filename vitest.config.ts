@@ -1,42 +1,68 @@
 import { randomInt } from 'node:crypto'
+import { globSync } from 'tinyglobby'
 import { defaultExclude, defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { needsOwnProcess } from './test/support/own-process.ts'
 import { RunReporter } from './test/support/run-reporter.ts'
 
 process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
 
-/** `npm test` runs all unit tests but these, which take five seconds or more. */
+/** `npm test` runs all unit tests but these, which take several seconds, and the nightly ones. */
 const SLOW_UNIT_TESTS = [
+  'test/unit/archive/{listings,store-responses}.test.ts',
+  'test/unit/bench/peers.test.ts',
+  'test/unit/client/chaos.test.ts',
+  'test/unit/http/work-in-steps.test.ts',
+  'test/unit/node/page-diff.test.ts',
   'test/unit/raft/fuzz.test.ts',
-  'test/unit/sql/little-memory.test.ts',
+  'test/unit/sql/{database-import,execute-limits,requests-together,temporary-objects,write-threads}.test.ts',
+  'test/unit/sql/capture/{capture,random}.test.ts',
+  'test/unit/sql/watchdog/{import-checks,stopped-writes}.test.ts',
+  'test/unit/sqlite/wa-sqlite.test.ts',
   'test/unit/sqlite/watchdog/watchdog.test.ts',
-  'test/unit/storage/{crash-concurrent,damage}.test.ts',
-  'test/unit/transport/process.test.ts',
-  'test/unit/wire/malformed.test.ts',
+  'test/unit/storage/{contract,crash-concurrent,crash-points,damage,journal,rewrite-tables}.test.ts',
+  'test/unit/transport/{floods,process}.test.ts',
 ]
 
 /** Of all other tests, it runs only these. */
 const QUICK_OTHER_TESTS = [
   'test/architecture*.test.ts',
   'test/docs/{errors,formats,limits,links}.test.ts',
-  'test/integration/{concurrent-transactions,driver,killed-leader,power-loss,server,simulator,transactions}.test.ts',
+  'test/integration/{driver,killed-leader,power-loss,server,transactions}.test.ts',
   'test/integration/http/{hrana,rqlite}.test.ts',
-  'test/integration/tools/{drizzle,kysely}.test.ts',
+  'test/integration/tools/drizzle.test.ts',
 ]
 
 /**
  * These take long, and a change rarely breaks them. `npm run test:all` and .ci/nightly run them,
- * and .ci/run does not.
+ * and .ci/run does not. Each feature keeps a test with real nodes in .ci/run, and so does everything
+ * that protects acknowledged writes in the log, the checkpoints and the snapshots.
  */
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
   'test/examples/{fastify-kysely,tenants}.test.ts',
-  'test/integration/{bench,chinook,leaks,page-memory,simulator-regressions}.test.ts',
+  'test/integration/{addresses,bench,chinook,host-process,leaks,page-memory}.test.ts',
+  // .ci/run runs the simulator itself, with more seeds.
+  'test/integration/{simulator,simulator-regressions}.test.ts',
   'test/integration/large-{commits,database,loads,transaction,values}.test.ts',
-  'test/integration/availability/hung-names.test.ts',
+  'test/integration/archive/{hostile-objects,key-rotation,real-stores,start-and-stop}.test.ts',
+  'test/integration/availability/{hung-names,relay-over-tcp}.test.ts',
   'test/integration/formation/processes.test.ts',
+  'test/integration/http/bank.test.ts',
+  'test/integration/limits/{configured-times,query-memory}.test.ts',
+  'test/integration/purge/real-disks.test.ts',
+  'test/integration/read-replica/random.test.ts',
+  'test/unit/sql/little-memory.test.ts',
+  'test/unit/wire/malformed.test.ts',
 ]
+
+/** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */
+const SLOW_TESTS = globSync(['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS], {
+  cwd: import.meta.dirname,
+  ignore: [...defaultExclude, ...QUICK_OTHER_TESTS, ...NIGHTLY_TESTS],
+})
+const ISOLATED_TESTS = SLOW_TESTS.filter(needsOwnProcess)
 
 /** Vitest begins with large files. This small one takes longest, and would run alone at the end. */
 class LongestFirst extends BaseSequencer {
@@ -59,7 +85,7 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['test/unit/**/*.test.ts', ...QUICK_OTHER_TESTS],
-          exclude: SLOW_UNIT_TESTS,
+          exclude: [...SLOW_UNIT_TESTS, ...NIGHTLY_TESTS],
           // A new process for each file would take as long as the tests.
           isolate: false,
           restoreMocks: true,
@@ -68,17 +94,23 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: {
-          name: 'slow',
-          include: ['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS],
-          exclude: [...defaultExclude, ...QUICK_OTHER_TESTS, ...NIGHTLY_TESTS],
-        },
+        test: { name: 'slow', include: SLOW_TESTS, exclude: ISOLATED_TESTS, isolate: false },
       },
+      { extends: true, test: { name: 'slow-isolated', include: ISOLATED_TESTS } },
       { extends: true, test: { name: 'nightly', include: NIGHTLY_TESTS } },
     ],
+    tags: [{ name: 'nightly', description: 'A long test in a slow file. .ci/run leaves it out.' }],
     setupFiles: ['test/support/setup.ts'],
     reporters: ['minimal', new RunReporter()],
     sequence: { sequencer: LongestFirst },
+    // For `npm run coverage`, which adds what runs in other threads and processes.
+    coverage: {
+      include: ['packages/*/src/**/*.ts'],
+      exclude: ['packages/console/**'],
+      reporter: ['json'],
+      reportsDirectory: 'coverage/vitest',
+      reportOnFailure: true,
+    },
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine can be ten times as slow as an idle one.

@@ -47,14 +47,25 @@ const parsed = new Map<string, ts.SourceFile>()
 function parse(path: string): ts.SourceFile {
   let source = parsed.get(path)
   if (!source) {
-    source = ts.createSourceFile(path, read(path), ts.ScriptTarget.Latest, true)
+    const options = {
+      languageVersion: ts.ScriptTarget.Latest,
+      jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+    }
+    source = ts.createSourceFile(path, read(path), options, true)
     parsed.set(path, source)
   }
   return source
 }
 
+const importsByPath = new Map<string, readonly Import[]>()
+
 /** Returns every module that a file imports, re-exports or loads dynamically. */
-export function importsOf(path: string): Import[] {
+export function importsOf(path: string): readonly Import[] {
+  if (!importsByPath.has(path)) importsByPath.set(path, findImports(path))
+  return importsByPath.get(path)!
+}
+
+function findImports(path: string): Import[] {
   const imports: Import[] = []
   const visit = (node: ts.Node): void => {
     if (ts.isImportDeclaration(node) && ts.isStringLiteral(node.moduleSpecifier)) {

@@ -110,54 +110,58 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     expect(tab.errors.splice(0).filter((error) => !error.includes('401'))).toEqual([])
   })
 
-  test('a million rows are scrolled, sorted, filtered and edited by keyboard', async () => {
-    await using tab = await openAsAdmin('Databases')
-    await tab.follow('shop')
-    await tab.follow('big')
-    await tab.see('1,000,000 rows')
-    const grid = tab.page.getByRole('grid')
-    await grid.evaluate((element) => element.scrollTo(0, element.scrollHeight / 2))
-    expect(await tab.row(500_050)).toEqual([
-      '500050',
-      'row 500050',
-      `${(500_050 * 7919) % 1_000_003}`,
-    ])
-    await grid.focus()
-    await tab.press('Control+End', 'ArrowLeft')
-    await tab.row(1_000_000)
-    await tab.press('Enter')
-    await tab.page.keyboard.type('last\n')
-    await tab.press('ArrowUp', 'Delete')
-    const [frame, last] = await Promise.all(
-      [grid, grid.getByRole('row').last()].map((it) => it.boundingBox()),
-    )
-    expect(last!.y + last!.height).toBeCloseTo(frame!.y + frame!.height, 0)
-    expect(await grid.getByRole('row').count()).toBeLessThan(40)
-    await tab.audit()
-    expect(await client.query('select label from big where id > 999998')).toHaveLength(2)
-    await tab.click('Review and save')
-    await tab.confirm('Save')
-    await tab.see('999,999 rows')
-    expect(await client.query('select label from big where id > 999998')).toEqual([
-      { label: 'last' },
-    ])
+  test(
+    'a million rows are scrolled, sorted, filtered and edited by keyboard',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Databases')
+      await tab.follow('shop')
+      await tab.follow('big')
+      await tab.see('1,000,000 rows')
+      const grid = tab.page.getByRole('grid')
+      await grid.evaluate((element) => element.scrollTo(0, element.scrollHeight / 2))
+      expect(await tab.row(500_050)).toEqual([
+        '500050',
+        'row 500050',
+        `${(500_050 * 7919) % 1_000_003}`,
+      ])
+      await grid.focus()
+      await tab.press('Control+End', 'ArrowLeft')
+      await tab.row(1_000_000)
+      await tab.press('Enter')
+      await tab.page.keyboard.type('last\n')
+      await tab.press('ArrowUp', 'Delete')
+      const [frame, last] = await Promise.all(
+        [grid, grid.getByRole('row').last()].map((it) => it.boundingBox()),
+      )
+      expect(last!.y + last!.height).toBeCloseTo(frame!.y + frame!.height, 0)
+      expect(await grid.getByRole('row').count()).toBeLessThan(40)
+      await tab.audit()
+      expect(await client.query('select label from big where id > 999998')).toHaveLength(2)
+      await tab.click('Review and save')
+      await tab.confirm('Save')
+      await tab.see('999,999 rows')
+      expect(await client.query('select label from big where id > 999998')).toEqual([
+        { label: 'last' },
+      ])
 
-    await grid.getByRole('columnheader', { name: 'score' }).click()
-    const byScore = await client.query('select id from big order by score')
-    await expect.poll(async () => (await tab.row(1))[0]).toBe(`${Number(byScore[0]!['id'])}`)
-    await tab.press('Control+End')
-    expect((await tab.row(999_999))[0]).toBe(`${Number(byScore.at(-1)!['id'])}`)
-    await tab.page.getByLabel('Column to filter by').selectOption('label')
-    await tab.page.getByLabel('Comparison').selectOption('starts with')
-    await tab.page.getByLabel('Value to compare with').fill('row 12345')
-    await tab.press('Enter')
-    await tab.see(/^11 rows/)
+      await grid.getByRole('columnheader', { name: 'score' }).click()
+      const byScore = await client.query('select id from big order by score')
+      await expect.poll(async () => (await tab.row(1))[0]).toBe(`${Number(byScore[0]!['id'])}`)
+      await tab.press('Control+End')
+      expect((await tab.row(999_999))[0]).toBe(`${Number(byScore.at(-1)!['id'])}`)
+      await tab.page.getByLabel('Column to filter by').selectOption('label')
+      await tab.page.getByLabel('Comparison').selectOption('starts with')
+      await tab.page.getByLabel('Value to compare with').fill('row 12345')
+      await tab.press('Enter')
+      await tab.see(/^11 rows/)
 
-    await tab.follow('few')
-    await tab.see(/^3 rows/)
-    expect(await tab.row(3)).toEqual(['3', 'row 3'])
-    expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
-  })
+      await tab.follow('few')
+      await tab.see(/^3 rows/)
+      expect(await tab.row(3)).toEqual(['3', 'row 3'])
+      expect(await tab.page.getByRole('button', { name: 'Add row' }).count()).toBe(0)
+    },
+  )
 
   test('markup stays text; integers of 64 bits and blobs are edited in a table without rowid', async () => {
     await using tab = await openAsAdmin('Databases')
@@ -283,7 +287,7 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await client.execute('drop table task')
   })
 
-  test('a transaction is found and cancelled', async () => {
+  test('a transaction is found and cancelled', { tags: ['nightly'] }, async () => {
     await using tab = await openAsAdmin('Activity')
     const transaction = await client.begin({ timeoutMs: 60_000 })
     await transaction.execute(`delete from "${MARKUP}"`)
@@ -294,94 +298,108 @@ describe.skipIf(!CHROMIUM)('the console in Chromium', () => {
     await expect(transaction.commit()).rejects.toMatchObject({ code: 'CANCELLED' })
   })
 
-  test('a database is exported, imported and dropped, and comes back as of a second', async () => {
-    await using tab = await openAsAdmin('Databases')
-    await tab.click('New database')
-    await tab.dialog.getByLabel('Name').fill('notes')
-    await tab.confirm('Create')
-    await client.database('notes').execute("create table note as select 'precious' as text")
-    await tab.click('Export notes')
-    const buffer = await tab.download(() => tab.confirm('Download'))
-    await tab.audit()
-    await tab.click('Import')
-    const inWalMode = { name: 'again.db', mimeType: '', buffer: buffer.fill(2, 18, 20) }
-    await tab.dialog.getByLabel('File').setInputFiles(inWalMode)
-    await tab.see('This database is in WAL mode')
-    await tab.confirm('Import')
-    const again = client.database('again')
-    expect(await again.query('select * from note')).toEqual([{ text: 'precious' }])
+  test(
+    'a database is exported, imported and dropped, and comes back as of a second',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Databases')
+      await tab.click('New database')
+      await tab.dialog.getByLabel('Name').fill('notes')
+      await tab.confirm('Create')
+      await client.database('notes').execute("create table note as select 'precious' as text")
+      await tab.click('Export notes')
+      const buffer = await tab.download(() => tab.confirm('Download'))
+      await tab.audit()
+      await tab.click('Import')
+      const inWalMode = { name: 'again.db', mimeType: '', buffer: buffer.fill(2, 18, 20) }
+      await tab.dialog.getByLabel('File').setInputFiles(inWalMode)
+      await tab.see('This database is in WAL mode')
+      await tab.confirm('Import')
+      const again = client.database('again')
+      expect(await again.query('select * from note')).toEqual([{ text: 'precious' }])
 
-    const secondMs = Math.ceil(Date.now() / 1000) * 1000
-    await expect.poll(() => Date.now()).toBeGreaterThan(secondMs)
-    await again.execute('delete from note')
-    await tab.click('Drop again')
-    expect(await tab.dialog.getByRole('button', { name: 'Drop database' }).isDisabled()).toBe(true)
-    await tab.dialog.getByRole('textbox').fill('again')
-    await tab.confirm('Drop database')
+      const secondMs = Math.ceil(Date.now() / 1000) * 1000
+      await expect.poll(() => Date.now()).toBeGreaterThan(secondMs)
+      await again.execute('delete from note')
+      await tab.click('Drop again')
+      expect(await tab.dialog.getByRole('button', { name: 'Drop database' }).isDisabled()).toBe(
+        true,
+      )
+      await tab.dialog.getByRole('textbox').fill('again')
+      await tab.confirm('Drop database')
 
-    const archive = await openArchive(pathToFileURL(join(directory, 'archive')).href)
-    const archived = async () => (await archive.list()).flatMap(({ databases }) => databases)
-    await expect
-      .poll(archived)
-      .toContainEqual(expect.objectContaining({ name: 'again', dropped: true }))
-    await tab.follow('Archive')
-    await tab.see('dropped')
-    await tab.audit()
-    await tab.click('Restore as of… again')
-    await tab.dialog.getByRole('slider').fill(`${secondMs / 1000}`)
-    await tab.audit()
-    await tab.confirm('Restore')
-    expect(await tab.row(1)).toEqual(['precious'])
-  })
+      const archive = await openArchive(pathToFileURL(join(directory, 'archive')).href)
+      const archived = async () => (await archive.list()).flatMap(({ databases }) => databases)
+      await expect
+        .poll(archived)
+        .toContainEqual(expect.objectContaining({ name: 'again', dropped: true }))
+      await tab.follow('Archive')
+      await tab.see('dropped')
+      await tab.audit()
+      await tab.click('Restore as of… again')
+      await tab.dialog.getByRole('slider').fill(`${secondMs / 1000}`)
+      await tab.audit()
+      await tab.confirm('Restore')
+      expect(await tab.row(1)).toEqual(['precious'])
+    },
+  )
 
-  test('a principal gets a role and a token, which is then revoked', async () => {
-    await using tab = await openAsAdmin('Access')
-    await tab.click('New principal')
-    await tab.dialog.getByLabel('Name').fill('reports')
-    await tab.dialog.locator('[name=database]').selectOption('shop')
-    await tab.confirm('Create')
-    await tab.click('New token for reports')
-    await tab.click('Create token')
-    const token = await tab.dialog.getByRole('textbox', { name: 'Token' }).inputValue()
-    const me = () =>
-      fetch(`${gateway.url}/api/me`, { headers: { authorization: `Bearer ${token}` } })
-    expect(await (await me()).json()).toMatchObject({
-      grants: [{ database: 'shop', role: 'read' }],
-    })
-    await tab.confirm('Close')
-    await tab.audit()
-    const { id } = (await cluster.access.tokens()).at(-1)!
-    await tab.click(`Revoke token ${id}`)
-    await tab.confirm('Revoke token')
-    await expect.poll(async () => (await me()).status).toBe(401)
-  })
+  test(
+    'a principal gets a role and a token, which is then revoked',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Access')
+      await tab.click('New principal')
+      await tab.dialog.getByLabel('Name').fill('reports')
+      await tab.dialog.locator('[name=database]').selectOption('shop')
+      await tab.confirm('Create')
+      await tab.click('New token for reports')
+      await tab.click('Create token')
+      const token = await tab.dialog.getByRole('textbox', { name: 'Token' }).inputValue()
+      const me = () =>
+        fetch(`${gateway.url}/api/me`, { headers: { authorization: `Bearer ${token}` } })
+      expect(await (await me()).json()).toMatchObject({
+        grants: [{ database: 'shop', role: 'read' }],
+      })
+      await tab.confirm('Close')
+      await tab.audit()
+      const { id } = (await cluster.access.tokens()).at(-1)!
+      await tab.click(`Revoke token ${id}`)
+      await tab.confirm('Revoke token')
+      await expect.poll(async () => (await me()).status).toBe(401)
+    },
+  )
 
-  test('the leadership is transferred, and the picture follows a killed leader and a lost majority', async () => {
-    await using tab = await openAsAdmin('Cluster')
-    const leaderId = await cluster.waitForLeader()
-    const i = nodes.findIndex(({ ready }) => ready.nodeId !== leaderId)
-    const picture = (name: string) => tab.page.getByRole('img', { name }).waitFor()
-    await tab.click(`Make leader: ${MARKUP}${i}`)
-    await tab.confirm('Transfer leadership')
-    await picture(`${MARKUP}${i}: leader`)
-    await tab.page.locator('.chart', { hasText: /Memory.*MiB/ }).waitFor()
-    await tab.audit()
+  test(
+    'the leadership is transferred, and the picture follows a killed leader and a lost majority',
+    { tags: ['nightly'] },
+    async () => {
+      await using tab = await openAsAdmin('Cluster')
+      const leaderId = await cluster.waitForLeader()
+      const i = nodes.findIndex(({ ready }) => ready.nodeId !== leaderId)
+      const picture = (name: string) => tab.page.getByRole('img', { name }).waitFor()
+      await tab.click(`Make leader: ${MARKUP}${i}`)
+      await tab.confirm('Transfer leadership')
+      await picture(`${MARKUP}${i}: leader`)
+      await tab.page.locator('.chart', { hasText: /Memory.*MiB/ }).waitFor()
+      await tab.audit()
 
-    await nodes[i]!.kill()
-    await picture(`${MARKUP}${i}: unreachable`)
-    await picture(': leader')
-    await tab.see('the loss of one more stops all writes')
-    await tab.audit()
-    await tab.follow('Activity')
-    await tab.see(`The list lacks node ${nodes[i]!.ready.nodeId}`)
-    await tab.follow('Databases')
-    await tab.follow('shop')
-    await tab.row(1)
+      await nodes[i]!.kill()
+      await picture(`${MARKUP}${i}: unreachable`)
+      await picture(': leader')
+      await tab.see('the loss of one more stops all writes')
+      await tab.audit()
+      await tab.follow('Activity')
+      await tab.see(`The list lacks node ${nodes[i]!.ready.nodeId}`)
+      await tab.follow('Databases')
+      await tab.follow('shop')
+      await tab.row(1)
 
-    await tab.follow('Cluster')
-    await nodes[(i + 1) % 3]!.kill()
-    await tab.see('No leader')
-    await tab.page.reload()
-    await tab.see('there is no leader: nothing can be written')
-  })
+      await tab.follow('Cluster')
+      await nodes[(i + 1) % 3]!.kill()
+      await tab.see('No leader')
+      await tab.page.reload()
+      await tab.see('there is no leader: nothing can be written')
+    },
+  )
 })

@@ -49,7 +49,9 @@ describe('the examples of README and docs', () => {
     expect(compile(examples)).toEqual([])
   })
 
-  test.each(examples.filter(({ info }) => info === ''))('run: $name', async (example) => {
+  // Each is a process of its own. The compiler finds most examples that a change has broken.
+  const runnable = examples.filter(({ info }) => info === '')
+  test.each(runnable)('run: $name', { tags: ['nightly'] }, async (example) => {
     await run(example, directory, node.node.addresses[0]!)
   })
 

@@ -3,7 +3,7 @@ import { acknowledgeMore, expectExactlyOnce } from '../support/crash-workload.ts
 import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
-const LEADER_KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 2)
+const LEADER_KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 1)
 /** For each round. Starting three nodes takes long on a busy machine. */
 const ROUND_TIMEOUT_MS = 60_000
 

@@ -1,5 +1,5 @@
 import { appendFileSync } from 'node:fs'
-import type { Reporter, TestModule } from 'vitest/node'
+import type { Reporter, TestCase, TestModule } from 'vitest/node'
 
 const SLOWEST_FILES = 40
 
@@ -18,7 +18,7 @@ export class RunReporter implements Reporter {
 
   onTestRunEnd(modules: readonly TestModule[]): void {
     const lines = modules.flatMap(({ children, relativeModuleId }) =>
-      [...children.allTests()].map((test) => {
+      [...children.allTests()].filter(isMeantToRun).map((test) => {
         const { state } = test.result()
         const outcome = state === 'passed' || state === 'failed' ? state : 'not run'
         return `${outcome}: ${relativeModuleId} > ${test.fullName.replaceAll('\n', ' ')}\n`
@@ -29,6 +29,11 @@ export class RunReporter implements Reporter {
       printSlowest(modules)
     } else process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
   }
+}
+
+/** .ci/run leaves out the tests with the tag `nightly` on purpose. */
+function isMeantToRun(test: TestCase): boolean {
+  return !test.tags.includes('nightly') || test.result().state !== 'skipped'
 }
 
 /** The time of a file includes its imports. Files run side by side, so the sum exceeds the time of the run. */
