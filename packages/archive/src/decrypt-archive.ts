@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { AbortScope } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError } from '@quorumlite/wire'
 import type { DecryptOptions } from './api/options.ts'
 import type { RewriteProgress } from './api/results.ts'
@@ -10,7 +11,7 @@ import { listEncryptedKeys } from './encryption/stored-headers.ts'
 import { keyInDirectory, NODES_FOLDER } from './objects/layout.ts'
 import { DirectoryStore } from './stores/directory-store.ts'
 import { openStore } from './stores/open-store.ts'
-import { mapAhead, Scope } from './waiting.ts'
+import { mapAhead } from './waiting.ts'
 
 /**
  * Writes a plain copy of an encrypted archive to a new or empty directory. The copy is an archive
@@ -25,7 +26,7 @@ export async function decryptArchive(
   options: DecryptOptions,
 ): Promise<RewriteProgress> {
   checkOptions(options, RULES.decrypt)
-  using scope = new Scope(options.signal)
+  using scope = new AbortScope(options.signal)
   const source = await requireEncrypted(openStore(url, options, scope.signal))
   const target = new DirectoryStore(resolve(directory), scope.signal, { singleArchiver: true })
   for await (const _ of target.list('')) {

@@ -1,4 +1,4 @@
-import { systemClock, type Clock } from '@quorumlite/runtime'
+import { AbortScope, systemClock, type Clock } from '@quorumlite/runtime'
 import { checkOptions, type OptionRule } from '@quorumlite/wire'
 import type { Archive } from './api/archive.ts'
 import type { StoreOptions } from './api/options.ts'
@@ -14,7 +14,6 @@ import { verifyArchive } from './read/verify.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from './retention.ts'
 import type { ObjectStore } from './stores/object-store.ts'
 import { openStore } from './stores/open-store.ts'
-import { Scope } from './waiting.ts'
 
 /**
  * Opens the archive at `url`, as it was given to the archiver, and checks that it can be listed,
@@ -43,7 +42,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
     ) => Promise<Result>,
   ): Promise<Result> {
     checkOptions(given, rule)
-    using scope = new Scope(given.signal)
+    using scope = new AbortScope(given.signal)
     const { signal } = scope
     return await work(openStore(url, options, signal), { ...given, clock, signal })
   }
@@ -64,7 +63,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
       call(given, RULES.restoreInto, (store, all) => restoreInto(store, client, name, all)),
     async readCluster(given = {}) {
       checkOptions(given, RULES.readCluster)
-      const { signal, abort } = new Scope(given.signal)
+      const { signal, abort } = new AbortScope(given.signal)
       try {
         const store = openStore(url, options, signal)
         const { reader, target } = await locate(store, given, clock.wallMs())

@@ -1,4 +1,4 @@
-import { systemClock } from '@quorumlite/runtime'
+import { AbortScope, systemClock } from '@quorumlite/runtime'
 import { createPrivateFile, replacePrivateFile } from '@quorumlite/transport'
 import { checkOptions, QuorumliteError } from '@quorumlite/wire'
 import type { RetireKeyOptions } from './api/options.ts'
@@ -11,7 +11,7 @@ import { requireEncrypted } from './encryption/check-keys.ts'
 import { ObjectCopier } from './encryption/object-copier.ts'
 import { listEncryptedKeys, readHeader } from './encryption/stored-headers.ts'
 import { openStore } from './stores/open-store.ts'
-import { mapAhead, pause, Scope } from './waiting.ts'
+import { mapAhead, pause } from './waiting.ts'
 
 /**
  * After this time, every writer has seen a new seal, and has finished the upload that it had begun
@@ -41,7 +41,7 @@ export async function retireArchiveKey(
   checkOptions(options, RULES.retireKey)
   const { file } = options.keys
   await findOldKey(file, keyId)
-  using scope = new Scope(options.signal)
+  using scope = new AbortScope(options.signal)
   const store = await requireEncrypted(openStore(url, options, scope.signal))
   await store.seal.renew()
   await pause(WRITERS_SETTLE_MS, options.clock ?? systemClock, scope.signal)

@@ -1,12 +1,7 @@
 // Pauses, conditions and bounded concurrency. All waits end with ABORTED when their signal aborts.
 
-import { setMaxListeners } from 'node:events'
-import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
-
-export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal?.aborted) throw new QuorumliteError('ABORTED', 'the work on the archive was aborted')
-}
+import { type Clock, sleep, Wakeup } from '@quorumlite/runtime'
+import { throwIfAborted } from '@quorumlite/wire'
 
 /**
  * Lets tasks wait for conditions on shared state. The code that changes the state calls `notify`
@@ -30,59 +25,19 @@ export class Condition {
   async until(holds: () => boolean, timeoutMs: number = Infinity): Promise<void> {
     const signal = this.#signal
     if (!signal.aborted && !holds()) {
-      await new Promise<void>((resolve) => {
-        const end = (): void => {
-          timer?.cancel()
-          this.#checks.delete(check)
-          signal.removeEventListener('abort', end)
-          resolve()
-        }
-        const check = (): void => (holds() ? end() : undefined)
-        const timer =
-          timeoutMs === Infinity ? undefined : this.#clock.setTimer(Math.max(timeoutMs, 0), end)
-        this.#checks.add(check)
-        signal.addEventListener('abort', end)
-      })
+      const held = new Wakeup(this.#clock)
+      const check = (): void => (holds() ? held.wake() : undefined)
+      this.#checks.add(check)
+      await held.wait(timeoutMs, signal)
+      this.#checks.delete(check)
     }
-    checkSignal(signal)
+    throwIfAborted(signal)
   }
 }
 
-export function pause(delayMs: number, clock: Clock, signal: AbortSignal): Promise<void> {
-  return new Condition(clock, signal).until(() => false, delayMs)
-}
-
-/** Lets the event loop run, between pieces of synchronous work. */
-export function nextTurn(clock: Clock): Promise<void> {
-  return new Promise((resolve) => clock.setImmediate(resolve))
-}
-
-/**
- * Owns an abort signal. The signal aborts when the parent signal does, when `abort` is called, or
- * when the scope is disposed of.
- */
-export class Scope implements Disposable {
-  readonly #controller = new AbortController()
-  readonly #parent: AbortSignal | undefined
-  readonly signal: AbortSignal = this.#controller.signal
-
-  constructor(parent: AbortSignal | undefined) {
-    this.#parent = parent
-    // Each request in flight adds a listener, so the limit is lifted. The value 0 would mean the
-    // same, but makes Node 20 throw when undici reads the limit.
-    setMaxListeners(Infinity, this.signal)
-    parent?.addEventListener('abort', this.abort)
-    if (parent?.aborted) this.abort()
-  }
-
-  readonly abort: () => void = () => {
-    this.#parent?.removeEventListener('abort', this.abort)
-    this.#controller.abort()
-  };
-
-  [Symbol.dispose](): void {
-    this.abort()
-  }
+export async function pause(delayMs: number, clock: Clock, signal: AbortSignal): Promise<void> {
+  await sleep(clock, delayMs, signal)
+  throwIfAborted(signal)
 }
 
 /**

@@ -1,5 +1,6 @@
 // Limits and intervals of the driver.
 
+import type { Backoff } from '@quorumlite/runtime'
 import {
   INLINE_PARAMETERS_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
@@ -107,10 +108,10 @@ export const SEARCH_ROUND_MS = 1000
  * leader as soon as one is elected. It is shorter than `SEARCH_ROUND_MS`.
  */
 export const ELECTION_WAIT_MS = 800
-/**
- * The longest pause between two searches for the leader. A new leader may be found that much later.
- */
-export const SEARCH_PAUSE_MAX_MS = 200
+/** The pauses between the attempts of a request. */
+export const RETRY_BACKOFF: Backoff = { firstMs: 20, maxMs: 500 }
+/** The pauses between two searches for the leader. A new leader may be found that much later. */
+export const SEARCH_BACKOFF: Backoff = { firstMs: 20, maxMs: 200 }
 /**
  * Calls fail after this time without a majority: two election timeouts, with the default timing of
  * nodes.

@@ -1,3 +1,4 @@
+import { nextTurn, settlesWithin } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
 import type { MajorityWatch } from './connections/majority-watch.ts'
 import { Deadline } from './timing/deadline.ts'
@@ -56,14 +57,9 @@ export class OpenCalls {
   /**
    * Waits until the calls of `parent` have ended and returned to their callers, or until `endMs`.
    */
-  #drain(parent: Deadline, endMs: number): Promise<void> {
+  async #drain(parent: Deadline, endMs: number): Promise<void> {
     const { clock } = parent
-    return new Promise((resolve) => {
-      const timer = clock.setTimer(Math.max(0, endMs - clock.nowMs()), resolve)
-      void parent.whenUnused().then(() => {
-        timer.cancel()
-        clock.setImmediate(resolve)
-      })
-    })
+    if (await settlesWithin(clock, endMs - clock.nowMs(), parent.whenUnused()))
+      await nextTurn(clock)
   }
 }

@@ -1,8 +1,15 @@
 import { type Database, originOf, type ReadFrom } from '@quorumlite/client'
-import { checkOptions, type OptionRules, QuorumliteError, rule } from '@quorumlite/wire'
+import { AbortScope, onAbort } from '@quorumlite/runtime'
+import {
+  checkOptions,
+  type OptionRules,
+  QuorumliteError,
+  rule,
+  throwIfAborted,
+} from '@quorumlite/wire'
 import type { ChangeBatch, Cursor } from './change.ts'
 import { ChangeReader } from './reading/change-reader.ts'
-import { childController, Source } from './reading/source.ts'
+import { Source } from './reading/source.ts'
 
 export interface ChangesOptions {
   /**
@@ -101,7 +108,7 @@ export function changes(db: Database, options: ChangesOptions = {}): ChangeStrea
 }
 
 class FeedStream implements ChangeStream {
-  readonly #ended: AbortController
+  readonly #ended: AbortScope
   readonly #source: Source
   readonly #reader: ChangeReader
   readonly #follows: boolean
@@ -116,7 +123,7 @@ class FeedStream implements ChangeStream {
     const { integers = origin.integers === 'bigint' ? 'bigint' : 'mixed', readFrom } = options
     this.#follows = follow
     this.#timeoutMs = options.timeoutMs ?? (follow ? Infinity : origin.timeoutMs)
-    this.#ended = childController(options.signal)
+    this.#ended = new AbortScope(options.signal)
     const { signal } = this.#ended
     this.#source = new Source(db, { readFrom, timeoutMs: this.#timeoutMs, signal })
     this.#reader = new ChangeReader(this.#source, {
@@ -127,7 +134,7 @@ class FeedStream implements ChangeStream {
       lossless: options.lossless,
       snapshotRows: options.snapshotRows,
     })
-    signal.addEventListener('abort', () => this.#reader[Symbol.dispose]())
+    onAbort(signal, () => this.#reader[Symbol.dispose]())
   }
 
   async ready(): Promise<void> {
@@ -160,7 +167,7 @@ class FeedStream implements ChangeStream {
       const newest = await this.#start()
       for (;;) {
         const read = await this.#reader.next()
-        this.#source.throwIfAborted()
+        throwIfAborted(this.#source.signal)
         if (read) yield read.batch
         const isAtPresent = !read || (read.batch.consistent && read.place.number >= newest)
         if (isAtPresent && !this.#follows) return undefined

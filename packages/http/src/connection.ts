@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { systemClock } from '@quorumlite/runtime'
@@ -58,7 +57,6 @@ export class Connection implements Carrier, Holder {
     this.#trustsProxy = trustsProxy
     this.#address = toClientAddress(socket.remoteAddress)
     this.holding = budget.open(STRANGERS, this.#address, this)
-    setMaxListeners(0, this.signal)
     if (socket.destroyed) this.#onClosed()
     else socket.once('close', () => this.#onClosed())
   }

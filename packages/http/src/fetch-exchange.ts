@@ -1,3 +1,4 @@
+import { AbortScope, onAbort } from '@quorumlite/runtime'
 import type { Budget } from './budget/budget.ts'
 import { lastForwarded, toClientAddress } from './budget/client-address.ts'
 import { Exchange, gone } from './exchange.ts'
@@ -12,11 +13,8 @@ export async function answerFetch(
   trustsProxy: boolean,
   answer: (exchange: Exchange) => Response | Promise<Response>,
 ): Promise<Response> {
-  const ended = new AbortController()
-  const { signal } = ended
-  const carrier = { signal, hasUnread: false, abort: (): void => ended.abort() }
-  if (request.signal.aborted) carrier.abort()
-  request.signal.addEventListener('abort', carrier.abort, { signal })
+  const { signal, abort } = new AbortScope(request.signal)
+  const carrier = { signal, hasUnread: false, abort }
   const forwarded = trustsProxy && lastForwarded(request.headers.get('x-forwarded-for'))
   const exchange = new Exchange(budget, carrier, forwarded || toClientAddress(), request.url.length)
   let response: Response | undefined
@@ -28,12 +26,10 @@ export async function answerFetch(
   }
   if (!response.body) return response
   const reader = (response.body as ReadableStream<Uint8Array>).getReader()
-  const stop = (): void => {
+  onAbort(signal, () => {
     reader.cancel().catch(() => undefined)
     exchange.end()
-  }
-  if (signal.aborted) stop()
-  signal.addEventListener('abort', stop)
+  })
   carrier.hasUnread = true
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
     carrier.hasUnread = false

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
@@ -68,7 +67,6 @@ export function createDrainedGateway(
   options: GatewayOptions,
   draining: AbortController,
 ): DrainedGateway {
-  setMaxListeners(0, draining.signal)
   checkOptions(options, rule.object(GATEWAY_RULES))
   const limits = limitsOf(options)
   const { trustProxy = false } = options

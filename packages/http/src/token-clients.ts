@@ -1,4 +1,4 @@
-import { systemClock } from '@quorumlite/runtime'
+import { onAbort, systemClock } from '@quorumlite/runtime'
 import { type Dialer, loadToken } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Budget } from './budget/budget.ts'
@@ -118,16 +118,15 @@ export class TokenClients {
     await new Promise<void>((resolve, reject) => {
       const end = (error?: Error): void => {
         timer.cancel()
-        signal.removeEventListener('abort', onAbort)
+        listener[Symbol.dispose]()
         this.#waiting.remove(path, end)
         if (error) reject(error)
         else resolve()
       }
-      const onAbort = (): void => end(gone())
       const timer = systemClock.setTimer(LOGIN_TIMEOUT_MS, () =>
         end(tooMany('too many logins from this address are waiting')),
       )
-      signal.addEventListener('abort', onAbort)
+      const listener = onAbort(signal, () => end(gone()))
       this.#waiting.add(path, end)
     })
   }

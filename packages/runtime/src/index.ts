@@ -1,8 +1,9 @@
-// @quorumlite/runtime: clock, randomness and message ports. Product code gets the time and random
+// @quorumlite/runtime: clock, waiting, randomness and message ports. Product code gets the time and random
 //   numbers only through these interfaces, so that the simulator can replace them.
 
 import './dispose-symbols.ts'
 
+export { AbortScope, onAbort } from './abort.ts'
 export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { FREED_BYTES_MIN, freeBuffer } from './free-buffer.ts'
@@ -20,4 +21,5 @@ export {
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { syncDirectory } from './sync-directory.ts'
 export { createThreadPort, type PortCodecs } from './thread-port.ts'
+export { type Backoff, backoffMs, nextTurn, settlesWithin, sleep, Wakeup } from './waiting.ts'
 export { workerEntry } from './worker-entry.ts'

@@ -495,3 +495,15 @@ export function unknownFormat(
 export function malformed(message: string, cause?: unknown): QuorumliteError {
   return new QuorumliteError('MALFORMED', message, cause === undefined ? {} : { cause })
 }
+
+/** The error of a call whose signal has aborted. Its cause is the reason of the signal. */
+export function abortedBy(signal: AbortSignal): QuorumliteError {
+  return new QuorumliteError('ABORTED', 'the call was aborted by its signal', {
+    cause: signal.reason,
+  })
+}
+
+/** @throws QuorumliteError ABORTED if the signal has aborted */
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw abortedBy(signal)
+}

@@ -3,11 +3,12 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { ArchiveError, type Archive, type RestorableRange } from '@quorumlite/archive'
+import { AbortScope } from '@quorumlite/runtime'
 import { PAGE_BYTES, type DatabaseState } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { readSegment } from '../../../packages/archive/src/objects/segment.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
-import { collect, Scope } from '../../../packages/archive/src/waiting.ts'
+import { collect } from '../../../packages/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
 import type { ClusterObserver } from '../../support/inline-cluster.ts'
@@ -144,7 +145,7 @@ function hasDeletedAllKinds(s3: FakeS3): boolean {
 
 /** Each segment begins where the one before ends. */
 async function expectOneChain(s3: FakeS3): Promise<void> {
-  using scope = new Scope(undefined)
+  using scope = new AbortScope()
   const store = openStore(s3.url, s3.options, scope.signal)
   const segments = await Promise.all(s3.keys(/\.seg$/).map((key) => readSegment(store, key)))
   expect(segments.slice(1).map(({ after }) => after.index)).toEqual(

@@ -1,5 +1,5 @@
-import type { Clock } from '@quorumlite/runtime'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { type Clock, nextTurn } from '@quorumlite/runtime'
+import { PAGE_BYTES, throwIfAborted } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { ProgressOptions } from '../api/options.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
@@ -7,7 +7,7 @@ import { LOCK_PAGE } from '../ltx/ltx-format.ts'
 import { toChecksum } from '../ltx/page-hash.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
 import type { LtxFile } from '../objects/layout.ts'
-import { checkSignal, mapAhead, nextTurn } from '../waiting.ts'
+import { mapAhead } from '../waiting.ts'
 import type { PageFile } from './page-file.ts'
 import type { RestorePlan, Step } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
@@ -35,7 +35,7 @@ export async function runPlan(
   const bytesTotal = database.pageCount * PAGE_BYTES
   let work = 0
   const report = (phase: 'restoring' | 'verifying', bytes: number): void => {
-    checkSignal(signal)
+    throwIfAborted(signal)
     onProgress?.({ phase, bytes, bytesTotal })
   }
   const advanceTo = (done: number): void => {

@@ -5,10 +5,9 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { syncDirectory } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { WriterOptions } from '../api/options.ts'
-import { checkSignal } from '../waiting.ts'
 import {
   needsSingleArchiver,
   type ByteRange,
@@ -68,7 +67,7 @@ export class DirectoryStore implements ObjectStore {
 
   async create(key: string, body: ObjectBody, options: CreateOptions = {}): Promise<boolean> {
     const { timeMs, replace } = options
-    checkSignal(this.#signal)
+    throwIfAborted(this.#signal)
     const path = join(this.#root, key)
     const partial = join(this.#root, PARTIAL_FOLDER, randomUUID())
     try {
@@ -105,7 +104,7 @@ export class DirectoryStore implements ObjectStore {
       let offset = range?.offset ?? 0
       const end = Math.min((await file.stat()).size, offset + (range?.length ?? Infinity))
       while (offset < end) {
-        checkSignal(this.#signal)
+        throwIfAborted(this.#signal)
         const buffer = Buffer.allocUnsafe(Math.min(end - offset, READ_BYTES))
         const { bytesRead } = await file.read(buffer, 0, buffer.length, offset)
         if (bytesRead === 0) return
@@ -120,7 +119,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   async *list(folder: string, after = ''): AsyncGenerator<string> {
-    checkSignal(this.#signal)
+    throwIfAborted(this.#signal)
     const names: string[] = []
     try {
       // The folder is streamed and filtered, because the log of a month has millions of files, of
@@ -141,7 +140,7 @@ export class DirectoryStore implements ObjectStore {
 
   async delete(keys: readonly string[]): Promise<void> {
     for (const key of keys) {
-      checkSignal(this.#signal)
+      throwIfAborted(this.#signal)
       await fs
         .unlink(join(this.#root, key))
         .catch(unless('ENOENT', undefined))
@@ -201,7 +200,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   #toError(verb: string, key: string, cause: unknown): unknown {
-    checkSignal(this.#signal)
+    throwIfAborted(this.#signal)
     if (!(cause as NodeJS.ErrnoException).syscall) return cause
     const isRefusal = REFUSALS.has(codeOf(cause))
     const message = `cannot ${verb} ${this.urlOf(key)}: ${(cause as Error).message}`

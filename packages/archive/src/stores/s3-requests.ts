@@ -1,11 +1,11 @@
 // Signed requests to one bucket, with time limits and retries.
 
 import { createHash } from 'node:crypto'
-import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { AbortScope, backoffMs, type Clock, settlesWithin } from '@quorumlite/runtime'
+import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import aws4 from 'aws4'
 import type { S3Credentials, StoreOptions } from '../api/options.ts'
-import { checkSignal, pause, Scope } from '../waiting.ts'
+import { pause } from '../waiting.ts'
 import {
   CREDENTIALS_HINT,
   defaultCredentials,
@@ -59,7 +59,7 @@ export const UNSUPPORTED_CODES: readonly string[] = [
 ]
 
 const ATTEMPTS = 5
-const FIRST_PAUSE_MS = 50
+const BACKOFF = { firstMs: 50, maxMs: Infinity }
 /** The time limit for a response, and for each chunk of its body. */
 const TIMEOUT_MS = 10_000
 /** An upload gets more time: enough for 64 KB/s. */
@@ -95,7 +95,7 @@ export class S3Requests {
   async send(request: S3Request): Promise<S3Response> {
     for (let attempt = 1; ; attempt++) {
       try {
-        using scope = new Scope(this.#signal)
+        using scope = new AbortScope(this.#signal)
         const exchange = await this.#fetch(request, scope)
         const { response } = exchange
         const text = await this.#await(request, scope, TIMEOUT_MS, response.text())
@@ -119,7 +119,7 @@ export class S3Requests {
       const expected = ['NoSuchKey', 'InvalidRange']
       const request: S3Request = { method: 'GET', key, headers: isWhole ? {} : { range }, expected }
       try {
-        using scope = new Scope(this.#signal)
+        using scope = new AbortScope(this.#signal)
         const exchange = await this.#fetch(request, scope)
         const { response } = exchange
         if (!response.ok) {
@@ -163,7 +163,7 @@ export class S3Requests {
     return this.#endpoint ? `${what} at ${this.#endpoint.origin}` : what
   }
 
-  async *#chunks(exchange: Exchange, scope: Scope): AsyncGenerator<Uint8Array> {
+  async *#chunks(exchange: Exchange, scope: AbortScope): AsyncGenerator<Uint8Array> {
     const { request, response } = exchange
     const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader()
     for (let isFirst = response.status !== 206; reader; isFirst = false) {
@@ -178,8 +178,8 @@ export class S3Requests {
     }
   }
 
-  async #fetch(request: S3Request, scope: Scope): Promise<Exchange> {
-    checkSignal(this.#signal)
+  async #fetch(request: S3Request, scope: AbortScope): Promise<Exchange> {
+    throwIfAborted(this.#signal)
     const { method, key, query = {}, body } = request
     const { name, forcePathStyle } = this.#bucket
     const pending = this.#credentials()
@@ -266,35 +266,22 @@ export class S3Requests {
    * Waits for one step of a request, with a time limit. After a failure, the caller ends the
    * request by disposing of its scope.
    */
-  #await<Result>(
+  async #await<Result>(
     request: S3Request,
-    { signal }: Scope,
+    { signal }: AbortScope,
     timeoutMs: number,
     step: Promise<Result>,
     awaited = 'response',
   ): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const end = (): void => {
-        timer.cancel()
-        signal.removeEventListener('abort', abort)
-      }
-      const fail = (cause: unknown): void => {
-        end()
-        if (cause instanceof QuorumliteError) return reject(cause)
-        const proxy = this.#options.fetch ? undefined : describeProxy(this.#base().href)
-        reject(connectionError(this.describe(request), cause, proxy))
-      }
-      const abort = (): void => fail(new Error('aborted'))
-      const timer = this.#clock.setTimer(timeoutMs, () =>
-        fail(new Error(`no ${awaited} within ${Math.round(timeoutMs)} ms`)),
-      )
-      signal.addEventListener('abort', abort)
-      if (signal.aborted) abort()
-      step.then((result) => {
-        end()
-        resolve(result)
-      }, fail)
-    })
+    try {
+      if (await settlesWithin(this.#clock, timeoutMs, step, signal)) return await step
+      throwIfAborted(signal)
+      throw new Error(`no ${awaited} within ${Math.round(timeoutMs)} ms`)
+    } catch (cause) {
+      if (cause instanceof QuorumliteError) throw cause
+      const proxy = this.#options.fetch ? undefined : describeProxy(this.#base().href)
+      throw connectionError(this.describe(request), cause, proxy)
+    }
   }
 
   /** Returns an expected error code, or undefined for a success. Throws for any other response. */
@@ -324,11 +311,11 @@ export class S3Requests {
   }
 
   async #pauseOrThrow(error: unknown, attempt: number): Promise<void> {
-    checkSignal(this.#signal)
+    throwIfAborted(this.#signal)
     const isTransient = (error as QuorumliteError).code === 'ARCHIVE_UNAVAILABLE'
     if (attempt >= ATTEMPTS || !(isTransient || outdatedSignatures.has(error as object)))
       throw error
-    await pause(FIRST_PAUSE_MS * 2 ** (attempt - 1), this.#clock, this.#signal)
+    await pause(backoffMs(attempt, BACKOFF), this.#clock, this.#signal)
   }
 }
 

@@ -4,7 +4,7 @@
 // their status.
 
 import type { Catalog, Client } from '@quorumlite/client'
-import { systemClock, type Clock } from '@quorumlite/runtime'
+import { AbortScope, backoffMs, onAbort, systemClock, type Clock } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, type ErrorCode } from '@quorumlite/wire'
 import type { ArchiverOptions } from '../api/options.ts'
 import type { ArchiverStatus } from '../api/results.ts'
@@ -14,7 +14,7 @@ import type { Layout } from '../objects/layout.ts'
 import { pruneTimeline } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
-import { Condition, pause, Scope } from '../waiting.ts'
+import { Condition, pause } from '../waiting.ts'
 import { checkShared, checkStore } from './check-archive.ts'
 import { drain, type DrainPlan, type Writers } from './drain.ts'
 import { LogWriter } from './log-writer.ts'
@@ -31,8 +31,7 @@ const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'WRONG_CLUSTER',
 ])
 const DRAIN_MS = 10_000
-const FIRST_RETRY_MS = 100
-const RETRY_MS_MAX = 5_000
+const RETRY_BACKOFF = { firstMs: 100, maxMs: 5_000 }
 /**
  * The average rate of LTX uploads. With one segment each second, that makes three requests each
  * second for any number of databases.
@@ -135,7 +134,7 @@ class Archiver {
   }
 
   async run(): Promise<void> {
-    using scope = new Scope(undefined)
+    using scope = new AbortScope()
     const store = openStore(this.#options.url, this.#options, scope.signal)
     const changes = new Condition(this.#clock, scope.signal)
     const tasks = [this.#drain(store, changes, scope), this.#tick(scope)]
@@ -150,9 +149,9 @@ class Archiver {
   }
 
   /** Archives one timeline after the other, until a failure that no retry helps against. */
-  async #archiveTimelines(progress: Condition, { signal }: Scope): Promise<never> {
+  async #archiveTimelines(progress: Condition, { signal }: AbortScope): Promise<never> {
     for (;;) {
-      using scope = new Scope(signal)
+      using scope = new AbortScope(signal)
       const tasks: Promise<unknown>[] = []
       try {
         tasks.push(...(await this.#startTimeline(progress, scope)))
@@ -170,7 +169,7 @@ class Archiver {
   }
 
   /** Chooses the folder, and returns the tasks that write it. */
-  async #startTimeline(progress: Condition, { signal }: Scope): Promise<Promise<unknown>[]> {
+  async #startTimeline(progress: Condition, { signal }: AbortScope): Promise<Promise<unknown>[]> {
     const [client, clock, written] = [this.#client, this.#clock, this.#written]
     const store = openStore(this.#options.url, this.#options, signal)
     const source = { preferFollower: true, signal }
@@ -274,10 +273,11 @@ class Archiver {
 
   async #watchSharing({ layout, signal, clock }: TimelineContext): Promise<void> {
     const { sharedWith } = this.#options
+    const backoff = { firstMs: this.#intervals.everyMs, maxMs: this.#intervals.ltxEveryMs }
     // Other nodes may still be starting, so the first checks follow each other more closely.
-    for (let pauseMs = this.#intervals.everyMs; sharedWith; pauseMs *= 2) {
+    for (let checks = 1; sharedWith; checks++) {
       await this.#retry('shared', signal, async () => checkShared(layout.store, await sharedWith()))
-      await pause(Math.min(pauseMs, this.#intervals.ltxEveryMs), clock, signal)
+      await pause(backoffMs(checks, backoff), clock, signal)
     }
   }
 
@@ -301,9 +301,9 @@ class Archiver {
   }
 
   /** Waits for the caller's signal, and then until the acknowledged writes are in the store. */
-  async #drain(store: ObjectStore, changes: Condition, { signal }: Scope): Promise<void> {
+  async #drain(store: ObjectStore, changes: Condition, { signal }: AbortScope): Promise<void> {
     const { signal: stop, drainMs = DRAIN_MS } = this.#options
-    stop.addEventListener('abort', () => changes.notify(), { signal })
+    using _listener = onAbort(stop, () => changes.notify())
     await changes.until(() => stop.aborted)
     const [client, clock] = [this.#client, this.#clock]
     const writers = (): Writers | undefined => this.#timeline
@@ -313,7 +313,7 @@ class Archiver {
     await drain({ client, store, clock, signal, changes, writers, error }, plan)
   }
 
-  async #tick({ signal }: Scope): Promise<never> {
+  async #tick({ signal }: AbortScope): Promise<never> {
     for (;;) {
       this.#report()
       await pause(Math.min(this.#intervals.everyMs, 1_000), this.#clock, signal)
@@ -325,17 +325,17 @@ class Archiver {
     signal: AbortSignal,
     attempt: () => Promise<Result>,
   ): Promise<Result> {
-    for (let pauseMs = FIRST_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+    for (let failures = 1; ; failures++) {
       try {
         const result = await attempt()
         this.#errors.delete(task)
         this.#report()
         return result
       } catch (error) {
-        if (!this.#errors.has(task)) pauseMs = FIRST_RETRY_MS
+        if (!this.#errors.has(task)) failures = 1
         this.#fail(task, signal, error)
       }
-      await pause(pauseMs, this.#clock, signal)
+      await pause(backoffMs(failures, RETRY_BACKOFF), this.#clock, signal)
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
-import { systemClock } from '@quorumlite/runtime'
+import { AbortScope, systemClock } from '@quorumlite/runtime'
 import { checkOptions } from '@quorumlite/wire'
 import type { BackupOptions } from '../api/options.ts'
 import type { BackupResult } from '../api/results.ts'
@@ -9,7 +9,7 @@ import type { ArchiveCatalog } from '../objects/catalog.ts'
 import type { Layout } from '../objects/layout.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
 import { openStore } from '../stores/open-store.ts'
-import { Condition, Scope } from '../waiting.ts'
+import { Condition } from '../waiting.ts'
 import { checkStore } from './check-archive.ts'
 import { LogWriter } from './log-writer.ts'
 import { chooseFolder, HistoryDiverged } from './own-history.ts'
@@ -45,7 +45,7 @@ export async function backup(
 ): Promise<BackupResult> {
   checkOptions(options, RULES.backup)
   const { clock = systemClock, readFrom, timeoutMs } = options
-  using scope = new Scope(options.signal)
+  using scope = new AbortScope(options.signal)
   const { signal } = scope
   const store = openStore(url, { ...options, singleArchiver: true }, signal)
   // A stale backup leaves a gap in the archived log. While the cluster has a leader, a normal
@@ -106,7 +106,7 @@ async function writeInto(
   shared: Omit<TimelineContext, 'signal' | 'changes'>,
   options: BackupOptions,
 ): Promise<ArchiveCatalog> {
-  using scope = new Scope(shared.source.signal)
+  using scope = new AbortScope(shared.source.signal)
   const { signal } = scope
   const changes = new Condition(shared.clock, signal)
   const context = { ...shared, source: { ...shared.source, signal }, signal, changes }

@@ -1,3 +1,4 @@
+import { AbortScope } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError } from '@quorumlite/wire'
 import type { CheckOptions } from '../api/options.ts'
 import { RULES } from '../check-options.ts'
@@ -7,7 +8,7 @@ import { listHistories } from '../objects/histories.ts'
 import { NODES_FOLDER } from '../objects/layout.ts'
 import { isAuthentic, readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
-import { collect, Scope } from '../waiting.ts'
+import { collect } from '../waiting.ts'
 
 /**
  * Checks that an archiver could write to `url`: that it may create, read and list objects, and that
@@ -20,7 +21,7 @@ import { collect, Scope } from '../waiting.ts'
  */
 export async function checkArchive(url: string, options: CheckOptions = {}): Promise<void> {
   checkOptions(options, RULES.check)
-  using scope = new Scope(options.signal)
+  using scope = new AbortScope(options.signal)
   const store = openStore(url, options, scope.signal)
   await checkStore(store)
   await checkNewestKeys(store)
@@ -35,7 +36,7 @@ export async function checkArchive(url: string, options: CheckOptions = {}): Pro
  */
 export async function findHistories(url: string, options: CheckOptions = {}): Promise<string[]> {
   checkOptions(options, RULES.check)
-  using scope = new Scope(options.signal)
+  using scope = new AbortScope(options.signal)
   return (await listHistories(openStore(url, options, scope.signal))).map(({ id }) => id)
 }
 

@@ -1,4 +1,5 @@
 import type { Catalog, CommitEvent } from '@quorumlite/client'
+import { nextTurn } from '@quorumlite/runtime'
 import type { QuorumliteError, TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
@@ -12,7 +13,7 @@ import {
   readSegment,
   type Contents,
 } from '../objects/segment.ts'
-import { collect, mapAhead, nextTurn } from '../waiting.ts'
+import { collect, mapAhead } from '../waiting.ts'
 import { hasChanged } from './missing-changes.ts'
 import { HistoryDiverged, isInHistory, type HistoryPoint } from './own-history.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'

@@ -1,14 +1,13 @@
-import type { Clock, Random } from '@quorumlite/runtime'
+import { backoffMs, type Clock, type Random } from '@quorumlite/runtime'
 import { type NodeStatus, QuorumliteError, type StatusRequest } from '@quorumlite/wire'
 import {
   ELECTION_WAIT_MS,
   PROBE_TIMEOUT_MS,
   RELAY_SILENT_AFTER_MS,
-  SEARCH_PAUSE_MAX_MS,
+  SEARCH_BACKOFF,
   SEARCH_ROUND_MS,
   STATUS_TIMEOUT_MS,
 } from '../limits.ts'
-import { backoffMs } from '../timing/backoff.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { ClusterTopology, Target } from './cluster-topology.ts'
 import type { ConnectionPool } from './connection-pool.ts'
@@ -64,7 +63,7 @@ export class LeaderSearch {
 
   async #search(): Promise<NodeConnection> {
     if (this.#failures > 0) {
-      const pauseMs = backoffMs(this.#failures, this.#random, SEARCH_PAUSE_MAX_MS)
+      const pauseMs = backoffMs(this.#failures, SEARCH_BACKOFF, this.#random)
       await this.#lifetime.sleep(pauseMs)
     }
     const startedMs = this.#clock.nowMs()

@@ -1,4 +1,4 @@
-import type { Random } from '@quorumlite/runtime'
+import { backoffMs, type Random } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type ErrorCode,
@@ -7,7 +7,7 @@ import {
   type StatusRequest,
 } from '@quorumlite/wire'
 import type { ReadFrom } from '../api/options.ts'
-import { backoffMs } from '../timing/backoff.ts'
+import { RETRY_BACKOFF } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import type { ClusterTopology, Target } from './cluster-topology.ts'
 import type { ConnectionPool } from './connection-pool.ts'
@@ -279,7 +279,7 @@ export class Router {
   async pause(attempt: number, deadline: Deadline, cause?: unknown): Promise<void> {
     this.#searchInBackground()
     try {
-      await deadline.sleep(backoffMs(attempt, this.#random))
+      await deadline.sleep(backoffMs(attempt, RETRY_BACKOFF, this.#random))
     } catch (error) {
       deadline.throwIfEnded(cause ?? this.connectionErrors)
       throw error

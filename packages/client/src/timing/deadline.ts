@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
-import { Listeners, onAbort } from './listeners.ts'
+import { type Clock, onAbort, type Timer } from '@quorumlite/runtime'
+import { abortedBy, QuorumliteError } from '@quorumlite/wire'
+import { Listeners } from './listeners.ts'
 
 export interface DeadlineOptions {
   readonly clock: Clock
@@ -25,7 +25,7 @@ export class Deadline implements Disposable {
   readonly #timeoutMs: number
   #atMs: number
   readonly #listeners = new Listeners()
-  readonly #unsubscribeSignal: (() => void) | undefined
+  readonly #signalListener: Disposable | undefined
   readonly #unsubscribeParent: (() => void) | undefined
   #timer: Timer | undefined
   #unsubscribeOther: (() => void) | undefined
@@ -41,11 +41,11 @@ export class Deadline implements Disposable {
       return
     }
     if (signal?.aborted) {
-      this.#reason = aborted(signal)
+      this.#reason = abortedBy(signal)
       return
     }
     this.#unsubscribeParent = parent?.onEnd(() => this.end(parent.reason as QuorumliteError))
-    if (signal) this.#unsubscribeSignal = onAbort(signal, () => this.end(aborted(signal)))
+    if (signal) this.#signalListener = onAbort(signal, () => this.end(abortedBy(signal)))
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
       this.#timer = clock.setTimer(timeoutMs, () => this.end(timedOut(timeoutMs)))
     }
@@ -154,7 +154,7 @@ export class Deadline implements Disposable {
     this.#timer = undefined
     this.#unsubscribeParent?.()
     this.#unsubscribeOther?.()
-    this.#unsubscribeSignal?.()
+    this.#signalListener?.[Symbol.dispose]()
     this.#listeners.removeAll()
   }
 }
@@ -166,12 +166,6 @@ export function toRequestTimeout(timeoutMs: number): number {
 
 function timedOut(timeoutMs: number): QuorumliteError {
   return new QuorumliteError('TIMEOUT', `there was no answer within ${timeoutMs} ms`)
-}
-
-function aborted(signal: AbortSignal): QuorumliteError {
-  return new QuorumliteError('ABORTED', 'the call was aborted by its signal', {
-    cause: signal.reason,
-  })
 }
 
 /**

@@ -60,37 +60,3 @@ interface Listener {
   next: Listener | undefined
   isRemoved: boolean
 }
-
-/** The callbacks of one signal, and the single event listener that calls them. */
-interface SignalListener {
-  readonly calls: Set<() => void>
-  readonly onAbort: () => void
-}
-
-const signalListeners = new WeakMap<AbortSignal, SignalListener>()
-
-/**
- * Calls `call` when the signal aborts; returns a function that removes the callback. All callbacks
- * of a signal share one event listener, because Node.js warns of a leak when a signal has more than
- * ten.
- */
-export function onAbort(signal: AbortSignal, call: () => void): () => void {
-  const listener = signalListeners.get(signal) ?? listenTo(signal)
-  listener.calls.add(call)
-  return () => {
-    if (!listener.calls.delete(call) || listener.calls.size > 0) return
-    signal.removeEventListener('abort', listener.onAbort)
-    signalListeners.delete(signal)
-  }
-}
-
-function listenTo(signal: AbortSignal): SignalListener {
-  const calls = new Set<() => void>()
-  const onAbort = (): void => {
-    for (const call of calls) call()
-  }
-  const listener = { calls, onAbort }
-  signalListeners.set(signal, listener)
-  signal.addEventListener('abort', onAbort, { once: true })
-  return listener
-}

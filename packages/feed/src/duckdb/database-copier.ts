@@ -4,7 +4,6 @@
 // its own, which it fills while it reads. A transaction ends only at a consistent batch, so readers
 // of DuckDB see only states that each database had.
 
-import { setMaxListeners } from 'node:events'
 import { type Client, type Deadline, type OperationOptions, Semaphore } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ChangeBatch } from '../change.ts'
@@ -91,7 +90,6 @@ export class DatabaseCopier {
     this.#parts = parts
     this.#state = new SyncState(parts.schema, parts.source)
     const [abort, { timeoutMs }] = [new AbortController(), parts.options]
-    setMaxListeners(0, abort.signal)
     parts.deadline.onEnd(() => abort.abort())
     this.#call = { signal: abort.signal, ...(timeoutMs && { timeoutMs }) }
   }

@@ -4,7 +4,7 @@
 
 import { isPromise } from 'node:util/types'
 import type { Client, Deadline } from '@quorumlite/client'
-import type { Timer } from '@quorumlite/runtime'
+import { backoffMs, Wakeup } from '@quorumlite/runtime'
 import { type LogPosition, OptionError, QuorumliteError } from '@quorumlite/wire'
 import { type CommitListener, watchAllCommits, watchCommits } from '../commit-watch.ts'
 import { toHex } from '../row-identity.ts'
@@ -34,8 +34,7 @@ interface Waiter {
 }
 
 const INTERVAL_MS = 250
-const RETRY_FIRST_MS = 500
-const RETRY_MAX_MS = 60_000
+const RETRY_BACKOFF = { firstMs: 500, maxMs: 60_000 }
 
 export class SyncRounds {
   readonly #parts: SyncRoundsParts
@@ -56,11 +55,12 @@ export class SyncRounds {
   /** DuckDB has all commits up to this position, except those of failed databases. */
   #position: LogPosition | undefined
   /** Wakes `#pause`, which then checks whether the next round is due. */
-  #wake: (() => void) | undefined
+  readonly #work: Wakeup
 
   constructor(parts: SyncRoundsParts) {
     const { client, schema, source, options, deadline } = parts
     this.#parts = parts
+    this.#work = new Wakeup(parts.deadline.clock)
     const { databases = [source.database!] } = options
     this.#named = new Set(typeof databases === 'function' ? [] : databases)
     const listener = {
@@ -111,7 +111,7 @@ export class SyncRounds {
         const error = await this.#round()
         attempts = error ? attempts + 1 : 0
         if (attempts === 1) this.warn({ kind: 'failed', message: error!.message, error })
-        if (error) await deadline.sleep(retryMs(attempts))
+        if (error) await deadline.sleep(backoffMs(attempts, RETRY_BACKOFF))
         else await this.#pause(options.intervalMs ?? INTERVAL_MS)
       }
     } catch (error) {
@@ -136,7 +136,7 @@ export class SyncRounds {
     let waiter: Waiter
     const round = new Promise<void>((resolve, reject) => (waiter = { resolve, reject }))
     this.#waiters.add(waiter!)
-    this.#wake?.()
+    this.#work.wake()
     try {
       await deadline.race(round)
     } finally {
@@ -186,12 +186,7 @@ export class SyncRounds {
       for (const { retryAtMs } of this.#failures.values()) atMs = Math.min(atMs, retryAtMs)
       const leftMs = Math.max(atMs, earliestMs) - clock.nowMs()
       if (leftMs <= 0) return
-      let timer: Timer | undefined
-      const woken = new Promise<void>((resolve) => {
-        this.#wake = resolve
-        if (leftMs < Infinity) timer = clock.setTimer(leftMs, resolve)
-      })
-      await deadline.race(woken).finally(() => timer?.cancel())
+      await deadline.race(this.#work.wait(leftMs)).finally(this.#work.wake)
     }
   }
 
@@ -210,11 +205,11 @@ export class SyncRounds {
         // that commit enables the feed.
         const code = this.#failures.get(name)?.error.code
         if (!code || code === 'CHANGES_NOT_ENABLED' || kind !== 'changed') this.#due.add(name)
-        this.#wake?.()
+        this.#work.wake()
       },
       gap: () => {
         this.#needsList = true
-        this.#wake?.()
+        this.#work.wake()
       },
       failed: (error) => deadline.end(toQuorumliteError(error)),
     }
@@ -265,7 +260,7 @@ export class SyncRounds {
     )
     const last = this.#failures.get(database)
     const attempts = (last?.attempts ?? 0) + 1
-    const retryAtMs = deadline.clock.nowMs() + retryMs(attempts)
+    const retryAtMs = deadline.clock.nowMs() + backoffMs(attempts, RETRY_BACKOFF)
     this.#failures.set(database, { error, attempts, retryAtMs })
     if (last?.error.code === error.code || !(options.follow || options.skipFailed)) return
     const message = `the database '${database}' was not copied: ${error.message}. ${error.hint}`
@@ -287,10 +282,6 @@ export class SyncRounds {
  */
 function versionOf({ timelineId }: LogPosition, databaseId: number, sequence: number): string {
   return `${toHex(timelineId)}-${databaseId}-${sequence}`
-}
-
-function retryMs(attempts: number): number {
-  return Math.min(RETRY_MAX_MS, RETRY_FIRST_MS * 2 ** (attempts - 1))
 }
 
 /** Wraps any other error in a QuorumliteError. Such an error comes from a callback, or is a bug. */

@@ -10,6 +10,7 @@ import {
   toRow,
   toRows,
 } from '@quorumlite/client'
+import { onAbort } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { defineQuery, type QueryDefinition } from './query-definition.ts'
 import { joinQuery, type QueryReader, type ValueRows } from './shared-query.ts'
@@ -103,6 +104,7 @@ class LiveResults<T> {
   readonly #convert: (rows: ValueRows) => T
   readonly #signal: AbortSignal | undefined
   #reader: QueryReader | undefined
+  #signalListener: Disposable | undefined
   #isRead = false
   #isClosed = false
   /**
@@ -160,12 +162,12 @@ class LiveResults<T> {
   }
 
   #join(): QueryReader {
-    if (!this.#reader) this.#signal?.addEventListener('abort', this.#leave)
+    this.#signalListener ??= onAbort(this.#signal, this.#leave)
     return (this.#reader ??= joinQuery(this.#definition))
   }
 
   readonly #leave = (): void => {
-    this.#signal?.removeEventListener('abort', this.#leave)
+    this.#signalListener?.[Symbol.dispose]()
     this.#reader?.leave()
   }
 }

@@ -1,3 +1,5 @@
+import { Wakeup } from '@quorumlite/runtime'
+import { throwIfAborted } from '@quorumlite/wire'
 import { watchCommits } from '../commit-watch.ts'
 import type { Source } from './source.ts'
 
@@ -11,13 +13,14 @@ const UNREAD_MS = 1000
  */
 export class CommitWaiter implements Disposable {
   readonly #source: Source
+  readonly #news: Wakeup
   #watch: Disposable | undefined
   #hasNews = false
   #failure: { readonly error: unknown } | undefined
-  #wake: (() => void) | undefined
 
   constructor(source: Source) {
     this.#source = source
+    this.#news = new Wakeup(source.clock)
   }
 
   /** Forgets the notices so far. Call it before each read of the database. */
@@ -30,10 +33,10 @@ export class CommitWaiter implements Disposable {
    * `timeoutMs`.
    */
   async wait(timeoutMs: number = Infinity): Promise<boolean> {
-    this.#source.throwIfAborted()
+    throwIfAborted(this.#source.signal)
     this.#watch ??= this.#subscribe()
-    if (!this.#hasNews && !this.#failure)
-      await this.#source.wait(timeoutMs, (end) => (this.#wake = end))
+    if (!this.#hasNews && !this.#failure) await this.#news.wait(timeoutMs, this.#source.signal)
+    throwIfAborted(this.#source.signal)
     if (this.#failure) throw this.#failure.error
     return this.#hasNews
   }
@@ -50,7 +53,7 @@ export class CommitWaiter implements Disposable {
       if (!this.#hasNews) newsAtMs = nowMs
       else if (nowMs - newsAtMs > UNREAD_MS) this[Symbol.dispose]()
       this.#hasNews = true
-      this.#wake?.()
+      this.#news.wake()
     }
     // A commit may have come between the last read and this subscription.
     this.#hasNews = true
@@ -59,7 +62,7 @@ export class CommitWaiter implements Disposable {
       gap: report,
       failed: (error) => {
         this.#failure = { error }
-        this.#wake?.()
+        this.#news.wake()
       },
     })
   }

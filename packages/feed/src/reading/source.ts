@@ -2,8 +2,8 @@
 // and outages.
 
 import { type Database, originOf, type ReadFrom, type ReadOptions } from '@quorumlite/client'
-import type { Clock } from '@quorumlite/runtime'
-import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+import { type Clock, sleep } from '@quorumlite/runtime'
+import { type ErrorCode, QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 
 export interface SourceOptions {
   readonly readFrom?: ReadFrom | undefined
@@ -107,48 +107,11 @@ export class Source {
 
   /** @throws QuorumliteError ABORTED */
   async sleep(durationMs: number): Promise<void> {
-    await this.wait(durationMs, () => undefined)
-  }
-
-  /**
-   * Resolves after `durationMs`. `onWait` receives a function that ends the wait early.
-   *
-   * @throws QuorumliteError ABORTED
-   */
-  async wait(durationMs: number, onWait: (end: () => void) => void): Promise<void> {
-    this.throwIfAborted()
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer?.cancel()
-        this.signal.removeEventListener('abort', end)
-        resolve()
-      }
-      const timer = durationMs === Infinity ? undefined : this.clock.setTimer(durationMs, end)
-      this.signal.addEventListener('abort', end)
-      onWait(end)
-    })
-    this.throwIfAborted()
-  }
-
-  throwIfAborted(): void {
-    if (!this.signal.aborted) return
-    const cause: unknown = this.signal.reason
-    throw new QuorumliteError('ABORTED', 'the call was aborted by its signal', { cause })
+    await sleep(this.clock, durationMs, this.signal)
+    throwIfAborted(this.signal)
   }
 }
 
 export function mayPass(error: unknown): error is QuorumliteError {
   return error instanceof QuorumliteError && (error.retryable || PASSING_CODES.has(error.code))
-}
-
-/**
- * Returns a controller that also aborts when `parent` does. Abort it when it is no longer needed,
- * which removes its listener from `parent`.
- */
-export function childController(parent: AbortSignal | undefined): AbortController {
-  const child = new AbortController()
-  const abort = (): void => child.abort(parent?.reason)
-  if (parent?.aborted) abort()
-  else parent?.addEventListener('abort', abort, { signal: child.signal })
-  return child
 }

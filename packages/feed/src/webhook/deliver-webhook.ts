@@ -4,14 +4,14 @@
 // idle webhook writes nothing.
 
 import { type Database, originOf } from '@quorumlite/client'
-import { randomBetween, systemRandom } from '@quorumlite/runtime'
-import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
+import { AbortScope, backoffMs, systemRandom } from '@quorumlite/runtime'
+import { checkOptions, QuorumliteError, rule, throwIfAborted } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import { ChangeReader } from '../reading/change-reader.ts'
 import { CommitWaiter } from '../reading/commit-waiter.ts'
 import { encodePlace } from '../reading/cursor.ts'
 import { readFeedHead } from '../reading/read-feed.ts'
-import { childController, mayPass, Source } from '../reading/source.ts'
+import { mayPass, Source } from '../reading/source.ts'
 import { nextMessage, type WebhookMessage } from './next-message.ts'
 import { WEBHOOK_RULES, type WebhookOptions } from './options.ts'
 import { type Failure, postMessage } from './post-message.ts'
@@ -45,8 +45,7 @@ const WRITES_LEASE_MS = 5000
  * commits.
  */
 const STANDBY_CHECK_MS = 500
-const BACKOFF_FIRST_MS = 500
-const BACKOFF_MAX_MS = 60_000
+const BACKOFF = { firstMs: 500, maxMs: 60_000, jitter: 0.5 }
 const RETRY_AFTER_MAX_MS = 600_000
 const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint' } as const
 
@@ -104,7 +103,7 @@ class Delivery implements WebhookDelivery {
   /**
    * Aborted by `close`. It ends all work except a request in progress and the write of its outcome.
    */
-  readonly #stop: AbortController
+  readonly #stop: AbortScope
   readonly #source: Source
   /**
    * The source for the work that continues after `#stop`. Unlike `#source`, it gives up after a few
@@ -118,7 +117,7 @@ class Delivery implements WebhookDelivery {
   constructor(db: Database, options: WebhookOptions) {
     this.#options = options
     const { signal = new AbortController().signal } = options
-    this.#stop = childController(signal)
+    this.#stop = new AbortScope(signal)
     this.#source = new Source(db, { timeoutMs: Infinity, signal: this.#stop.signal })
     this.#finishing = new Source(db, { timeoutMs: WRITES_LEASE_MS, signal })
     let fail!: (error: QuorumliteError) => void
@@ -212,14 +211,14 @@ class Delivery implements WebhookDelivery {
     const { timeoutMs = TIMEOUT_MS } = this.#options
     const { clock, signal } = this.#finishing
     for (;;) {
-      this.#source.throwIfAborted()
+      throwIfAborted(this.#source.signal)
       const claimedAtMs = clock.nowMs()
       const sending = message.isRepeatable ? message.id : undefined
       if (!(await this.#write({ sending, leaseMs: timeoutMs + WRITES_LEASE_MS }))) return false
       // After a slow write the lease is renewed first, because the request could outlast it.
       if (clock.nowMs() - claimedAtMs > WRITES_LEASE_MS) continue
       const failure = await postMessage(message, this.#options, { clock, timeoutMs, signal })
-      this.#finishing.throwIfAborted()
+      throwIfAborted(this.#finishing.signal)
       if (!failure) {
         const done = {
           cursor: message.cursor,
@@ -237,8 +236,7 @@ class Delivery implements WebhookDelivery {
     { reason, cause, retryAfterMs = 0 }: Failure,
   ): Promise<boolean> {
     const attempts = (this.#state.error?.attempts ?? 0) + 1
-    const ceilingMs = Math.min(BACKOFF_FIRST_MS * 2 ** (attempts - 1), BACKOFF_MAX_MS)
-    const ownMs = randomBetween(systemRandom, ceilingMs / 2, ceilingMs)
+    const ownMs = backoffMs(attempts, BACKOFF, systemRandom)
     const delayMs = Math.ceil(Math.max(ownMs, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS)))
     const message = `${this.#subject}, message ${id}, attempt ${attempts}: ${reason}`
     this.#report(new QuorumliteError('WEBHOOK_FAILED', message, { cause }), attempts === 1)

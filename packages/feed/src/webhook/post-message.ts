@@ -2,8 +2,7 @@
 // https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
 
 import { createHmac } from 'node:crypto'
-import type { Clock } from '@quorumlite/runtime'
-import { childController } from '../reading/source.ts'
+import { AbortScope, type Clock } from '@quorumlite/runtime'
 import type { WebhookOptions } from './options.ts'
 
 export interface Failure {
@@ -33,8 +32,7 @@ export async function postMessage(
   headers.set('webhook-id', id)
   headers.set('webhook-timestamp', timestamp)
   headers.set('webhook-signature', signatures.join(' '))
-  const request = childController(signal)
-  const timer = clock.setTimer(timeoutMs, () => request.abort())
+  using request = new AbortScope(signal).abortAfter(clock, timeoutMs)
   try {
     const init = {
       method: 'POST',
@@ -60,9 +58,6 @@ export async function postMessage(
       reason: `the request has failed${typeof code === 'string' ? ` with ${code}` : ''}`,
       cause,
     }
-  } finally {
-    timer.cancel()
-    request.abort()
   }
 }
 

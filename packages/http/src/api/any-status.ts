@@ -1,6 +1,7 @@
 // Asks all members for their status at once, for callers that need an answer from any node.
 
 import type { Client } from '@quorumlite/client'
+import { AbortScope } from '@quorumlite/runtime'
 import type { NodeStatus } from '@quorumlite/wire'
 import { endsClient } from '../http-error.ts'
 
@@ -16,14 +17,12 @@ export const MEMBER_TIMEOUT_MS = 1_000
  */
 export async function anyStatus(client: Client, signal: AbortSignal): Promise<NodeStatus> {
   if (client.members.length === 0) await client.waitForLeader({ signal })
-  const answered = new AbortController()
-  const options = { signal: AbortSignal.any([signal, answered.signal]) }
+  using scope = new AbortScope(signal)
+  const options = { signal: scope.signal }
   try {
     return await Promise.any(client.members.map(({ nodeId }) => client.status(nodeId, options)))
   } catch (error) {
     const errors = (error as AggregateError).errors as unknown[]
     throw errors.find(endsClient) ?? errors[0]
-  } finally {
-    answered.abort()
   }
 }

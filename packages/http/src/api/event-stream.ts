@@ -1,7 +1,7 @@
 // Sends a response as server-sent events, for the change feed and for live queries:
 // https://html.spec.whatwg.org/multipage/server-sent-events.html
 
-import { systemClock } from '@quorumlite/runtime'
+import { AbortScope, systemClock, Wakeup } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { GatewayContext, RequestContext } from '../context.ts'
 import { describeError, endsClient } from '../http-error.ts'
@@ -74,22 +74,19 @@ const COMMENT = { value: ':\n\n' } as const
 class EventStream {
   readonly #c: RequestContext
   readonly #gateway: GatewayContext
-  readonly #ended = new AbortController()
+  readonly #ended: AbortScope
   /** The rest of the event that the client is reading. */
   #pieces: Pieces | undefined
   #heldBytes = 0
   #isFetching = false
-  #wake: (() => void) | undefined
+  readonly #news = new Wakeup(systemClock)
 
   constructor(c: RequestContext, gateway: GatewayContext) {
     this.#c = c
     this.#gateway = gateway
     const { exchange } = c.env
+    this.#ended = new AbortScope(exchange.signal, gateway.draining)
     exchange.onEnd(() => this.end())
-    for (const signal of [exchange.signal, gateway.draining]) {
-      if (signal.aborted) this.end()
-      else signal.addEventListener('abort', () => this.end(), { signal: this.signal })
-    }
   }
 
   get signal(): AbortSignal {
@@ -127,14 +124,7 @@ class EventStream {
       this.#heldBytes = 0
       if (this.signal.aborted) return DONE
       if (!this.#isFetching) this.#fetch(events)
-      const hasEvent = await new Promise<boolean>((resolve) => {
-        const timer = systemClock.setTimer(KEEP_ALIVE_MS, () => resolve(false))
-        this.#wake = () => {
-          timer.cancel()
-          resolve(true)
-        }
-      })
-      if (!hasEvent) return COMMENT
+      if (!(await this.#news.wait(KEEP_ALIVE_MS))) return COMMENT
     }
   }
 
@@ -161,7 +151,7 @@ class EventStream {
         this.#pieces = joined(encodeEvent(next.value))
       })
       .catch((error: unknown) => this.#fail(error))
-      .finally(() => this.#wake?.())
+      .finally(() => this.#news.wake())
   }
 
   #fail(err: unknown): void {
@@ -170,7 +160,7 @@ class EventStream {
     if (status === 500) this.#gateway.options.logger?.error({ err }, 'a stream has failed')
     this.#pieces = joined(encodeEvent({ event: 'error', data: JSON.stringify(body) }))
     this.end()
-    this.#wake?.()
+    this.#news.wake()
     if (endsClient(err)) this.#c.var.caller.end(err as QuorumliteError)
   }
 }

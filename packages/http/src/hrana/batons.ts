@@ -5,7 +5,7 @@
 //   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
-import { systemClock, type Timer } from '@quorumlite/runtime'
+import { onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Budget, Holding } from '../budget/budget.ts'
 import type { Exchange } from '../exchange.ts'
@@ -51,7 +51,7 @@ export class Batons {
     this.#budget = budget
     this.#limits = limits
     this.#closing = closing
-    closing.addEventListener('abort', () => {
+    onAbort(closing, () => {
       for (const baton of this.#waiting.keys()) this.#expire(baton)
     })
   }

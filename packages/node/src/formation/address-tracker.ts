@@ -1,3 +1,4 @@
+import { backoffMs, sleep } from '@quorumlite/runtime'
 import {
   formatAddress,
   REDIAL_BACKOFF_MAX_MS,
@@ -10,7 +11,7 @@ import type { Replica } from '../replica/replica.ts'
 import { isUpToDate, toRecordable } from '../replica/state-machine/member-table.ts'
 import type { Discovery, FoundNode } from './discovery.ts'
 import { requestJoin } from './join.ts'
-import { describeFailures, pause, type Caller } from './peer-call.ts'
+import { describeFailures, type Caller } from './peer-call.ts'
 import type { TimelineGuard } from './timeline-guard.ts'
 
 export interface AddressTrackerOptions {
@@ -82,8 +83,8 @@ export class AddressTracker {
     let idleAtMs = clock.nowMs()
     for (;;) {
       if (!(await attempt())) idleAtMs = clock.nowMs()
-      const backoffMs = (clock.nowMs() - idleAtMs) * REDIAL_BACKOFF_RATIO
-      await pause(clock, Math.min(intervalMs() + backoffMs, REDIAL_BACKOFF_MAX_MS))
+      const extraMs = (clock.nowMs() - idleAtMs) * REDIAL_BACKOFF_RATIO
+      await sleep(clock, Math.min(intervalMs() + extraMs, REDIAL_BACKOFF_MAX_MS))
     }
   }
 
@@ -100,7 +101,7 @@ export class AddressTracker {
     this.#mayMissTimeline =
       self.timeline !== undefined &&
       (failures.length > 0 || nodes.some(({ timeline }) => timeline !== self.timeline))
-    const idleMs = Math.min(SURVEY_MS * 2 ** this.#surveys++, IDLE_SURVEY_MAX_MS)
+    const idleMs = backoffMs(++this.#surveys, { firstMs: SURVEY_MS, maxMs: IDLE_SURVEY_MAX_MS })
     this.#nextSurveyMs = caller.clock.nowMs() + idleMs
     return isMissing
   }

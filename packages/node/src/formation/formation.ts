@@ -13,6 +13,7 @@
 // founder's claim no listed node had a cluster, and all earlier claims have failed. A later founder
 // sees this claim, or a member. Writing the identity is the only durable step.
 
+import { sleep } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'
 import { startAborted } from '../monitoring/health-monitor.ts'
@@ -22,7 +23,7 @@ import type { Discovery } from './discovery.ts'
 import { planFormation, wait, type FormationStep, type Join, type Wait } from './formation-plan.ts'
 import { createFounding, toFounderIdentity } from './founding.ts'
 import { requestJoin } from './join.ts'
-import { ANONYMOUS, describeFailures, pause, type Caller } from './peer-call.ts'
+import { ANONYMOUS, describeFailures, type Caller } from './peer-call.ts'
 
 export interface FormationOptions {
   readonly caller: Caller
@@ -71,7 +72,7 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
       onWaiting(reason)
     }
     const backoffMs = (clock.nowMs() - waiting.sinceMs) * REDIAL_BACKOFF_RATIO
-    await pause(clock, Math.min(PAUSE_MIN_MS + backoffMs, PAUSE_MAX_MS))
+    await sleep(clock, Math.min(PAUSE_MIN_MS + backoffMs, PAUSE_MAX_MS))
   }
   throw startAborted(waiting.reason)
 }
@@ -85,7 +86,7 @@ async function assertMayBeFounded({ assertMayFound, caller }: FormationOptions):
   try {
     await assertMayFound(false)
   } catch (error) {
-    await pause(caller.clock, 2 * PAUSE_MAX_MS)
+    await sleep(caller.clock, 2 * PAUSE_MAX_MS)
     throw error
   }
 }

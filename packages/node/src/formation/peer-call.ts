@@ -95,9 +95,3 @@ export function describeFailures(failures: readonly CallFailure[]): string {
     `${formatAddress(address)}: ${error instanceof DialError ? error.summary : error.message}`
   return failures.map(describe).join('; ')
 }
-
-export function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(ms, resolve)
-  })
-}

@@ -1,6 +1,6 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
-import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
+import { createThreadPort, onAbort, systemClock, workerEntry } from '@quorumlite/runtime'
 import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
@@ -30,17 +30,12 @@ export async function openWorkerNode(
   listeners: Listeners = {},
 ): Promise<Node> {
   const node = new WorkerNode(options, listeners)
-  const { signal } = listeners
-  const abort = (): void => node.abortStart()
-  signal?.addEventListener('abort', abort)
-  if (signal?.aborted) abort()
+  using _listener = onAbort(listeners.signal, () => node.abortStart())
   try {
     await node.ready
   } catch (cause) {
     await node.stop()
     throw cause
-  } finally {
-    signal?.removeEventListener('abort', abort)
   }
   return node
 }

@@ -1,3 +1,4 @@
+import { sleep } from '@quorumlite/runtime'
 import { JOIN_PROTOCOL } from '@quorumlite/transport'
 import { decodeJoinGrant, failureToError, QuorumliteError } from '@quorumlite/wire'
 import type { ResolveAddress } from '../formation/discovery.ts'
@@ -5,7 +6,6 @@ import {
   ANONYMOUS,
   callPeer,
   describeFailures,
-  pause,
   toCallFailure,
   type JoiningCaller,
   type CallFailure,
@@ -50,7 +50,7 @@ export async function redeemJoinToken(options: RedeemOptions): Promise<readonly 
       reason,
     )
     onWaiting(reason)
-    await pause(clock, RETRY_MS)
+    await sleep(clock, RETRY_MS)
   }
   throw startAborted(reason)
 }

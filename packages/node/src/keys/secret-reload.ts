@@ -1,9 +1,8 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import type { DiskQueue } from '@quorumlite/storage'
 import type { SecretRing } from '@quorumlite/transport'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
-import { pause } from '../formation/peer-call.ts'
 
 /**
  * The file is polled, because watchers miss changes on network volumes and behind the symbolic
@@ -26,7 +25,7 @@ export async function reloadSecrets(
     `the cluster secrets of this node are ${secrets.fingerprints.join(', ')}`
   let reported = describe()
   for (;;) {
-    await pause(clock, RELOAD_MS)
+    await sleep(clock, RELOAD_MS)
     const failure = await disk.run('untimed', () => secrets.reload()).catch((cause: Error) => cause)
     const message = failure ? `${describe()} as before, because ${failure.message}` : describe()
     if (message === reported) continue

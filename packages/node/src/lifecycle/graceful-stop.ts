@@ -1,8 +1,8 @@
 // What a node does before an orderly stop.
 
+import { sleep } from '@quorumlite/runtime'
 import { errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
-import { pause } from '../formation/peer-call.ts'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { requestPeer } from '../replica/raft/peer-request.ts'
@@ -63,7 +63,7 @@ export async function endRemoteWrites(
   const deadlineMs = clock.nowMs() + drainMs
   const wait = async (): Promise<void> => {
     while ((writes.isBusy || listener.transactions.count > 0) && clock.nowMs() < deadlineMs)
-      await pause(clock, POLL_MS)
+      await sleep(clock, POLL_MS)
   }
   await Promise.race([new Promise((resolve) => replica.beforeClose(resolve)), wait()])
 }
@@ -77,12 +77,12 @@ async function drainClients(
   const wasLeader = raft.role === 'leader'
   await leadership.transfers.resign(drainMs)
   listener.refuseNewWork()
-  if (wasLeader && raft.role !== 'leader') await pause(clock, Math.min(HANDOVER_MS, drainMs))
+  if (wasLeader && raft.role !== 'leader') await sleep(clock, Math.min(HANDOVER_MS, drainMs))
   while ((writes.isBusy || !listener.isIdle) && clock.nowMs() < deadlineMs)
-    await pause(clock, POLL_MS)
+    await sleep(clock, POLL_MS)
   // Another node that stops may have made this one the leader meanwhile.
   await leadership.transfers.resign(0)
-  await Promise.race([listener.flush(), pause(clock, FLUSH_MS)])
+  await Promise.race([listener.flush(), sleep(clock, FLUSH_MS)])
 }
 
 /**
@@ -115,7 +115,7 @@ async function leaveCluster(
       const error = failureToError(errorToFailure(cause))
       if (error.code === 'LOWER_AVAILABILITY' || clock.nowMs() >= deadlineMs) return error
     }
-    await pause(clock, RETRY_MS)
+    await sleep(clock, RETRY_MS)
   }
   return undefined
 }

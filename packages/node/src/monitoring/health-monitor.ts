@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, onAbort, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 
@@ -56,6 +56,7 @@ export class HealthMonitor {
 
   whenReady(signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
+      let listener: Disposable | undefined
       const check = (): void => {
         const { ready, reason } = this.#health
         if (ready) resolve()
@@ -63,10 +64,10 @@ export class HealthMonitor {
         else if (signal?.aborted) reject(startAborted(reason))
         else return
         this.#waiters.delete(check)
-        signal?.removeEventListener('abort', check)
+        listener?.[Symbol.dispose]()
       }
       this.#waiters.add(check)
-      signal?.addEventListener('abort', check)
+      listener = onAbort(signal, check)
       check()
     })
   }

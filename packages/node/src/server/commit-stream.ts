@@ -109,7 +109,7 @@ export class CommitStream extends CreditStream {
     let isWaiting = false
     const onEffect = (): void => {
       hasFollowed = true
-      if (isWaiting) this.wake()
+      if (isWaiting) this.wakeup.wake()
     }
     return {
       wait: async (untilMs) => {

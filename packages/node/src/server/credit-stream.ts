@@ -1,3 +1,4 @@
+import { Wakeup } from '@quorumlite/runtime'
 import { CHUNK_CREDIT_MAX, QuorumliteError, type ActivityWait } from '@quorumlite/wire'
 import type { ReadRequirement } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -12,10 +13,11 @@ export abstract class CreditStream {
   protected readonly responder: Responder
   #credit: number
   #failure: { readonly error: unknown } | undefined
-  #wake: () => void = () => undefined
+  protected readonly wakeup: Wakeup
 
   constructor(replica: Replica, window: number, responder: Responder) {
     this.replica = replica
+    this.wakeup = new Wakeup(replica.clock)
     this.responder = responder
     this.#credit = Math.min(window, CHUNK_CREDIT_MAX)
   }
@@ -34,7 +36,7 @@ export abstract class CreditStream {
   grantCredit(chunks: number): void {
     const wasBlocked = this.#credit === 0
     this.#credit = Math.min(this.#credit + chunks, CHUNK_CREDIT_MAX)
-    if (wasBlocked && this.#credit > 0) this.#wake()
+    if (wasBlocked && this.#credit > 0) this.wakeup.wake()
   }
 
   cancel(): void {
@@ -50,7 +52,7 @@ export abstract class CreditStream {
   interrupt(error: unknown): void {
     if (this.#failure) return
     this.#failure = { error }
-    this.#wake()
+    this.wakeup.wake()
     this.responder.fail(error)
   }
 
@@ -83,22 +85,12 @@ export abstract class CreditStream {
     await this.responder.sendChunk(chunk)
   }
 
-  /**
-   * Waits for `durationMs`. The wait ends early if `wake` is called, or if a stream without credit
-   * is granted some.
-   *
-   * @throws the cause if the stream fails
-   */
+  /** Ends early with `wakeup.wake`, and with the first credit. @throws the cause if the stream fails */
   protected async pause(durationMs: number): Promise<void> {
     this.#throwIfFailed()
-    const { clock } = this.replica
-    const timer = durationMs < Infinity ? clock.setTimer(durationMs, this.wake) : undefined
-    await new Promise<void>((resolve) => (this.#wake = resolve))
-    timer?.cancel()
+    await this.wakeup.wait(durationMs)
     this.#throwIfFailed()
   }
-
-  protected readonly wake = (): void => this.#wake()
 
   #throwIfFailed(): void {
     if (this.#failure) throw this.#failure.error

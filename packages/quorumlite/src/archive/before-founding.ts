@@ -2,9 +2,9 @@
 // found an empty cluster, and the service would continue without its data. So nodes that are about
 // to found a cluster first look at their archive, and then do what its option `ifExists` says.
 
-import { setTimeout as pause } from 'node:timers/promises'
 import type { ArchiveProgress } from '@quorumlite/archive'
 import type { BeforeFounding, FoundingContext, NodeOptions } from '@quorumlite/node'
+import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type ArchiveOptions, storeOptionsOf } from './archive-options.ts'
 
@@ -44,11 +44,8 @@ export function checkArchiveBeforeFounding(
 
 /** @throws QuorumliteError ARCHIVE_IN_USE, ABORTED */
 async function refuseIfUsed(archive: ArchiveOptions, { signal }: StartOptions): Promise<void> {
-  const timeout = AbortSignal.timeout(CHECK_MS)
-  const ids = await listTimelines(
-    archive,
-    signal ? AbortSignal.any([signal, timeout]) : timeout,
-  ).catch(
+  using scope = new AbortScope(signal).abortAfter(systemClock, CHECK_MS)
+  const ids = await listTimelines(archive, scope.signal).catch(
     // A store that cannot be used counts as empty. The archiver reports that store, and later any
     // other cluster in it.
     (error: unknown) => (signal?.aborted ? Promise.reject(error) : []),
@@ -106,6 +103,6 @@ async function untilReachable<Result>(
       )
     }
     // After an abort, the next attempt throws ABORTED.
-    await pause(RETRY_MS, undefined, { signal }).catch(() => undefined)
+    await sleep(systemClock, RETRY_MS, signal)
   }
 }

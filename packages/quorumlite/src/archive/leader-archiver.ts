@@ -1,10 +1,9 @@
 // The work of the option `archive` on one node: it checks the store, and archives while the node
 // leads.
 
-import { once } from 'node:events'
-import { setTimeout as pause } from 'node:timers/promises'
 import { type ArchiveSettings, checkArchive, type DrainPlan } from '@quorumlite/archive'
 import { type Client, connect, type ConnectOptions, nodeRequestsOf } from '@quorumlite/client'
+import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
 import { createIdentity } from '@quorumlite/transport'
 import {
   type ArchiveCheck,
@@ -57,11 +56,10 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
   const transport = new LocalTransport(node, await createIdentity())
   // Connecting is aborted only after the time for the drain, because a job that opens a node and
   // closes it at once asks for the stop before this client has connected.
-  const ended = new AbortController()
-  const endLater = (): void =>
-    void wait((signal.reason as ArchiverStop).drainMs, ended.signal).then(() => ended.abort())
-  if (signal.aborted) endLater()
-  signal.addEventListener('abort', endLater, { signal: ended.signal })
+  const ended = new AbortScope()
+  using _listener = onAbort(signal, () =>
+    ended.abortAfter(systemClock, (signal.reason as ArchiverStop).drainMs),
+  )
   try {
     await using client = await connect({
       addresses: [...addresses, ...others.flatMap((member) => member.addresses)],
@@ -72,7 +70,7 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
       waitForMajority: true,
       tracing: false,
     })
-    const checking = { ...options, signal: AbortSignal.any([signal, ended.signal]) }
+    const checking = { ...options, signal: new AbortScope(signal, ended.signal).signal }
     await Promise.all([checkStore(client, checking), archiveWhileLeading(client, options)])
   } finally {
     ended.abort()
@@ -104,7 +102,7 @@ async function checkStore(
       (error: unknown) => ({ name: '', error: describeFailure(error) }),
     )
     if (signal.aborted || ((await report(check)) && !check.error)) return
-    await wait(RETRY_MS, signal)
+    await sleep(systemClock, RETRY_MS, signal)
   }
 }
 
@@ -126,7 +124,7 @@ async function archiveWhileLeading(
   const waitFor = async (isLeader: boolean, until: AbortSignal): Promise<void> => {
     while (!until.aborted) {
       if (((await briefStatus(client, nodeId, until))?.role === 'leader') === isLeader) return
-      await wait(ROLE_CHECK_MS, until)
+      await sleep(systemClock, ROLE_CHECK_MS, until)
     }
   }
   const { ifExists, keepTokens: _keepTokens, closeTimeout: _closeTimeout, ...settings } = archive
@@ -135,11 +133,8 @@ async function archiveWhileLeading(
   // well.
   for (let isLast = false; !isLast;) {
     await waitFor(true, signal)
-    const term = new AbortController()
-    const end = (): void => term.abort()
-    signal.addEventListener('abort', end)
-    if (signal.aborted) end()
-    void waitFor(false, term.signal).then(end)
+    using term = new AbortScope(signal)
+    void waitFor(false, term.signal).then(term.abort)
     const planDrain = (): DrainPlan => {
       isLast = signal.aborted
       return isLast
@@ -150,17 +145,14 @@ async function archiveWhileLeading(
       // With `singleArchiver`, the store may be unable to keep two archivers apart. Then a node
       // writes only after it has led long enough for its predecessor to have stopped.
       const takesTurns = archive.singleArchiver === true && client.members.length > 1
-      if (takesTurns) await wait(PREDECESSOR_MS, term.signal)
+      if (takesTurns) await sleep(systemClock, PREDECESSOR_MS, term.signal)
       const role = { planDrain, onlyChecks: takesTurns && term.signal.aborted }
       await runReportingArchiver(client, { ...options, signal: term.signal }, nodeId, role)
     } catch (error) {
       // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits
       // for the stop.
-      if (error instanceof OptionError && !signal.aborted) await once(signal, 'abort')
+      if (error instanceof OptionError) await sleep(systemClock, Infinity, signal)
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
-    } finally {
-      end()
-      signal.removeEventListener('abort', end)
     }
   }
 }
@@ -187,8 +179,4 @@ function briefStatus(
   return nodeRequestsOf(client)
     .requestNode(nodeId, request, 'status', { timeoutMs: RETRY_MS, signal })
     .catch(() => undefined)
-}
-
-async function wait(durationMs: number, signal: AbortSignal): Promise<void> {
-  await pause(durationMs, undefined, { signal }).catch(() => undefined)
 }

@@ -2,11 +2,10 @@
 // in the host thread. @quorumlite/archive is loaded only if the option is given.
 
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
-import { workerEntry } from '@quorumlite/runtime'
-import { failureToError, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import { onAbort, sleep, systemClock, workerEntry } from '@quorumlite/runtime'
+import { failureToError, type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from './archive-options.ts'
 import type { ArchiverCommand, ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
 import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
@@ -55,7 +54,7 @@ export function startNodeArchiver(
         const message = `the archiver has failed, and starts again: ${(cause as Error).message}`
         node.emit({ kind: 'archiveFailed', message })
       }
-      await pause(RESTART_MS, undefined, { signal }).catch(() => undefined)
+      await sleep(systemClock, RESTART_MS, signal)
     }
   }
   const running = run()
@@ -66,7 +65,6 @@ export function startNodeArchiver(
   return {
     async close(drainMs, position) {
       if (!signal.aborted) await node.endRemoteWrites(drainMs)
-      const { parseDuration } = await import('@quorumlite/archive')
       const timeoutMs = parseDuration(archive.closeTimeout ?? CLOSE_TIMEOUT)
       const hasFailed = signal.aborted
       stop.abort({ drainMs: timeoutMs, position } satisfies ArchiverStop)
@@ -125,18 +123,15 @@ async function runInThread(
     else void answer(request.id)
   })
   let timer: NodeJS.Timeout | undefined
-  const stop = (): void => {
+  using _listener = onAbort(signal, () => {
     const value = signal.reason as ArchiverStop
     send({ kind: 'stop', value })
     timer = setTimeout(() => void worker.terminate(), value.drainMs + EXIT_MS)
-  }
-  if (signal.aborted) stop()
-  signal.addEventListener('abort', stop)
+  })
   try {
     await new Promise((resolve, reject) => worker.on('error', reject).on('exit', resolve))
     if (failure) throw failure
   } finally {
-    signal.removeEventListener('abort', stop)
     clearTimeout(timer)
   }
 }

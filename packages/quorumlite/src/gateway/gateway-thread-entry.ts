@@ -4,7 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import { type GatewayArchive, serveGateway, tokenOf } from '@quorumlite/http'
 import { connectThrough } from '@quorumlite/node/thread-channel'
-import { startBufferCollector, systemClock } from '@quorumlite/runtime'
+import { onAbort, startBufferCollector, systemClock } from '@quorumlite/runtime'
 import { toGatewayArchive } from '../archive/gateway-archive.ts'
 import type { LocalNode } from '../local-transport.ts'
 import { besideNode } from './beside-node.ts'
@@ -46,15 +46,12 @@ function toNode({ info, connector }: Attachment): LocalNode {
 
 async function callHost<T>(call: HostCall, signal?: AbortSignal): Promise<T> {
   const id = nextId++
-  const abort = (): void => report({ kind: 'abortCall', id })
   report({ kind: 'call', id, call })
-  if (signal?.aborted) abort()
-  signal?.addEventListener('abort', abort)
+  using _listener = onAbort(signal, () => report({ kind: 'abortCall', id }))
   try {
     return (await new Promise((resolve, reject) => calls.set(id, { resolve, reject }))) as T
   } finally {
     calls.delete(id)
-    signal?.removeEventListener('abort', abort)
   }
 }
 

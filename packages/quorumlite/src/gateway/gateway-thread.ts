@@ -6,7 +6,7 @@ import { MessageChannel, Worker } from 'node:worker_threads'
 import { connect } from '@quorumlite/client'
 import type { GatewayArchive, GatewayLogger, GatewayServer } from '@quorumlite/http'
 import type { Node } from '@quorumlite/node'
-import { systemClock, type Timer, workerEntry } from '@quorumlite/runtime'
+import { backoffMs, systemClock, type Timer, workerEntry } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
 import { besideNode } from './beside-node.ts'
@@ -28,7 +28,7 @@ const DRAIN_MS = 5000
  */
 const CLOSE_MS = 8000
 /** The pause before a new thread starts. It doubles each time that a thread fails to listen. */
-const RESTART_MS = { first: 100, max: 5000 } as const
+const RESTART_BACKOFF = { firstMs: 100, maxMs: 5000 }
 /**
  * The part of the thread's heap limit for its code, and for what the memory budget does not count:
  * the client of each token.
@@ -133,21 +133,20 @@ export class GatewayThread implements GatewayServer {
         this.#worker = undefined
         for (const call of calls.values()) call.abort()
         const cause = failure ?? new Error(`its exit code is ${code}`)
-        if (isListening) this.#restartAfter(cause, RESTART_MS.first)
+        if (isListening) this.#restartAfter(cause, 1)
         else reject(cause instanceof QuorumliteError ? cause : notStarted(cause))
       })
     })
   }
 
-  #restartAfter(err: Error, pauseMs: number): void {
+  #restartAfter(err: Error, failures: number): void {
     if (this.#closing) return
     this.#settings.logger?.error({ err }, 'the thread of the gateway has ended, and starts again')
-    this.#restart = systemClock.setTimer(pauseMs, () => {
-      const nextPauseMs = Math.min(2 * pauseMs, RESTART_MS.max)
+    this.#restart = systemClock.setTimer(backoffMs(failures, RESTART_BACKOFF), () => {
       // The async wrapper also catches an error that the creation of the thread throws
       // synchronously.
       void (async () => this.#start())().catch((cause: Error) =>
-        this.#restartAfter(cause, nextPauseMs),
+        this.#restartAfter(cause, failures + 1),
       )
     })
   }

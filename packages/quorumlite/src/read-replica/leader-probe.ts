@@ -1,6 +1,6 @@
-import { type DatabaseOrigin, Deadline } from '@quorumlite/client'
-import type { Clock } from '@quorumlite/runtime'
-import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import type { DatabaseOrigin } from '@quorumlite/client'
+import { type Clock, Wakeup } from '@quorumlite/runtime'
+import type { LogPosition } from '@quorumlite/wire'
 
 /**
  * The answer to one probe of the cluster: all writes that were acknowledged before `atMs` are at or
@@ -37,13 +37,14 @@ export class LeaderProbe {
   #begun = 0
   #requested = 0
   /** Ends the wait for the next probe. */
-  #pause: Deadline | undefined
+  readonly #request: Wakeup
   /** Aborts the loop of probes. It is set while there are listeners. */
   #running: AbortController | undefined
 
   constructor({ background, clock }: DatabaseOrigin) {
     this.#reads = background
     this.#clock = clock
+    this.#request = new Wakeup(clock)
   }
 
   /** Returns a function that removes the listener. */
@@ -64,7 +65,7 @@ export class LeaderProbe {
    */
   request(): number {
     this.#requested = this.#begun + 1
-    this.#pause?.end(new QuorumliteError('ABORTED', 'a probe is requested'))
+    this.#request.wake()
     return this.#requested
   }
 
@@ -80,9 +81,7 @@ export class LeaderProbe {
         if (position) listener.onProbe({ number, atMs, position })
       }
       if (position && this.#requested > number) continue
-      using pause = new Deadline({ clock, signal })
-      this.#pause = pause
-      await pause.sleep(Math.max(0, atMs + intervalMs - clock.nowMs())).catch(() => undefined)
+      await this.#request.wait(atMs + intervalMs - clock.nowMs(), signal)
     }
   }
 

@@ -10,6 +10,7 @@ import {
   Semaphore,
   StreamError,
 } from '@quorumlite/client'
+import { backoffMs } from '@quorumlite/runtime'
 import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
 import { type ErrorCode, type LogPosition, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { type DatabaseCopy, notFound } from './database-copy.ts'
@@ -36,8 +37,7 @@ const RELOAD: LoadOptions = { timeoutMs: 60_000 }
 const PROBE_INTERVAL_MS = 1_000
 /** The most probes that are remembered while the replica has not reached their positions. */
 const AHEAD_MAX = 64
-const RETRY_FIRST_MS = 50
-const RETRY_MAX_MS = 2_000
+const RETRY_BACKOFF = { firstMs: 50, maxMs: 2_000 }
 /** Opening a replica fails after this many broken streams of pages. */
 const OPEN_ATTEMPTS = 5
 /** These errors end the replica, because trying again would not help, or is not wanted. */
@@ -171,7 +171,7 @@ export class Replicator implements Follower {
   async #run(): Promise<void> {
     const lifetime = this.#lifetime
     const { clock } = this.#origin
-    for (let pauseMs = 0; !lifetime.reason;) {
+    for (let attempts = 0; !lifetime.reason;) {
       const startedMs = clock.nowMs()
       // PERMISSION_DENIED is not final here: the shared stream serves several databases, and the
       // error may be about another one. The next load finds out.
@@ -179,11 +179,10 @@ export class Replicator implements Follower {
         if (codeOf(error) === 'PERMISSION_DENIED') this.#error = error
         else this.#onError(error)
       })
-      if (clock.nowMs() - startedMs > RETRY_MAX_MS) pauseMs = 0
+      if (clock.nowMs() - startedMs > RETRY_BACKOFF.maxMs) attempts = 0
       for (let isLoaded = false; !isLoaded && !lifetime.reason;) {
         try {
-          await lifetime.sleep(pauseMs)
-          pauseMs = Math.min(2 * pauseMs || RETRY_FIRST_MS, RETRY_MAX_MS)
+          await lifetime.sleep(backoffMs(attempts++, RETRY_BACKOFF))
           await this.#load(lifetime, RELOAD)
           isLoaded = true
         } catch (error) {

@@ -13,7 +13,7 @@ import {
   type StopOptions,
   withFunctions,
 } from '@quorumlite/node'
-import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
+import { type Clock, createScopedClock, onAbort, systemRandom } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
@@ -87,7 +87,7 @@ export class MemoryMachine {
     // Killing the node rejects this promise. The start of a node whose clock has stopped would
     // otherwise never settle.
     const killed = new Promise<never>((_, reject) => {
-      life.signal.addEventListener('abort', () => {
+      onAbort(life.signal, () => {
         clock.close()
         links.kill(peerId)
         this.#disk.crash()
@@ -120,7 +120,7 @@ export class MemoryMachine {
   async #openNode(clock: Clock, life: AbortController): Promise<MonitoredNode> {
     const [peerId] = this.peerIds
     const monitor = new HealthMonitor(clock, undefined)
-    life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
+    onAbort(life.signal, () => monitor.end(killedError(peerId)))
     const log = new NodeLog(clock, this.#options.logger)
     const emit: MonitoredNode['emit'] = (event) => {
       log.onEvent(event)

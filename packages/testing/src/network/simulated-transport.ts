@@ -1,6 +1,7 @@
 // The `Transport` of one process in the simulated network: it dials, accepts connections and opens
 // channels.
 
+import { onAbort } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import {
   createFramedChannel,
@@ -203,22 +204,21 @@ class OpenAttempt {
     return new Promise((resolve, reject) => {
       let connected: ConnectionEnd | undefined
       let settled = false
+      let listener: Disposable | undefined
       const settle = (act: () => void): void => {
         if (settled) return
         settled = true
         timer.cancel()
-        signal?.removeEventListener('abort', onAbort)
+        listener?.[Symbol.dispose]()
         act()
       }
-      const onAbort = (): void => settle(() => reject(this.#abortedError()))
       const timer = this.#router.clock.setTimer(timeoutMs, () => {
         settle(() => reject(this.#error('TIMEOUT')))
         // As over TCP, a connection that timed out is closed, so that the next attempt does not
         // reuse a dead connection.
         if (timeoutMs >= DIAL_TIMEOUT_MS) connected?.close(undefined)
       })
-      signal?.addEventListener('abort', onAbort)
-      if (signal?.aborted === true) onAbort()
+      listener = onAbort(signal, () => settle(() => reject(this.#abortedError())))
       void (async () => {
         try {
           connected = await connect()

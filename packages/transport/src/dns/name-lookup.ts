@@ -1,5 +1,5 @@
 import type { LookupAddress } from 'node:dns'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import { LOOKUP_LEASE_WAIT_MS, LOOKUP_STALE_AFTER_MS, LOOKUP_NAMES_MAX } from '../limits.ts'
 import type { PoolLease } from './pool-lease.ts'
 
@@ -86,7 +86,7 @@ export class NameLookup {
       const release = lease.tryAcquire()
       if (release) return inPool(host).finally(release)
       if (clock.nowMs() >= endMs) return directly(host)
-      await new Promise<void>((resolve) => clock.setTimer(LEASE_POLL_MS, resolve))
+      await sleep(clock, LEASE_POLL_MS)
     }
   }
 

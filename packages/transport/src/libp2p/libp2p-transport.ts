@@ -4,7 +4,7 @@
 
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
-import { systemClock, type Timer } from '@quorumlite/runtime'
+import { AbortScope, systemClock } from '@quorumlite/runtime'
 import { formatAddress, toHostPort } from '../address.ts'
 import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
 import { type BufferingChannel, createFramedChannel } from '../framed-channel.ts'
@@ -186,16 +186,18 @@ class Libp2pTransport implements Transport {
         hint: 'Add the peer id. Without it, the identity of the peer cannot be checked.',
       })
     }
-    const deadline = new Deadline(options.timeoutMs ?? DIAL_TIMEOUT_MS, options.signal)
+    const { timeoutMs = DIAL_TIMEOUT_MS, signal } = options
+    const scope = new AbortScope(signal).abortAfter(systemClock, timeoutMs)
     try {
-      return await this.#openWithin(target, protocol, deadline)
+      return await this.#openWithin(target, protocol, scope, timeoutMs)
     } catch (error) {
       this.#assertOpen()
-      throw deadline.aborted
+      throw signal?.aborted
         ? new QuorumliteError('ABORTED', `opening ${protocol} to ${address} was aborted`)
-        : toDialError(error, { address, protocol, timedOut: deadline.passed })
+        : toDialError(error, { address, protocol, timedOut: scope.isTimedOut })
     } finally {
-      deadline.clear()
+      // libp2p may still listen to the signal on behalf of the open stream or of another dial.
+      scope.detach()
     }
   }
 
@@ -232,13 +234,18 @@ class Libp2pTransport implements Transport {
     }
   }
 
-  async #openWithin(target: Multiaddr, protocol: string, deadline: Deadline): Promise<Channel> {
+  async #openWithin(
+    target: Multiaddr,
+    protocol: string,
+    scope: AbortScope,
+    timeoutMs: number,
+  ): Promise<Channel> {
     const peerId = peerIdOf(target)
     const existing = new Set(this.#node.getConnections())
-    const { signal } = deadline
+    const { signal } = scope
     const connection = await this.#node.dial(target, { signal })
     try {
-      return await this.#openStream(connection, protocol, deadline)
+      return await this.#openStream(connection, protocol, signal)
     } catch (error) {
       // For an address without a peer id, libp2p completes a new connection before it returns the
       // existing one. That proves that the peer is alive, and only slow.
@@ -246,23 +253,23 @@ class Libp2pTransport implements Transport {
       // If no stream could be opened in time, the connection is dead or the peer hangs. The
       // connection is aborted, because TCP would need a quarter of an hour to notice. A timeout
       // shorter than the default is not taken as proof of that.
-      if (deadline.passed && deadline.timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
+      if (scope.isTimedOut && timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
         connection.abort(error as Error)
-      if (!existing.has(connection) || peerId === undefined || deadline.aborted) throw error
-      if (deadline.passed || (error as Error).name === 'UnsupportedProtocolError') throw error
+      if (!existing.has(connection) || peerId === undefined || signal.aborted) throw error
+      if ((error as Error).name === 'UnsupportedProtocolError') throw error
       // The existing connection was closing, so a new one is dialled.
       const fresh = await this.#node.dial(target, { signal, force: true })
-      return await this.#openStream(fresh, protocol, deadline)
+      return await this.#openStream(fresh, protocol, signal)
     }
   }
 
   async #openStream(
     connection: Connection,
     protocol: string,
-    deadline: Deadline,
+    signal: AbortSignal,
   ): Promise<Channel> {
     const stream = await connection.newStream(protocol, {
-      signal: deadline.signal,
+      signal,
       maxOutboundStreams: STREAMS_PER_CONNECTION_MAX,
     })
     return this.#wrap(stream, connection, protocol)
@@ -303,40 +310,6 @@ async function closeConnection(connection: Connection): Promise<void> {
     await connection.close({ signal: AbortSignal.timeout(CONNECTION_CLOSE_TIMEOUT_MS) })
   } catch (error) {
     connection.abort(error as Error)
-  }
-}
-
-/** An AbortSignal for a timeout and the signal of the caller, which records which of them fired. */
-class Deadline {
-  readonly #controller = new AbortController()
-  readonly #timeout: Timer
-  readonly #callerSignal: AbortSignal | undefined
-  readonly timeoutMs: number
-  readonly #onAbort = (): void => {
-    this.aborted = true
-    this.#controller.abort()
-  }
-  passed = false
-  aborted = false
-
-  constructor(timeoutMs: number, callerSignal: AbortSignal | undefined) {
-    this.timeoutMs = timeoutMs
-    this.#callerSignal = callerSignal
-    this.#timeout = systemClock.setTimer(timeoutMs, () => {
-      this.passed = true
-      this.#controller.abort()
-    })
-    callerSignal?.addEventListener('abort', this.#onAbort)
-    if (callerSignal?.aborted === true) this.#onAbort()
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal
-  }
-
-  clear(): void {
-    this.#timeout.cancel()
-    this.#callerSignal?.removeEventListener('abort', this.#onAbort)
   }
 }
 

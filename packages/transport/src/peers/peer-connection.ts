@@ -1,7 +1,7 @@
 // The connection to one peer: dialing, redialing, and the choice between two channels.
 
 import { PEER_QUEUE_BYTES_MAX, QuorumliteError } from '@quorumlite/wire'
-import { type Clock, type Random, randomBetween, type Timer } from '@quorumlite/runtime'
+import { type Clock, onAbort, type Random, randomBetween, type Timer } from '@quorumlite/runtime'
 import { withPeer } from '../address.ts'
 import { DialError, type DialFailure } from '../dial-error.ts'
 import { type HandshakeSide, initiateHandshake, type Credential } from '../handshake/handshake.ts'
@@ -374,24 +374,19 @@ export class PeerConnection {
   async #connect(address: string, signal: AbortSignal): Promise<Channel> {
     const { transport, self, key, clock, random } = this.#options
     const channel = await transport.open(withPeer(address, this.peerId), RAFT_PROTOCOL, { signal })
-    const onAbort = (): void => {
-      channel.abort(new QuorumliteError('ABORTED', 'another connection to the peer was faster'))
-    }
-    signal.addEventListener('abort', onAbort)
-    try {
-      const result = await initiateHandshake(channel, {
-        localPeer: transport.peerId,
-        side: self,
-        clock,
-        random,
-        credential: { role: 'member', key },
-        admit: ({ remote }) => this.checkIdentity(remote),
-      })
-      this.remote = result.remote
-      return channel
-    } finally {
-      signal.removeEventListener('abort', onAbort)
-    }
+    using _listener = onAbort(signal, () =>
+      channel.abort(new QuorumliteError('ABORTED', 'another connection to the peer was faster')),
+    )
+    const result = await initiateHandshake(channel, {
+      localPeer: transport.peerId,
+      side: self,
+      clock,
+      random,
+      credential: { role: 'member', key },
+      admit: ({ remote }) => this.checkIdentity(remote),
+    })
+    this.remote = result.remote
+    return channel
   }
 
   #redialDelayMs(isGone: boolean, errors: readonly unknown[]): number {

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, Wakeup } from '@quorumlite/runtime'
 
 /**
  * Pauses background work while clients write, so that it hardly slows them down. There are no
@@ -6,18 +6,17 @@ import type { Clock, Timer } from '@quorumlite/runtime'
  * grown so much since the start of the work that it has to hurry.
  */
 export class BackgroundThrottle {
-  readonly #clock: Clock
+  readonly #urgency: Wakeup
   readonly #lateLog: number
   #isUrgent = false
   #log = 0
-  #endPause: (() => void) | undefined
 
   /**
    * The work takes no more pauses once the log has grown by more than `lateLog` since `start`. The
    * unit is the one that the caller passes to `pause`.
    */
   constructor(clock: Clock, lateLog: number) {
-    this.#clock = clock
+    this.#urgency = new Wakeup(clock)
     this.#lateLog = lateLog
   }
 
@@ -33,7 +32,7 @@ export class BackgroundThrottle {
   /** Ends the pauses of the work in progress, because another component waits for it. */
   skipPauses(): void {
     this.#isUrgent = true
-    this.#endPause?.()
+    this.#urgency.wake()
   }
 
   /**
@@ -44,13 +43,6 @@ export class BackgroundThrottle {
     const isQuiet = log === this.#log
     this.#log = log
     if (this.#isUrgent || isQuiet || log > this.#lateLog) return
-    await new Promise<void>((resolve) => {
-      const timer: Timer = this.#clock.setTimer(pauseMs, resolve)
-      this.#endPause = () => {
-        timer.cancel()
-        resolve()
-      }
-    })
-    this.#endPause = undefined
+    await this.#urgency.wait(pauseMs)
   }
 }

@@ -1,5 +1,5 @@
 import type { GroupStorage } from '@quorumlite/storage'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, nextTurn } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
@@ -86,7 +86,7 @@ export class DatabaseRebuild {
     assertRunning()
     while (replayed.appliedIndex < state.appliedIndex) {
       this.#replay(replayed)
-      await new Promise<void>((resolve) => clock.setImmediate(resolve))
+      await nextTurn(clock)
       assertRunning()
     }
   }

@@ -1,5 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { backoffMs, type Clock, type Timer, Wakeup } from '@quorumlite/runtime'
 import type { Corruption, PublishedIndex, SqlClient } from '@quorumlite/sql'
 import type { GroupStorage, PagePosition } from '@quorumlite/storage'
 import {
@@ -82,7 +82,7 @@ export class Repair {
   #isStarted = false
   #isStopped = false
   /** Interrupts the pause or the transfer that the repair is waiting for. */
-  #wake: (() => void) | undefined
+  readonly #interruption: Wakeup
   #startedMs = 0
   /**
    * Whether corruption was found while a snapshot was being installed. It may then be in the pages
@@ -111,6 +111,7 @@ export class Repair {
 
   constructor(options: RepairOptions) {
     this.#options = options
+    this.#interruption = new Wakeup(options.clock)
   }
 
   get status(): Pick<IntegrityStatus, 'outOfService' | 'mismatches' | 'repairs' | 'lastRepair'> {
@@ -300,7 +301,7 @@ export class Repair {
       if (await this.#tryAllSources()) return
       if (this.#isInterrupted) return
       this.#reportFailure(this.#lastError)
-      await this.#pause()
+      await this.#interruption.wait(RETRY_MS)
     }
   }
 
@@ -310,7 +311,7 @@ export class Repair {
 
   #interrupt(cause: QuorumliteError): void {
     this.#options.rebuild.stop(cause)
-    this.#wake?.()
+    this.#interruption.wake()
   }
 
   /**
@@ -348,8 +349,8 @@ export class Repair {
     this.#reportFailure(`${this.#describe(damaged)}, and statements that need it fail: ${why}`)
     // The pause depends on the node id, because nodes that are being repaired at the same time
     // refuse each other's requests.
-    const pauseMs = RETRY_MS * 2 ** this.#failedAttempts++ * (1 + (raft.id % 8))
-    this.#retryAtMs = clock.nowMs() + Math.min(pauseMs, RETRY_MS_MAX)
+    const backoff = { firstMs: RETRY_MS * (1 + (raft.id % 8)), maxMs: RETRY_MS_MAX }
+    this.#retryAtMs = clock.nowMs() + backoffMs(++this.#failedAttempts, backoff)
     return this.#finish(undefined)
   }
 
@@ -372,9 +373,10 @@ export class Repair {
     const fetched = this.#options.peerPages.fetch(nodeId, damage, () => isWanted)
     fetched.catch(() => undefined)
     try {
-      await Promise.race([fetched, new Promise<void>((resolve) => (this.#wake = resolve))])
+      await Promise.race([fetched, this.#interruption.wait()])
     } finally {
-      this.#wake = undefined
+      // This ends the wait above, if the transfer was first.
+      this.#interruption.wake()
       isWanted = false
     }
     if (this.#isInterrupted) throw interruptedBySnapshot()
@@ -406,16 +408,6 @@ export class Repair {
     }
     leader.activate()
     return true
-  }
-
-  async #pause(): Promise<void> {
-    let timer: Timer | undefined
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve
-      timer = this.#options.clock.setTimer(RETRY_MS, resolve)
-    })
-    timer?.cancel()
-    this.#wake = undefined
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 
 const POLL_MS = 10
 
@@ -31,9 +31,7 @@ export class AdminQueue {
     return true
   }
 
-  pause(ms: number = POLL_MS): Promise<void> {
-    return new Promise((resolve) => {
-      this.#clock.setTimer(ms, resolve)
-    })
+  pause(ms: number = POLL_MS): Promise<unknown> {
+    return sleep(this.#clock, ms)
   }
 }

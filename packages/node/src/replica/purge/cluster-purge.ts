@@ -1,4 +1,4 @@
-import type { Timer } from '@quorumlite/runtime'
+import { settlesWithin } from '@quorumlite/runtime'
 import {
   type LogPosition,
   malformed,
@@ -76,23 +76,16 @@ export class ClusterPurge {
   }
 
   async #askPeer(nodeId: number, index: number): Promise<PurgeProgress> {
-    let timer: Timer | undefined
-    const silence = new Promise<never>((_resolve, reject) => {
-      const message = `it has not answered within ${ANSWER_MS} ms`
-      timer = this.#options.clock.setTimer(ANSWER_MS, () =>
-        reject(new QuorumliteError('TIMEOUT', message)),
-      )
-    })
     try {
       const asked = requestPeer(this.#options, nodeId, { kind: 'purgeNode', value: { index } })
-      const answer = await Promise.race([asked, silence])
+      if (!(await settlesWithin(this.#options.clock, ANSWER_MS, asked)))
+        throw new QuorumliteError('TIMEOUT', `it has not answered within ${ANSWER_MS} ms`)
+      const answer = await asked
       const [progress] = answer.kind === 'purgeReport' ? answer.value.members : []
       if (progress?.nodeId !== nodeId) throw malformed('the answer is not about this node')
       return progress
     } catch (error) {
       return { state: 'unreachable', reason: (error as Error).message, needsLog: false }
-    } finally {
-      timer?.cancel()
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import type { GroupStorage, StoragePurge } from '@quorumlite/storage'
 import { type MemberPurge, QuorumliteError } from '@quorumlite/wire'
 import type { LogRetention } from '../checkpoint/log-retention.ts'
@@ -88,7 +88,7 @@ export class NodePurge {
       const startMs = clock.nowMs()
       await runStep(this.#job)
       const pauseMs = Math.min(Math.max(clock.nowMs() - startMs, PAUSE_MS_MIN), PAUSE_MS_MAX)
-      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
+      await sleep(clock, pauseMs)
     }
     this.#isRunning = false
   }

@@ -3,7 +3,7 @@ import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, sleep, type Timer } from '@quorumlite/runtime'
 import {
   QuorumliteError,
   decodeReplicatedState,
@@ -261,7 +261,7 @@ export class SnapshotReceiver implements PeerPages {
       reached = state.appliedIndex
       if (!isWanted()) throw replacedBySnapshot()
       if (clock.nowMs() >= deadlineMs) throw behind(index, state.appliedIndex)
-      await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve))
+      await sleep(clock, POLL_MS)
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Channel } from '@quorumlite/transport'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, Wakeup } from '@quorumlite/runtime'
 import {
   QuorumliteError,
   decodeSnapshotFrame,
@@ -29,11 +29,12 @@ export class SnapshotStream {
   readonly #clock: Clock
   readonly #frames: SnapshotFrame[] = []
   #failure: Error | undefined
-  #wake: (() => void) | undefined
+  readonly #news: Wakeup
 
   constructor(channel: Channel, clock: Clock) {
     this.channel = channel
     this.#clock = clock
+    this.#news = new Wakeup(clock)
     channel.onFrame((bytes) => {
       try {
         this.#frames.push(decodeSnapshotFrame(new Uint8Array(bytes)))
@@ -41,7 +42,7 @@ export class SnapshotStream {
         this.#failure = cause as Error
       }
       if (this.#frames.length >= FRAMES_AHEAD) channel.pause()
-      this.#wake?.()
+      this.#news.wake()
     })
     void channel.closed.then((cause) =>
       this.#fail(cause ?? new QuorumliteError('CLOSED', 'the snapshot stream was closed')),
@@ -57,9 +58,7 @@ export class SnapshotStream {
         return frame
       }
       if (this.#failure) throw this.#failure
-      const timer = this.#clock.setTimer(timeoutMs, () => this.#fail(stalled()))
-      await new Promise<void>((resolve) => (this.#wake = resolve))
-      timer.cancel()
+      if (!(await this.#news.wait(timeoutMs))) this.#fail(stalled())
     }
   }
 
@@ -89,7 +88,7 @@ export class SnapshotStream {
 
   #fail(cause: Error): void {
     this.#failure ??= cause
-    this.#wake?.()
+    this.#news.wake()
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import { BackgroundThrottle } from '../checkpoint/background-throttle.ts'
 
 /** Limits all snapshots that this node sends to a number of bytes per second. */
@@ -18,7 +18,7 @@ export class RateLimit {
     const startMs = Math.max(nowMs, this.#freeAtMs)
     this.#freeAtMs = startMs + (bytes * 1_000) / this.#bytesPerSecond
     if (startMs <= nowMs) return
-    await new Promise<void>((resolve) => this.#clock.setTimer(startMs - nowMs, resolve))
+    await sleep(this.#clock, startMs - nowMs)
   }
 }
 

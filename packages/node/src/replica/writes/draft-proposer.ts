@@ -1,4 +1,4 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
 import {
   DRAFTS_CLUSTER_VERSION,
@@ -199,7 +199,7 @@ class DraftTransfer implements DraftProgress {
     const startMs = clock.nowMs()
     await this.#until(() => this.#applied === this.#proposed)
     const pauseMs = Math.min((clock.nowMs() - startMs) * PAUSE_RATIO, PAUSE_MS_MAX)
-    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
+    await sleep(clock, pauseMs)
   }
 
   /**

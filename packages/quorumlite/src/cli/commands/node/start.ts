@@ -7,6 +7,7 @@ import {
   type NodeOptions,
   parseLimit,
 } from '@quorumlite/node'
+import { onAbort } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type ArchiveOptions, checkNodeArchive } from '../../../archive/archive-options.ts'
 import { checkArchiveBeforeFounding } from '../../../archive/before-founding.ts'
@@ -98,10 +99,7 @@ export const define: DefineCommand = (command, io) => {
         pid: process.pid,
       }),
     )
-    const stopped = new Promise<undefined>((resolve) => {
-      if (io.signal.aborted) resolve(undefined)
-      io.signal.addEventListener('abort', () => resolve(undefined))
-    })
+    const stopped = new Promise<void>((resolve) => onAbort(io.signal, resolve))
     const failure = await Promise.race([node.failed, stopped])
     await server?.close({ drainMs })
     await archiver?.close(resolveStopOptions({ drainMs }).drainMs)

@@ -1,0 +1,104 @@
+// Listening to AbortSignals, and deriving one signal from others.
+//
+// Node 20 prints a MaxListenersExceededWarning when a signal has more than ten listeners, and an
+// application may pass one signal to any number of calls. So all code listens through `onAbort`,
+// which adds at most one listener to a signal.
+
+import type { Clock, Timer } from './clock.ts'
+
+/** The callbacks of one signal, and the single event listener that calls them. */
+interface SharedListener {
+  readonly callbacks: Set<() => void>
+  readonly callAll: () => void
+}
+
+const sharedListeners = new WeakMap<AbortSignal, SharedListener>()
+const NOT_LISTENING: Disposable = { [Symbol.dispose]: () => undefined }
+
+/**
+ * Calls `callback` when the signal aborts, or at once if it has aborted already. Disposing the
+ * result removes the callback. The callback must not throw.
+ */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): Disposable {
+  if (!signal) return NOT_LISTENING
+  if (signal.aborted) {
+    callback()
+    return NOT_LISTENING
+  }
+  const { callbacks, callAll } = sharedListeners.get(signal) ?? listenTo(signal)
+  // The wrapper keeps two registrations of the same function apart.
+  const entry = (): void => callback()
+  callbacks.add(entry)
+  return {
+    [Symbol.dispose]() {
+      if (!callbacks.delete(entry) || callbacks.size > 0) return
+      signal.removeEventListener('abort', callAll)
+      sharedListeners.delete(signal)
+    },
+  }
+}
+
+function listenTo(signal: AbortSignal): SharedListener {
+  const callbacks = new Set<() => void>()
+  const callAll = (): void => {
+    for (const callback of callbacks) callback()
+  }
+  const listener = { callbacks, callAll }
+  sharedListeners.set(signal, listener)
+  signal.addEventListener('abort', callAll, { once: true })
+  return listener
+}
+
+/**
+ * The cancellation of a piece of work. The scope's signal aborts when one of its parents does (with
+ * the same reason), when `abort` is called, and when the scope is disposed.
+ *
+ * A scope has to be aborted or detached in the end. Its parents then forget it, whereas in Node 20
+ * they remember every signal that `AbortSignal.any` has derived from them.
+ */
+export class AbortScope implements Disposable {
+  readonly #controller = new AbortController()
+  readonly signal: AbortSignal = this.#controller.signal
+  readonly #listeners: Disposable[] = []
+  #timer: Timer | undefined
+  #isTimedOut = false
+
+  constructor(...parents: readonly (AbortSignal | undefined)[]) {
+    for (const parent of parents) {
+      if (this.signal.aborted) break
+      this.#listeners.push(onAbort(parent, () => this.#abortWith(parent!.reason)))
+    }
+  }
+
+  /** Whether it was the time limit of `abortAfter` that aborted the signal. */
+  get isTimedOut(): boolean {
+    return this.#isTimedOut
+  }
+
+  /** Gives the scope a time limit. To be called at most once. */
+  abortAfter(clock: Clock, timeoutMs: number): this {
+    if (this.signal.aborted) return this
+    this.#timer = clock.setTimer(timeoutMs, () => {
+      this.#isTimedOut = true
+      this.abort()
+    })
+    return this
+  }
+
+  readonly abort: () => void = () => this.#abortWith(undefined)
+
+  /** Removes the time limit and the link to the parents, without aborting the signal. */
+  detach(): void {
+    this.#timer?.cancel()
+    for (const listener of this.#listeners) listener[Symbol.dispose]()
+  }
+
+  [Symbol.dispose](): void {
+    this.abort()
+  }
+
+  #abortWith(reason: unknown): void {
+    this.detach()
+    this.#controller.abort(reason)
+  }
+}
