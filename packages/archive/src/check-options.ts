@@ -2,9 +2,16 @@
 
 import { isDate } from 'node:util/types'
 import { KEY_SOURCE_RULE } from '@quorumlite/transport'
-import { checkOption, OptionError, rule, type OptionRule, type OptionRules } from '@quorumlite/wire'
+import {
+  checkOption,
+  durationMsOf,
+  OptionError,
+  parseDuration,
+  rule,
+  type OptionRule,
+  type OptionRules,
+} from '@quorumlite/wire'
 import type * as api from './api/options.ts'
-import { durationMsOf, parseDuration } from './api/parse-time.ts'
 import { locate } from './stores/store-location.ts'
 
 /** The option `archive` of a node. */

@@ -6,7 +6,7 @@ import {
   MIGRATION_TIMEOUT_MS,
   type OperationOptions,
 } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type MigrationConfig, readMigrationFiles } from 'drizzle-orm/migrator'
 
 /**
@@ -38,7 +38,7 @@ export async function migrate(
   const files = readMigrationFiles(config)
   const names = readNames(config.migrationsFolder)
   const migrations = files.map((file, i) => ({ ...file, name: names[i]! }))
-  const table = `"${(config.migrationsTable ?? '__drizzle_migrations').replaceAll('"', '""')}"`
+  const table = quoteName(config.migrationsTable ?? '__drizzle_migrations')
   const createTable = `create table if not exists ${table} (id serial primary key, hash text not null, created_at numeric)`
   const [, result] = await database.batch(
     [createTable, `select hash, created_at from ${table}`],

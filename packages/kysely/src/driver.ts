@@ -1,4 +1,5 @@
 import { type AdapterSettings, type Database, trackAsyncContext } from '@quorumlite/client'
+import { quoteName } from '@quorumlite/wire'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 
@@ -62,5 +63,5 @@ export class QuorumliteDriver implements Driver {
 }
 
 function savepointCommand(command: string, name: string): CompiledQuery {
-  return CompiledQuery.raw(`${command} "${name.replaceAll('"', '""')}"`)
+  return CompiledQuery.raw(`${command} ${quoteName(name)}`)
 }

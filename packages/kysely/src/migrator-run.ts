@@ -12,6 +12,7 @@ import {
   findNewFault,
   firstWords,
   type ForeignKeyFaults,
+  parseOnOff,
   parsePragma,
   QuorumliteError,
   readForeignKeyFaults,
@@ -19,8 +20,6 @@ import {
 
 type Target = Pick<Database, 'execute' | 'query'>
 
-const ON = /^(on|yes|true|1)$/
-const OFF = /^(off|no|false|0)$/
 const NO_RESULT = { rows: [], columns: [], changes: 0, lastInsertRowid: undefined }
 /**
  * The statements that replace a migration's own BEGIN, COMMIT and ROLLBACK when it runs inside the
@@ -191,8 +190,9 @@ export class MigratorRun {
     options: Parameters<Target['execute']>[2],
   ): Promise<unknown> {
     const { name, value = '' } = parsePragma(sql) ?? {}
-    if (name === 'foreign_keys' && (ON.test(value) || OFF.test(value))) {
-      this.#hasForeignKeys = ON.test(value)
+    const isOn = parseOnOff(value)
+    if (name === 'foreign_keys' && isOn !== undefined) {
+      this.#hasForeignKeys = isOn
       return NO_RESULT
     }
     this.#beforeLoneWrites ??= await this.#readFaults(this.#database)

@@ -3,9 +3,10 @@
 
 import { crc32 } from 'node:zlib'
 
+import { toBuffer } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 
-import { ENTRY_BYTES, OFFSET, toBuffer } from './subtree.ts'
+import { ENTRY_BYTES, OFFSET } from './subtree.ts'
 
 /** Reads a block synchronously. Returns undefined if the block is missing. */
 export type ReadBlock = (block: number) => Uint8Array | undefined

@@ -1,9 +1,9 @@
 // Stores immutable blocks in a key-value store, and tracks which roots are in use. Each block
 // number is used only once, so readers need no LevelDB snapshot.
 
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, toBuffer } from '@quorumlite/wire'
 
-import { type Root, toBuffer } from './subtree.ts'
+import type { Root } from './subtree.ts'
 
 /** The part of abstract-level that blocks need, with `view` encodings. */
 export interface BlockLevel {

@@ -4,10 +4,11 @@
 
 import { crc32 } from 'node:zlib'
 
+import { toBuffer } from '@quorumlite/wire'
 import { BlockSet } from './block-set.ts'
 import type { BlockStore, LiveBlocks } from './block-store.ts'
 import { DamagedBlockError, PageMap } from './page-map.ts'
-import { type Subtree, toBuffer } from './subtree.ts'
+import type { Subtree } from './subtree.ts'
 
 /** What the last pass has counted. It is only used to decide when the next pass is due. */
 interface Census {

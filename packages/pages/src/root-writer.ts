@@ -4,18 +4,11 @@
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
 
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, toBuffer } from '@quorumlite/wire'
 
 import type { BlockStore } from './block-store.ts'
 import { PageMap } from './page-map.ts'
-import {
-  type Root,
-  type Roots,
-  type Subtree,
-  decodeRoot,
-  encodeMapBlock,
-  toBuffer,
-} from './subtree.ts'
+import { type Root, type Roots, type Subtree, decodeRoot, encodeMapBlock } from './subtree.ts'
 
 /** Writes or deletes one page. `data` is not copied, so it must not be changed afterwards. */
 export interface PageWrite {

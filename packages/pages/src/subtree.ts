@@ -2,6 +2,7 @@
 // root to the pages of a database. docs/formats.md describes the bytes.
 
 import assert from 'node:assert/strict'
+import { toBuffer } from '@quorumlite/wire'
 
 /**
  * An entry of a page map, with its position in the tree. At depth 0 it stands for one page, and
@@ -107,10 +108,6 @@ export function decodeRoot(encoded: Uint8Array): Root | undefined {
 /** The checksum of the database, as 16 hexadecimal digits. */
 export function checksumOf(root: Root | undefined): string {
   return (root?.hash ?? 0n).toString(16).padStart(16, '0')
-}
-
-export function toBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
 function writeEntry(bytes: Buffer, offset: number, entry: Subtree): void {

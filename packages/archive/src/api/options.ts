@@ -1,9 +1,9 @@
 import type { ReadFrom } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
+import type { Duration } from '@quorumlite/wire'
 import type { ArchiveProgress, ArchiverStatus, RewriteProgress } from './results.ts'
 
-/** Milliseconds, or a text such as `'500ms'`, `'1s'`, `'5m'`, `'12h'`, `'30d'` or `'2 weeks'`. */
-export type Duration = number | string
+export type { Duration }
 
 /**
  * A state of the past.

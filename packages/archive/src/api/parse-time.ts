@@ -1,38 +1,8 @@
-import { QuorumliteError } from '@quorumlite/wire'
-import type { Duration, RestorePoint } from './options.ts'
+import { durationMsOf, QuorumliteError } from '@quorumlite/wire'
+import type { RestorePoint } from './options.ts'
 import type { Moment } from './results.ts'
 
-const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^(ms|milliseconds?)$/, 1],
-  [/^(s|secs?|seconds?)$/, 1_000],
-  [/^(m|mins?|minutes?)$/, 60_000],
-  [/^(h|hours?)$/, 3_600_000],
-  [/^(d|days?)$/, 86_400_000],
-  [/^(w|weeks?)$/, 604_800_000],
-]
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i
-
-/** Converts a duration to milliseconds. Returns NaN if the value is not a duration. */
-export function durationMsOf(duration: unknown): number {
-  if (typeof duration === 'number') return duration
-  if (duration === 'forever') return Infinity
-  const match = typeof duration === 'string' && /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(duration.trim())
-  if (!match) return NaN
-  return Number(match[1]) * (UNITS.find(([unit]) => unit.test(match[2]!))?.[1] ?? NaN)
-}
-
-/**
- * Converts a duration to milliseconds. `'forever'` becomes Infinity.
- *
- * @throws QuorumliteError INVALID_ARGUMENT
- */
-export function parseDuration(duration: Duration): number {
-  const ms = durationMsOf(duration)
-  if (ms >= 0) return ms
-  throw new QuorumliteError('INVALID_ARGUMENT', `'${duration}' is not a duration`, {
-    hint: 'Write it like 500ms, 1s, 5m, 12h or 30d.',
-  })
-}
 
 /**
  * Parses the text form of a `RestorePoint`. Returns undefined for the latest state.

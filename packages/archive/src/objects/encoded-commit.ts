@@ -1,10 +1,8 @@
 // The layout of a commit as the nodes encode it. See "Commits" in docs/formats.md.
 
-import { DATABASE_PAGES_MAX, PAGE_BYTES, unknownFormat } from '@quorumlite/wire'
+import { COMMIT_HEADER, DATABASE_PAGES_MAX, PAGE_BYTES, readCommitHeader } from '@quorumlite/wire'
 
-export const COMMIT_HEADER = { pageCount: 4, checksumAfter: 24, bytes: 32 } as const
 export const PAGE_RECORD = { headerBytes: 8, raw: 1, delta: 2, gone: 3 } as const
-const COMMIT_FORMAT = 1
 const RANGE_HEADER_BYTES = 4
 
 /**
@@ -13,10 +11,8 @@ const RANGE_HEADER_BYTES = 4
  * @throws QuorumliteError FORMAT_VERSION
  */
 export function isValidCommit(commit: Buffer): boolean {
-  if (commit.length < COMMIT_HEADER.bytes || commit[0] === 0) return false
-  if (commit[0] !== COMMIT_FORMAT) throw unknownFormat('a commit', commit[0]!, COMMIT_FORMAT)
-  const pageCount = commit.readUInt32LE(COMMIT_HEADER.pageCount)
-  if (pageCount > DATABASE_PAGES_MAX) return false
+  const pageCount = commit[0] === 0 ? undefined : readCommitHeader(commit)?.pageCount
+  if (pageCount === undefined || pageCount > DATABASE_PAGES_MAX) return false
   for (let at: number = COMMIT_HEADER.bytes; at < commit.length;) {
     const start = at + PAGE_RECORD.headerBytes
     if (start > commit.length) return false

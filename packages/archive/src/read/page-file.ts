@@ -1,10 +1,10 @@
 import { closeSync, fsync, ftruncateSync, openSync, read, readSync, writeSync } from 'node:fs'
 import { promisify } from 'node:util'
 import type { Page } from '@quorumlite/client'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { COMMIT_HEADER, PAGE_BYTES } from '@quorumlite/wire'
 import type { LtxPage } from '../ltx/ltx-encoder.ts'
 import { hashPage } from '../ltx/page-hash.ts'
-import { COMMIT_HEADER, PAGE_RECORD } from '../objects/encoded-commit.ts'
+import { PAGE_RECORD } from '../objects/encoded-commit.ts'
 
 const { raw: RAW, gone: GONE, headerBytes: RECORD_HEADER_BYTES } = PAGE_RECORD
 /**

@@ -3,12 +3,11 @@
 // such a plan.
 
 import type { StoredDatabase } from '@quorumlite/client'
-import { checksumAt } from '@quorumlite/wire'
+import { readCommitHeader } from '@quorumlite/wire'
 import { ArchiveError, isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { ArchiveCatalog, CatalogEntry, ClockStep } from '../objects/catalog.ts'
-import { COMMIT_HEADER } from '../objects/encoded-commit.ts'
 import type { CatalogName, LtxFile } from '../objects/layout.ts'
 import { clockStepsOf, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
@@ -177,8 +176,7 @@ export class PastState {
       const last = records.findLast(({ index }) => index <= step.through)
       if (!last) continue
       if (last.sequence <= known.sequence) break
-      const pageCount = last.data.readUInt32LE(COMMIT_HEADER.pageCount)
-      const checksum = checksumAt(last.data, COMMIT_HEADER.checksumAfter)
+      const { pageCount, checksumAfter: checksum } = readCommitHeader(last.data)!
       return { ...known, sequence: last.sequence, pageCount, checksum, provisional: false }
     }
     return known

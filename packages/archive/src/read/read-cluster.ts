@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Page, StoredDatabase } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import { PAGE_BYTES, QuorumliteError, type PrincipalState } from '@quorumlite/wire'
+import { PAGE_BYTES, QuorumliteError, type PrincipalState, toFileError } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { ReadClusterOptions } from '../api/options.ts'
 import type { ArchivedCluster } from '../api/results.ts'
@@ -12,7 +12,7 @@ import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
 import { Restorer, type Selection } from './restorer.ts'
 import { runPlan } from './run-plan.ts'
-import { createScratchDirectory, toWriteError } from './scratch-directory.ts'
+import { createScratchDirectory } from './scratch-directory.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 type Options = ReadClusterOptions & { readonly clock: Clock; readonly signal: AbortSignal }
@@ -65,7 +65,7 @@ export async function readCluster(
         bytesDone += file.pageCount * PAGE_BYTES
         yield* file.pages()
       } catch (cause) {
-        throw toWriteError(path, cause)
+        throw toFileError(path, cause)
       } finally {
         await rm(path, { force: true })
       }

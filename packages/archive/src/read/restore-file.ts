@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs'
 import { rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { syncDirectory, type Clock } from '@quorumlite/runtime'
-import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import { checkDatabaseName, QuorumliteError, toFileError } from '@quorumlite/wire'
 import { ArchiveError } from '../api/archive-error.ts'
 import type { RestoreFileOptions } from '../api/options.ts'
 import { describeMoment } from '../api/parse-time.ts'
@@ -13,7 +13,6 @@ import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
 import { Restorer, withNearest, type Selection } from './restorer.ts'
 import { runPlan } from './run-plan.ts'
-import { toWriteError } from './scratch-directory.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 import { locate, describeTimeline } from './timelines.ts'
 
@@ -40,7 +39,7 @@ export async function restoreFile(
     return restored
   } catch (cause) {
     await rm(partial, { force: true }).catch(() => undefined)
-    throw toWriteError(path, cause)
+    throw toFileError(path, cause)
   }
 }
 

@@ -1,11 +1,14 @@
 import {
-  checksumAt,
+  COMMIT_FLAG_FRAGMENTED,
+  COMMIT_HEADER,
   type CommitRecord,
   type CommitsChunk,
   fromTableList,
   type LogPosition,
   malformed,
   QuorumliteError,
+  readCommitField,
+  readCommitHeader,
   type TermStart,
 } from '@quorumlite/wire'
 import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream.ts'
@@ -28,16 +31,6 @@ export interface CommitSource {
   readonly observe: (position: LogPosition) => LogPosition
   readonly onResume: (() => void) | undefined
 }
-
-/**
- * The size of the header of an encoded commit, and the offsets of its fields. See docs/formats.md.
- */
-const HEADER_BYTES = 32
-const FLAGS_AT = 1
-const FRAGMENTED_FLAG = 2
-const PAGE_COUNT_AT = 4
-const LENGTH_AT = 12
-const CHECKSUM_AFTER_AT = 24
 
 /**
  * Implements `Client.commits`. When the serving node fails, it requests the rest from another node,
@@ -118,8 +111,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
       return { kind, position, timeMs, databaseId, name, sequence, tables: tablesOf(record) }
     if (kind === 'commit') {
       const data = joinCommit(record.data, fragments)
-      const pageCount = readUint32(data, PAGE_COUNT_AT)
-      const checksum = checksumAt(data, CHECKSUM_AFTER_AT)
+      const { pageCount, checksumAfter: checksum } = readCommitHeader(data)!
       return { kind, position, timeMs, databaseId, sequence, pageCount, checksum, data }
     }
     if (kind === 'discarded') return { kind, position, timeMs, draftIds: others }
@@ -145,12 +137,11 @@ function tablesOf({ tables }: CommitRecord): string[] | null {
  */
 function joinCommit(head: Uint8Array, fragments: readonly Uint8Array[]): Uint8Array {
   const data = fragments.length > 0 ? Buffer.concat([head, ...fragments]) : head
-  if (data.length < HEADER_BYTES || readUint32(data, LENGTH_AT) !== data.length)
+  if (
+    data.length < COMMIT_HEADER.bytes ||
+    readCommitField(data, COMMIT_HEADER.length) !== data.length
+  )
     throw malformed('a commit does not have the length that it states')
-  data[FLAGS_AT]! &= ~FRAGMENTED_FLAG
+  data[COMMIT_HEADER.flags]! &= ~COMMIT_FLAG_FRAGMENTED
   return data
-}
-
-function readUint32({ buffer, byteOffset }: Uint8Array, offset: number): number {
-  return new DataView(buffer, byteOffset).getUint32(offset, true)
 }

@@ -3,7 +3,7 @@
 // driver therefore remembers the settings of each handle (a `Database` object or an adapter), and
 // sends them along with its requests.
 
-import { parsePragma, type Statement } from '@quorumlite/wire'
+import { parseOnOff, parsePragma, type Statement } from '@quorumlite/wire'
 import { endsTransaction, splitStatements } from './statement-splitter.ts'
 
 /** The settings that a handle remembers, with their initial values. */
@@ -16,8 +16,6 @@ const DEFAULTS: ReadonlyMap<string, boolean> = new Map([
 /** This pragma is accepted because SQL dumps set it, but it has no effect. */
 const IGNORED = 'writable_schema'
 
-const ON = /^(1|on|true|yes)$/
-const OFF = /^(0|off|false|no)$/
 const PRAGMA = /pragma/i
 
 export interface SettingChange {
@@ -114,7 +112,8 @@ export class HandleSettings {
 export function parseSettingChange(sql: string): SettingChange | undefined {
   const { schema, name = '', value = '' } = parsePragma(sql) ?? {}
   const isSetting = schema === 'main' && (DEFAULTS.has(name) || name === IGNORED)
-  return isSetting && (ON.test(value) || OFF.test(value)) ? { name, on: ON.test(value) } : undefined
+  const on = parseOnOff(value)
+  return isSetting && on !== undefined ? { name, on } : undefined
 }
 
 export function findLastingSettings(statements: readonly Statement[]): LastingSettings {

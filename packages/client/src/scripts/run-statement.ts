@@ -1,7 +1,7 @@
 // The code that the adapters for Kysely, Drizzle and Prisma share. These tools use one method for
 // both reads and writes, so the adapter has to tell from the SQL which one it is.
 
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, READING_VERBS } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { BeginOptions, QueryOptions } from '../api/options.ts'
 import type { ExecuteResult } from '../api/result.ts'
@@ -31,8 +31,6 @@ export type RunResult<T> = Pick<
   ExecuteResult<T>,
   'rows' | 'columns' | 'columnTypes' | 'changes' | 'lastInsertRowid'
 >
-
-const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])
 
 /**
  * Sends a read as a query, and any other text as a write. The target is a database or a

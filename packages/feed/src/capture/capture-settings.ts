@@ -6,7 +6,14 @@ import {
   type QueryOptions,
   sendCaptureRequest,
 } from '@quorumlite/client'
-import { CAPTURE_BYTES_MAX, CAPTURE_BYTES_MIN, checkOptions, rule } from '@quorumlite/wire'
+import {
+  CAPTURE_BYTES_MAX,
+  CAPTURE_BYTES_MIN,
+  checkOptions,
+  type Duration,
+  durationMsOf,
+  rule,
+} from '@quorumlite/wire'
 import { type Reader, readSettings } from './stored-cursors.ts'
 
 export interface EnableChangesOptions extends OperationOptions {
@@ -15,11 +22,8 @@ export interface EnableChangesOptions extends OperationOptions {
    * also after it was rebuilt. Default: all ordinary tables, including later ones.
    */
   readonly tables?: readonly string[] | undefined
-  /**
-   * How long changes are kept: milliseconds, or a text such as `90s`, `30m`, `24h`, `7d`. Default:
-   * `24h`.
-   */
-  readonly keep?: number | string | undefined
+  /** For how long changes are kept: milliseconds, or a text such as `90s` or `7 days`. Default: `24h`. */
+  readonly keep?: Duration | undefined
   /**
    * How many bytes of changes are kept at most; never more than a quarter of the size limit of the
    * database. Default: 512 MiB.
@@ -44,14 +48,6 @@ export interface ChangeSettings {
 }
 
 const MIB = 1024 * 1024
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-}
 
 const ENABLE_RULE = rule.object<EnableChangesOptions>({
   tables: {
@@ -59,7 +55,7 @@ const ENABLE_RULE = rule.object<EnableChangesOptions>({
     problemOf: (it) =>
       (it as unknown[]).length > 0 ? undefined : 'is empty: leave it out for all',
   },
-  keep: rule.where("milliseconds, or a duration such as '24h'", (it) => toMs(it) >= 1),
+  keep: rule.where("milliseconds, or a duration such as '24h'", (it) => durationMsOf(it) >= 1),
   keepBytes: rule.integer(CAPTURE_BYTES_MIN),
   bytesMax: rule.integer(CAPTURE_BYTES_MIN, CAPTURE_BYTES_MAX),
   timeoutMs: rule.number(0),
@@ -83,7 +79,8 @@ export async function enableChanges(
 ): Promise<void> {
   checkOptions(options, ENABLE_RULE)
   const { tables = [], keep = '24h', keepBytes = 512 * MIB, bytesMax = 64 * MIB, ...call } = options
-  const settings = { tables, keepMs: toMs(keep), keepBytes, bytesMax }
+  const keepMs = Math.min(Math.round(durationMsOf(keep)), Number.MAX_SAFE_INTEGER)
+  const settings = { tables, keepMs, keepBytes, bytesMax }
   const value = { database: db.name, settings }
   await sendCaptureRequest(db, { kind: 'configureChanges', value }, call)
 }
@@ -116,11 +113,4 @@ export async function changeSettings(
   return (
     settings && { ...settings, tables: settings.tables.length > 0 ? settings.tables : undefined }
   )
-}
-
-/** Converts a duration to milliseconds. Returns NaN for any other value. */
-function toMs(duration: unknown): number {
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)([a-z]+)$/.exec(String(duration)) ?? []
-  const ms = typeof duration === 'number' ? duration : Number(count) * Number(UNIT_MS[unit])
-  return Math.min(Math.round(ms), Number.MAX_SAFE_INTEGER)
 }

@@ -1,5 +1,4 @@
-import { QuorumliteError, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
-import { quoteName } from '../sql-text.ts'
+import { QuorumliteError, quoteName, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
 import type { ChangesetStep } from './to-changeset.ts'
 
 /**

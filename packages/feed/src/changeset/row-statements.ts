@@ -2,11 +2,10 @@
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { foldName, QuorumliteError, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
 import { InvalidText } from '../invalid-text.ts'
 import { toHex } from '../row-identity.ts'
-import { foldName, quoteName, quoteText } from '../sql-text.ts'
 import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined

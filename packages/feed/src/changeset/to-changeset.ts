@@ -1,8 +1,7 @@
 import type { Row } from '@quorumlite/client'
-import { QuorumliteError, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
+import { QuorumliteError, quoteName, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
 import type { ChangeBatch, RowChange, TableInfo } from '../change.ts'
 import { hasKey, identityOf } from '../row-identity.ts'
-import { quoteName } from '../sql-text.ts'
 import { ChangesetWriter, isSameValue, writableColumns } from './changeset-writer.ts'
 import { deleteStatement, insertStatement } from './row-statements.ts'
 

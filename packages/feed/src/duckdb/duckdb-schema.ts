@@ -1,8 +1,7 @@
 // The parts of @duckdb/node-api that the sync uses. The caller passes that package's objects, so
 // quorumlite never imports it.
 
-import { QuorumliteError } from '@quorumlite/wire'
-import { quoteName } from '../sql-text.ts'
+import { QuorumliteError, quoteName } from '@quorumlite/wire'
 
 /** A `DuckDBInstance` of `@duckdb/node-api`. */
 export interface DuckDBInstanceLike {

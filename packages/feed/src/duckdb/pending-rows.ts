@@ -3,10 +3,9 @@
 import { hash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import type { SqlValue } from '@quorumlite/wire'
+import { foldName, type SqlValue } from '@quorumlite/wire'
 import type { RowChange, TableInfo } from '../change.ts'
 import { identityOf } from '../row-identity.ts'
-import { foldName } from '../sql-text.ts'
 import type { DuckDBAppenderLike } from './duckdb-schema.ts'
 import {
   type Field,

@@ -1,6 +1,5 @@
 import { checkCallOptions, type Database, Deadline, originOf } from '@quorumlite/client'
-import { checkOptions, type LogPosition, QuorumliteError } from '@quorumlite/wire'
-import { foldName } from '../sql-text.ts'
+import { checkOptions, foldName, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import {
   type DuckDBConnectionLike,
   duckDBFailed,

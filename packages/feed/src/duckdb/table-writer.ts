@@ -4,9 +4,8 @@
 // whose columns change is replaced by a copy. Among many tenants, only the first and the last to
 // run a migration cause that.
 
-import type { SqlValue } from '@quorumlite/wire'
+import { foldName, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
 import type { Change, TableChange, TableInfo } from '../change.ts'
-import { foldName, quoteName, quoteText } from '../sql-text.ts'
 import type { DuckDBSchema } from './duckdb-schema.ts'
 import { PendingRows, sizeOf } from './pending-rows.ts'
 import { type SyncState, TABLE_COMMENT } from './sync-state.ts'

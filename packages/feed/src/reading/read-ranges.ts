@@ -1,13 +1,13 @@
 // Reads the next rows that a consumer lacks, in one short read-only transaction.
 
 import { real, type Row, toRow, type Transaction } from '@quorumlite/client'
-import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { QuorumliteError, quoteName, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { keyOf } from '../capture/row-key.ts'
 import type { InsertChange, ReloadChange, TableInfo } from '../change.ts'
 import { mayBeInvalid, toLosslessText } from '../invalid-text.ts'
 import { compareNames, type CopyProgress, isUnread, withoutTable } from './copy-progress.ts'
-import { quote, readRowOrder } from './read-schema.ts'
+import { readRowOrder } from './read-schema.ts'
 import { type KeyValue, type OrderKey, type RowOrder, toKeyValue } from './row-order.ts'
 
 /** One step in the copy of tables: a change, if any, and the consumer's progress after it. */
@@ -101,7 +101,7 @@ class TableRange {
     this.#options = options
     this.#columns = info.columns.filter((it) => it.generated !== 'virtual').map((it) => it.name)
     this.#terms = info.withoutRowid
-      ? order.map((it) => `${quote(info.primaryKey[it.column]!)} collate ${it.collation}`)
+      ? order.map((it) => `${quoteName(info.primaryKey[it.column]!)} collate ${it.collation}`)
       : [rowidName(info)]
   }
 
@@ -113,11 +113,11 @@ class TableRange {
     budget: Budget,
   ): Promise<{ rows: CopiedRow[]; isComplete: boolean }> {
     const rows: CopiedRow[] = []
-    const sizeSql = sum(this.#columns.map((it) => `ifnull(octet_length(${quote(it)}), 0)`))
+    const sizeSql = sum(this.#columns.map((it) => `ifnull(octet_length(${quoteName(it)}), 0)`))
     // The key is also read as bytes, because a JavaScript string cannot hold text that is not valid
     // UTF-8.
     const keySql = this.#terms.map((it) => (this.#info.withoutRowid ? `cast(${it} as blob)` : it))
-    const rowSql = [...this.#columns.map(quote), ...keySql].join(', ')
+    const rowSql = [...this.#columns.map(quoteName), ...keySql].join(', ')
     for (const condition of this.#conditionsAfter(after)) {
       // The sizes are read first, to decide how many rows fit. SQLite finds the length of a value
       // without reading it.
@@ -141,7 +141,7 @@ class TableRange {
   async #restoreInvalidText(rows: SqlValue[][], condition: Condition): Promise<void> {
     for (const [i, column] of this.#columns.entries()) {
       if (!rows.some((row) => mayBeInvalid(row[i]))) continue
-      const blobs = await this.#select(`cast(${quote(column)} as blob)`, condition, rows.length)
+      const blobs = await this.#select(`cast(${quoteName(column)} as blob)`, condition, rows.length)
       for (const [at, row] of rows.entries()) {
         const text = row[i]
         if (mayBeInvalid(text)) row[i] = toLosslessText(text, blobs[at]![0] as Uint8Array)
@@ -170,7 +170,7 @@ class TableRange {
 
   #select(what: string, { sql, params }: Condition, limit: number): Promise<SqlValue[][]> {
     const order = this.#terms.map((it, i) => (this.#order[i]?.descending ? `${it} desc` : it))
-    const query = `select ${what} from main.${quote(this.#info.name)} where ${sql} order by ${order.join(', ')} limit ${limit}`
+    const query = `select ${what} from main.${quoteName(this.#info.name)} where ${sql} order by ${order.join(', ')} limit ${limit}`
     return this.#tx.query(query, params, { values: true, integers: this.#options.integers })
   }
 

@@ -44,7 +44,3 @@ export async function readRowOrder(tx: Transaction, table: TableInfo): Promise<R
     descending: desc === 1,
   }))
 }
-
-export function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
-}

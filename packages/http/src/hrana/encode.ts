@@ -2,8 +2,8 @@
 // times the memory of the rows.
 
 import type { ColumnTypes } from '@quorumlite/client'
-import type { SqlValue } from '@quorumlite/wire'
-import { encodeRows, type Pieces, type RowSyntax, toBuffer } from '../json/encode-rows.ts'
+import { type SqlValue, toBuffer } from '@quorumlite/wire'
+import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'

@@ -1,7 +1,7 @@
 // Encodes result rows as JSON in pieces, as fast as the client reads them. So the text is never in
 // memory as a whole, even if it is much larger than the rows.
 
-import { DECODED_BYTES, type SqlValue } from '@quorumlite/wire'
+import { DECODED_BYTES, type SqlValue, toBuffer } from '@quorumlite/wire'
 
 export type Row = readonly SqlValue[]
 /** Pieces of a text, each of which is cheap to produce. */
@@ -69,10 +69,6 @@ function* encodeLong(value: string | Uint8Array, { text, blob }: RowSyntax): Pie
     else yield (at > 0 ? blob.separator : '') + blob.encode(toBuffer(value.subarray(at, end)))
   }
   yield isText ? `"${text.close}` : blob.close
-}
-
-export function toBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
 /**

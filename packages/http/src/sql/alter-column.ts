@@ -5,12 +5,14 @@
 import type { Transaction } from '@quorumlite/client'
 import {
   firstTokens,
+  foldName,
   QuorumliteError,
+  quoteName,
   type SqlToken,
   storedDefinition,
+  unquoteName,
   unsafeSchemaText,
 } from '@quorumlite/wire'
-import { unquote } from './parse-sql.ts'
 
 /**
  * This table holds the rows while their table is rebuilt. Renaming the old table instead would also
@@ -33,12 +35,12 @@ export async function alterColumn(
   if (sql.length > STATEMENT_CHARS_MAX)
     throw refused(`ALTER COLUMN has more than ${STATEMENT_CHARS_MAX} characters`)
   const tokens = firstTokens(sql, Infinity).slice(2)
-  const schema = tokens[1]!.text === '.' ? unquote(tokens.splice(0, 2)[0]!.text) : 'main'
+  const schema = tokens[1]!.text === '.' ? unquoteName(tokens.splice(0, 2)[0]!.text) : 'main'
   if (schema.toLowerCase() !== 'main') throw refused(`cannot alter a column in schema ${schema}`)
-  const [table, column] = [unquote(tokens[0]!.text), unquote(tokens[3]!.text)]
+  const [table, column] = [unquoteName(tokens[0]!.text), unquoteName(tokens[3]!.text)]
   const definition = tokens.slice(5)
   if (splitList(definition).length !== 1) throw refused('TO has to be followed by one column')
-  if (!isSameName(unquote(definition[0]!.text), column))
+  if (!isSameName(unquoteName(definition[0]!.text), column))
     throw refused('ALTER COLUMN cannot rename a column: use RENAME COLUMN')
   await tx.execute('PRAGMA foreign_keys = OFF')
   try {
@@ -55,7 +57,7 @@ async function rebuild(
   definition: readonly SqlToken[],
   definitionText: string,
 ): Promise<void> {
-  const target = `main.${quote(table)}`
+  const target = `main.${quoteName(table)}`
   const [info] = await tx.query<{ name: string; type: string; wr: number }>(
     "SELECT name, type, wr FROM temp.pragma_table_list(?) WHERE schema = 'main'",
     [table],
@@ -83,14 +85,14 @@ async function rebuild(
   const counter = await readCounter(tx, info.name)
 
   await tx.execute(`CREATE TABLE ${SCRATCH} (${copied.map((_, i) => `c${i}`).join()})`)
-  await tx.execute(`INSERT INTO ${SCRATCH} SELECT ${copied.map(quote).join()} FROM ${target}`)
+  await tx.execute(`INSERT INTO ${SCRATCH} SELECT ${copied.map(quoteName).join()} FROM ${target}`)
   await tx.execute(`DROP TABLE ${target}`)
   await tx.execute(changed)
   const generated = (await columnsOf()).filter(({ hidden }) => hidden).map((column) => column.name)
   const stored = [...copied.entries()].filter(([, n]) => !generated.some((g) => isSameName(g, n)))
   // OR ABORT overrides an ON CONFLICT clause of the table, which would drop rows.
   await tx.execute(
-    `INSERT OR ABORT INTO ${target} (${stored.map(([, n]) => quote(n)).join()})
+    `INSERT OR ABORT INTO ${target} (${stored.map(([, n]) => quoteName(n)).join()})
      SELECT ${stored.map(([i]) => `c${i}`).join()} FROM ${SCRATCH}`,
   )
   await tx.execute(`DROP TABLE ${SCRATCH}`)
@@ -106,7 +108,7 @@ async function rebuild(
  */
 function oneDefinition(text: string, table: string): string {
   const sql = storedDefinition(text)
-  if (sql === undefined) throw unsafeSchemaText(`a definition of table ${quote(table)}`)
+  if (sql === undefined) throw unsafeSchemaText(`a definition of table ${quoteName(table)}`)
   return sql
 }
 
@@ -127,7 +129,7 @@ function replaceColumn(
   const items = splitList(tokens.slice(tokens.findIndex(({ text }) => text === '(') + 1))
   const old = items.find(
     ([first]) =>
-      first && !TABLE_CONSTRAINT.test(first.text) && isSameName(unquote(first.text), name),
+      first && !TABLE_CONSTRAINT.test(first.text) && isSameName(unquoteName(first.text), name),
   )
   if (!old) throw refused(`no such column: ${name}`)
   // drizzle-kit repeats only the type, NOT NULL and DEFAULT of a column. It does not mean to remove
@@ -162,14 +164,8 @@ function textOf(sql: string, tokens: readonly SqlToken[]): string {
   return sql.slice(tokens[0]!.start, last.start + last.text.length)
 }
 
-/** SQLite ignores the case of ASCII letters only. */
 function isSameName(a: string, b: string): boolean {
-  const fold = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
-  return fold(a) === fold(b)
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
+  return foldName(a) === foldName(b)
 }
 
 function refused(message: string): QuorumliteError {

@@ -1,5 +1,5 @@
 import { parseSettingChange, splitStatements } from '@quorumlite/client'
-import { firstTokens, firstWords, parsePragma } from '@quorumlite/wire'
+import { firstTokens, firstWords, parsePragma, READING_VERBS, unquoteName } from '@quorumlite/wire'
 
 /** `deferred` becomes `readOnly` for a token that may not write. */
 export type BeginMode = 'deferred' | 'immediate' | 'concurrent' | 'readOnly'
@@ -13,7 +13,6 @@ export type ParsedSql = { readonly sql: string } & (
 )
 
 const COMMON = /^\s*(?:(select)|insert|update|delete)\s/i
-const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])
 /** READONLY is libSQL's, and CONCURRENT is Turso's. */
 const BEGIN =
   /^begin(?: (deferred|immediate|exclusive|concurrent|readonly))?(?: transaction(?: (\w+))?)?$/
@@ -43,13 +42,6 @@ export function parseCommon(sql: string): ParsedSql | undefined {
 
 export function parseScript(sql: string, limit?: number): ParsedSql[] {
   return splitStatements(sql, limit).map(({ text, verb }) => parseStatement(text, verb))
-}
-
-/** The name that a token stands for. */
-export function unquote(text: string): string {
-  const [quote = ''] = text
-  if (!'"\'`['.includes(quote)) return text
-  return quote === '[' ? text.slice(1, -1) : text.slice(1, -1).replaceAll(quote + quote, quote)
 }
 
 /** A statement with a syntax error is a `write`, for which the node reports that error. */
@@ -88,7 +80,7 @@ function parseControl(sql: string): ParsedSql {
   const words = firstTokens(sql, 6).map(({ text }) => text.toLowerCase())
   const end = END.exec(words.join(' '))
   if (end) return { sql, kind: end[1] ? 'rollback' : 'commit' }
-  const name = unquote(words.pop()!)
+  const name = unquoteName(words.pop()!)
   const [matches, savepoint, release] = SAVEPOINT.exec(words.join(' ')) ?? []
   if (!matches) return { sql, kind: 'write' }
   return { sql, kind: savepoint ? 'savepoint' : release ? 'release' : 'rollbackTo', name }

@@ -7,10 +7,9 @@ import {
   type InspectionProgress,
   type StorageInspection,
 } from '@quorumlite/storage'
-import { QuorumliteError, decodeEntryPayload } from '@quorumlite/wire'
+import { QuorumliteError, decodeEntryPayload, readCommitHeader } from '@quorumlite/wire'
 import { decodeConfChange, EntryType } from '@quorumlite/raft'
 import { FIRST_GROUP } from '../replica/replica.ts'
-import { readCommitHeader } from '../replica/state-machine/commit-header.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { STORAGE_DIRECTORY } from './data-directory.ts'
 import { checksumMismatch, verifyPages } from './verify-pages.ts'

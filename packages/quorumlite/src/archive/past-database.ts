@@ -10,9 +10,15 @@ import type {
 } from '@quorumlite/archive'
 import type { LocalDatabases } from '@quorumlite/node'
 import { createEngine, type Engine, type PageSource } from '@quorumlite/sqlite'
-import { checkOption, type IntegerMode, PAGE_BYTES, QuorumliteError, rule } from '@quorumlite/wire'
+import {
+  checkOption,
+  type IntegerMode,
+  PAGE_BYTES,
+  QuorumliteError,
+  rule,
+  toFileError,
+} from '@quorumlite/wire'
 import { createLocalDatabase, type LocalDatabase } from '../local-database.ts'
-import { toWriteError } from '../write-error.ts'
 
 export interface OpenPastOptions extends Omit<RestoreFileOptions, 'replace'>, ScratchOptions {
   /** How integers are returned, as in the options of `connect`. Default: `number`. */
@@ -52,7 +58,7 @@ export async function openPastDatabase(
 ): Promise<PastDatabase> {
   checkOption('integers', integers, rule.oneOf('number', 'bigint', 'mixed'))
   const directory = await mkdtemp(join(scratchDirectory, 'quorumlite-past-')).catch(
-    (cause: unknown) => Promise.reject(toWriteError(scratchDirectory, cause)),
+    (cause: unknown) => Promise.reject(toFileError(scratchDirectory, cause)),
   )
   try {
     const path = join(directory, 'database')

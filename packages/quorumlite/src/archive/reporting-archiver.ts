@@ -2,12 +2,16 @@ import {
   type ArchiverOptions,
   type ArchiverRole,
   type ArchiverStatus,
-  parseDuration,
   runArchiver,
 } from '@quorumlite/archive'
 import { type Client, nodeRequestsOf } from '@quorumlite/client'
 import { systemClock, type Timer } from '@quorumlite/runtime'
-import { type ArchiveReport, type ArchiveStatus, QuorumliteError } from '@quorumlite/wire'
+import {
+  type ArchiveReport,
+  type ArchiveStatus,
+  parseDuration,
+  QuorumliteError,
+} from '@quorumlite/wire'
 
 const REPORT_MS = 1_000
 

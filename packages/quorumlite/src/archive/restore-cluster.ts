@@ -7,9 +7,9 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   rule,
+  toFileError,
   type TokenDescription,
 } from '@quorumlite/wire'
-import { toWriteError } from '../write-error.ts'
 
 export interface RestoreClusterOptions extends ReadClusterOptions {
   /** The data directory of the first node. It must not have the data of a node. */
@@ -86,7 +86,7 @@ export async function restoreCluster(
     signal: options.signal,
     onProgress: ({ pages, pagesTotal }) => advance('stored', pages / pagesTotal),
   }).catch((cause: unknown) => {
-    throw toWriteError(dataDir, cause)
+    throw toFileError(dataDir, cause)
   })
   const tokens = source.tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => {
     return { id, principal, createdAtMs, expiresAtMs }

@@ -2,7 +2,7 @@
 
 import type { Command, OptionValues } from '@commander-js/extra-typings'
 import type { ProgressOptions } from '@quorumlite/archive'
-import { type CommandIo, usage } from './command.ts'
+import type { CommandIo } from './command.ts'
 import { integer } from './parsers.ts'
 import { describeProgress } from './size.ts'
 
@@ -24,12 +24,6 @@ export const KEYS_HELP = "the keys of an encrypted archive: see 'quorumlite arch
 /** Parses the value of `--keys` or `--archive-keys` as the option `keys`. */
 export function keyFile(file: string): { readonly file: string } {
   return { file }
-}
-
-/** Checks only the form of a duration. The archive package checks its unit and its range. */
-export function archiveDuration(text: string): string {
-  if (/^(\d[\d.]* ?[a-z]+|forever|never)$/.test(text)) return text
-  throw usage('It must be a duration from 10ms to forever, like 1s, 5m or 30d.')
 }
 
 export type PointFlags = { at?: string; timeline?: string; databaseId?: number }

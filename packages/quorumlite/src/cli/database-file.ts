@@ -4,8 +4,7 @@ import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { syncDirectory } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
-import { toWriteError } from '../write-error.ts'
+import { QuorumliteError, toFileError } from '@quorumlite/wire'
 
 export interface ExportFileOptions extends ExportOptions {
   /** Replaces an existing file. */
@@ -64,7 +63,7 @@ export async function exportToFile(
     await syncDirectory(dirname(file))
   } catch (cause) {
     if (ownsName) await rm(partial, { force: true })
-    throw toWriteError(file, cause)
+    throw toFileError(file, cause)
   }
   return { bytes: bytesTotal, nodeId, index: position.index }
 }

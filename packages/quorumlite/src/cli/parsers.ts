@@ -5,13 +5,12 @@ import {
   type Attachment,
   checkAttachments,
   checkDatabaseName,
+  durationMsOf,
   QuorumliteError,
 } from '@quorumlite/wire'
 import { usage } from './command.ts'
 
 type Parser<Value> = (text: string) => Value
-
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 }
 
 /**
  * Returns a parser for whole numbers in a range. The default maximum is the longest delay of a
@@ -34,11 +33,20 @@ export function oneOf<const Choice extends string | number>(
   }
 }
 
+/** Returns the milliseconds of a duration that has an end, such as the life of a token. */
 export function durationMs(text: string): number {
-  const ms = /^\d+[smhd]$/.test(text) ? Number.parseInt(text) * UNIT_MS[text.at(-1)!]! : 0
-  if (ms > 0 && ms <= 36_500 * UNIT_MS['d']!) return ms
+  const ms = Math.round(durationMsOf(text))
+  if (ms >= 1000 && ms <= durationMsOf('36500d')) return ms
   throw usage('It must be a duration from 1s to 36500d, like 90s, 30m or 6h.')
 }
+
+/** Checks only the spelling of a duration. The option that receives the text checks its range. */
+export function duration(text: string): string {
+  if (durationMsOf(text) >= 0) return text
+  throw usage('It must be a duration, like 1s, 5m or 30d.')
+}
+
+export const durationOrNever: Parser<string> = (text) => (text === 'never' ? text : duration(text))
 
 /** Parses a reference to a node: digits are an id, and anything else is a name. */
 export function nodeReference(text: string): NodeReference {

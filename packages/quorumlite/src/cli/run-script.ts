@@ -8,12 +8,9 @@ import {
 } from '@quorumlite/client'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
-import { PAGE_BYTES, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
+import { PAGE_BYTES, parseOnOff, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
 import { toImportable } from '../load/read-database-file.ts'
 import { TemporaryFile } from '../load/temporary-file.ts'
-
-const ON = ['on', 'true', 'yes', '1']
-const OFF = ['off', 'false', 'no', '0']
 
 /**
  * Pragmas that a script may contain, but that are skipped. They choose the layout and the locks of
@@ -24,15 +21,6 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'journal_mode',
   'locking_mode',
   'page_size',
-])
-
-/**
- * The values to which these pragmas may be set. With others, SQLite would misread the value, or
- * compare text in another order.
- */
-const ALLOWED_VALUES: ReadonlyMap<string, readonly string[]> = new Map([
-  ['encoding', ['utf-8', 'utf8']],
-  ['foreign_keys', [...ON, ...OFF]],
 ])
 
 /**
@@ -132,13 +120,14 @@ class LocalScript {
       throw refused(`PRAGMA ${name} is unknown`, 'Correct its name, or leave it out.')
     }
     if (value === undefined) return
-    const allowed = ALLOWED_VALUES.get(name)
-    if (allowed && !allowed.includes(value)) {
-      const hint = `Leave it out, or use: ${allowed.join(', ')}.`
-      throw refused(`PRAGMA ${name} cannot be set to ${value}`, hint)
-    }
+    const refusedValue = (allowed: string): QuorumliteError =>
+      refused(`PRAGMA ${name} cannot be set to ${value}`, `Leave it out, or use ${allowed}.`)
+    // In another encoding, SQLite would compare texts in another order.
+    if (name === 'encoding' && !/^utf-?8$/.test(value)) throw refusedValue('UTF-8')
     if (name !== 'foreign_keys') return
-    this.#hasForeignKeys = ON.includes(value)
+    const isOn = parseOnOff(value)
+    if (isOn === undefined) throw refusedValue('ON or OFF')
+    this.#hasForeignKeys = isOn
     this.#wereForeignKeysTurnedOff ||= !this.#hasForeignKeys
     this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }

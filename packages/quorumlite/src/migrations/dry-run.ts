@@ -5,7 +5,7 @@ import {
   MIGRATION_TIMEOUT_MS,
   type OperationOptions,
 } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { applyMissing, type MigrateOptions, type MigrateResult } from './migrate.ts'
 
@@ -86,7 +86,7 @@ async function countRows(db: Database, options: OperationOptions): Promise<Map<s
   const counts = new Map<string, number>()
   for (const { name, type } of tables) {
     try {
-      const count = `select count(*) as n from "${name.replaceAll('"', '""')}"`
+      const count = `select count(*) as n from ${quoteName(name)}`
       counts.set(name, Number((await db.query(count, [], options))[0]!['n']))
     } catch (error) {
       // Some virtual tables cannot be counted, for example a full-text index without content.

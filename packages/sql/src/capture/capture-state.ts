@@ -8,6 +8,7 @@ import {
   CHANGES_TABLE,
   foldName,
   QuorumliteError,
+  quoteName,
   STORED_CURSOR_PREFIX,
   type StoreCursorRequest,
 } from '@quorumlite/wire'
@@ -15,7 +16,7 @@ import { isUnreadable } from '../execution/errors.ts'
 import { CapturedSchema } from './captured-schema.ts'
 import { ChangeCapture } from './change-capture.ts'
 import { createChangesTable, trimChanges } from './changes-table.ts'
-import { OwnStatements, quote } from './own-statements.ts'
+import { OwnStatements } from './own-statements.ts'
 import {
   countState,
   createStateTable,
@@ -105,7 +106,7 @@ export function findLooseRowids(writer: Connection): string[] {
   const tables = capture.tablesWithLooseRowids().filter(({ stored, rowidName: rowid }) => {
     if (!rowid) return true
     const hasGaps = `min(${rowid}) <> 1 OR max(${rowid}) <> count(*)`
-    return capture.own.once(`SELECT ${hasGaps} FROM main.${quote(stored.name)}`)[0]![0] === 1
+    return capture.own.once(`SELECT ${hasGaps} FROM main.${quoteName(stored.name)}`)[0]![0] === 1
   })
   writer.rollback()
   return tables.map(({ id }) => id)
@@ -144,7 +145,7 @@ function enable(writer: Connection, capture: ChangeCapture, wanted: CaptureSetti
   if (unknown !== undefined) {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
-      `there is no table ${quote(unknown)} to capture`,
+      `there is no table ${quoteName(unknown)} to capture`,
       {
         hint: 'Check the name, and that the migrations have run. Views and virtual tables have no changes of their own.',
       },
@@ -228,7 +229,7 @@ function drop(connection: Connection, own: OwnStatements, condition: string): vo
     own.changeSchema(`UPDATE main.sqlite_schema SET type = 'table', name = ${name}, tbl_name = ${name},
       sql = 'CREATE TABLE ' || ${name} || '(x)' WHERE ${condition}`)
     own.changeSchema('PRAGMA writable_schema = RESET')
-    for (const [table] of names) own.changeSchema(`DROP TABLE main.${quote(String(table))}`)
+    for (const [table] of names) own.changeSchema(`DROP TABLE main.${quoteName(String(table))}`)
   } catch (error) {
     // The connection is closed, because SQLite would keep the edited schema after the rollback.
     connection[Symbol.dispose]()

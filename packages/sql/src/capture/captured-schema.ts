@@ -8,12 +8,13 @@ import {
   firstWord,
   foldName,
   QuorumliteError,
+  quoteName,
   storedDefinition,
   type StoredSchemaChange,
   type StoredTable,
   toStoredTable,
 } from '@quorumlite/wire'
-import { type OwnStatements, quote } from './own-statements.ts'
+import type { OwnStatements } from './own-statements.ts'
 
 export interface CapturedTable {
   /** The name of the table in lower case. */
@@ -123,7 +124,7 @@ export class CapturedSchema {
     const derived = pairs.flatMap(([old, now]) => {
       if (now?.captured && !old?.captured && (old || verb === 'create'))
         return now.texts.map(storedDefinition)
-      return old?.captured && now && !now.captured ? `DROP TABLE ${quote(old.name)}` : []
+      return old?.captured && now && !now.captured ? `DROP TABLE ${quoteName(old.name)}` : []
     })
     if (derived.length === 0) return { sql: statement ?? '', tables }
     return { sql: derived.includes(undefined) ? '' : derived.join(';\n'), tables }
@@ -137,9 +138,9 @@ export class CapturedSchema {
   refuseReferences(): void {
     for (const { name, sql } of this.tables.values()) {
       if (!/sqlite_quorumlite_/i.test(sql)) continue
-      const keys = this.#own.once(`PRAGMA main.foreign_key_list(${quote(name)})`)
+      const keys = this.#own.once(`PRAGMA main.foreign_key_list(${quoteName(name)})`)
       if (!keys.some((key) => /^sqlite_quorumlite_/i.test(String(key[2])))) continue
-      const message = `table ${quote(name)} has a foreign key to a table of the change feed`
+      const message = `table ${quoteName(name)} has a foreign key to a table of the change feed`
       throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: 'Remove that foreign key.' })
     }
   }
@@ -151,10 +152,10 @@ export class CapturedSchema {
     if (!added || added[2] === 'virtual') return [change]
     // After ADD COLUMN, all rows have the same value in the new column. SQLite calls no hook for
     // that, so the value is read from one row and reported with the change.
-    const value = `t.${quote(added[0])}`
+    const value = `t.${quoteName(added[0])}`
     const [row] = this.#own.once(
       `SELECT typeof(${value}), iif(typeof(${value}) IN ('integer', 'real'), ${value}, hex(${value}))
-       FROM main.${quote(now.stored.name)} t LIMIT 1`,
+       FROM main.${quoteName(now.stored.name)} t LIMIT 1`,
     )
     return [row ? { ...change, addedValue: [String(row[0]), String(row[1])] } : change]
   }
@@ -183,12 +184,12 @@ function pairTables(before: CapturedSchema['tables'], after: CapturedSchema['tab
 }
 
 function describe(own: OwnStatements, name: string, isWithoutRowid: boolean): CapturedTable {
-  const columns = own.once(`PRAGMA main.table_xinfo(${quote(name)})`)
+  const columns = own.once(`PRAGMA main.table_xinfo(${quoteName(name)})`)
   if (columns.length === 0) {
-    const message = `the change feed cannot capture table ${quote(name)}: its name is not UTF-8`
+    const message = `the change feed cannot capture table ${quoteName(name)}: its name is not UTF-8`
     throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: 'List the other `tables`.' })
   }
-  const indexes = own.once(`PRAGMA main.index_list(${quote(name)})`)
+  const indexes = own.once(`PRAGMA main.index_list(${quoteName(name)})`)
   const stored = toStoredTable(name, isWithoutRowid, columns, indexes)
   const names = stored.columns.map(([column]) => foldName(column))
   return {

@@ -4,13 +4,14 @@ import {
   type CaptureSettings,
   foldName,
   QuorumliteError,
+  quoteName,
   type StoredSchemaChange,
 } from '@quorumlite/wire'
 import { changesRows } from '../execution/statement-execution.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
 import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
 import { appendChanges, commitBytesMax, hasChangesTable } from './changes-table.ts'
-import { OwnStatements, quote } from './own-statements.ts'
+import { OwnStatements } from './own-statements.ts'
 import { readSettings, readState } from './state-table.ts'
 
 const SCHEMA_VERSION = 'PRAGMA main.schema_version'
@@ -215,7 +216,7 @@ export class ChangeCapture implements StatementObserver {
     own.buffer.markSchemaChange(this.#schemaChanges.push(change) - 1)
     for (const { before: old, after } of change.tables) {
       const hasRows =
-        !old && own.once(`SELECT 1 FROM main.${quote(after!.name)} LIMIT 1`).length > 0
+        !old && own.once(`SELECT 1 FROM main.${quoteName(after!.name)} LIMIT 1`).length > 0
       if (hasRows) this.reload([foldName(after!.name)])
     }
   }
@@ -248,7 +249,7 @@ export class ChangeCapture implements StatementObserver {
     const table = deletion && this.#tables[deletion.table]
     if (!table || table.stored.rowid === 'none' || !this.#numbers.has(table)) return
     if (!table.rowidName) return own.buffer.markLost(deletion.table)
-    const row = `main.${quote(table.stored.name)} WHERE ${table.rowidName} = ${deletion.rowid}`
+    const row = `main.${quoteName(table.stored.name)} WHERE ${table.rowidName} = ${deletion.rowid}`
     if (own.once(`SELECT 1 FROM ${row}`).length > 0) own.buffer.retractDeletion()
   }
 }

@@ -63,7 +63,3 @@ export class OwnStatements {
     return statement
   }
 }
-
-export function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
-}

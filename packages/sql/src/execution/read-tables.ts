@@ -2,7 +2,7 @@
 // the authorizer is not told of a table that a query only joins with USING.
 
 import type { Connection, Statement } from '@quorumlite/sqlite'
-import { firstWord, type TableList, toTableList } from '@quorumlite/wire'
+import { firstWord, foldName, quoteName, type TableList, toTableList } from '@quorumlite/wire'
 import { isOrdinarySqlError } from './errors.ts'
 
 /** A table or a view. */
@@ -86,18 +86,18 @@ class TableSearch {
   #readSchema(number: number, schema: string): void {
     const rows = this.#all(`
       SELECT type, tbl_name, rootpage, iif(type = 'table' AND NOT ifnull(rootpage, 0), sql)
-      FROM ${quote(schema)}.sqlite_schema WHERE type != 'trigger' ORDER BY type = 'index'`)
+      FROM ${quoteName(schema)}.sqlite_schema WHERE type != 'trigger' ORDER BY type = 'index'`)
     const byName = new Map<string, Relation>()
     for (const [type, table, root, sql] of rows) {
       const name = String(table)
       if (type !== 'index') {
         const kind = type === 'view' ? type : sql === null ? 'table' : 'virtual'
-        const path = `${quote(schema)}.${quote(name)}`
+        const path = `${quoteName(schema)}.${quoteName(name)}`
         const relation = { path, schema, name, kind, sql: String(sql) } as const
-        byName.set(fold(name), relation)
+        byName.set(foldName(name), relation)
         this.#relations.push(relation)
       }
-      this.#byRoot.set(`${number} ${Number(root)}`, byName.get(fold(name)))
+      this.#byRoot.set(`${number} ${Number(root)}`, byName.get(foldName(name)))
     }
   }
 
@@ -115,7 +115,7 @@ class TableSearch {
   #add(relation: Relation | undefined): boolean {
     // SQLite and the change feed write the tables with the prefix `sqlite_` without commits
     // reporting them.
-    if (!relation || fold(relation.name).startsWith('sqlite_')) return false
+    if (!relation || foldName(relation.name).startsWith('sqlite_')) return false
     if (this.#visited.has(relation)) return true
     this.#visited.add(relation)
     if (relation.kind === 'view') return this.addQuery(`SELECT * FROM ${relation.path}`)
@@ -125,11 +125,11 @@ class TableSearch {
     // not always the shadow tables that it changes.
     if (relation.kind === 'table') {
       const isOwner = ({ kind, name }: Relation): boolean =>
-        kind === 'virtual' && fold(relation.name).startsWith(`${fold(name)}_`)
+        kind === 'virtual' && foldName(relation.name).startsWith(`${foldName(name)}_`)
       for (const owner of others.filter(isOwner)) this.names.add(owner.name)
       return true
     }
-    const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => fold(name!))
+    const modules = [...relation.sql.matchAll(MODULE)].map(([, name]) => foldName(name!))
     if (modules.length !== 1 || !LOCAL_MODULE.test(modules[0]!)) return false
     // Also adds the tables that the module's arguments may name, such as the external content of
     // FTS or the table of a vocabulary. They may be in another schema.
@@ -182,19 +182,10 @@ class TableSearch {
  * quotes and spaces in arguments, so any mention counts.
  */
 function mayName(definition: string, table: string): boolean {
-  const unquote = (it: string): string => fold(it).replaceAll(/["'`[\]]+/g, ' ')
+  const unquote = (it: string): string => foldName(it).replaceAll(/["'`[\]]+/g, ' ')
   const [text, name] = [unquote(definition), unquote(table).trim()]
   if (name === '') return true
   for (let at = -1; (at = text.indexOf(name, at + 1)) >= 0;)
     if (!/\w/.test(text.charAt(at - 1) + text.charAt(at + name.length))) return true
   return false
-}
-
-/** Converts ASCII letters to lower case, which is how SQLite compares names. */
-function fold(name: string): string {
-  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
 }

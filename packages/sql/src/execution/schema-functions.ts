@@ -2,7 +2,7 @@
 // statement that mentions one.
 
 import type { Connection, Statement } from '@quorumlite/sqlite'
-import { firstWord } from '@quorumlite/wire'
+import { firstWord, quoteName } from '@quorumlite/wire'
 import { isOrdinarySqlError, UNSAFE_FUNCTION } from './errors.ts'
 
 const SAVEPOINT = 'quorumlite_schema'
@@ -48,7 +48,7 @@ function schemaOf(connection: Connection): unknown[][] {
  * created later.
  */
 function compileUses(connection: Connection, name: string): void {
-  const table = `main.${quote(name)}`
+  const table = `main.${quoteName(name)}`
   const attempt = (compile: () => void): void => {
     try {
       compile()
@@ -64,10 +64,8 @@ function compileUses(connection: Connection, name: string): void {
     const columns = connection
       .cached("SELECT name FROM temp.pragma_table_info(?, 'main')")
       .all([name])
-    prepare(`UPDATE ${table} SET ${columns.map(([it]) => `${quote(String(it))} = NULL`).join()}`)
+    prepare(
+      `UPDATE ${table} SET ${columns.map(([it]) => `${quoteName(String(it))} = NULL`).join()}`,
+    )
   })
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
 }

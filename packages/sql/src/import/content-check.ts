@@ -1,6 +1,6 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import { unsupported } from './sqlite-file.ts'
@@ -53,7 +53,7 @@ export function checkContent(
       .all(),
   )
   for (const [type, name] of objects) {
-    const what = `${String(type)} ${quote(name)}`
+    const what = `${String(type)} ${quoteName(String(name))}`
     within(compiling, `compiling ${what}`, () => compile(connection, String(name), what))
   }
   // https://sqlite.org/pragma.html#pragma_quick_check
@@ -70,7 +70,7 @@ export function checkContent(
  * Runs none of them.
  */
 function compile(connection: Connection, name: string, what: string): void {
-  const table = quote(name)
+  const table = quoteName(String(name))
   const compiles = (sql: string, describe: () => string): boolean => {
     try {
       connection.prepare(sql).statement?.[Symbol.dispose]()
@@ -90,23 +90,19 @@ function compile(connection: Connection, name: string, what: string): void {
   const assignments = connection
     .cached('SELECT name FROM temp.pragma_table_info(?)')
     .all([name])
-    .map(([column]) => `${quote(column)} = NULL`)
+    .map(([column]) => `${quoteName(String(column))} = NULL`)
   const describeWrite = (): string => {
     const triggers = connection
       .cached(
         "SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE LIMIT 10",
       )
       .all([name])
-      .map(([trigger]) => `trigger ${quote(trigger)}`)
+      .map(([trigger]) => `trigger ${quoteName(String(trigger))}`)
     return `a write to ${what}${triggers.length > 0 ? `, with ${triggers.join(', ')},` : ''}`
   }
   compiles(`INSERT INTO ${table} DEFAULT VALUES`, describeWrite)
   compiles(`UPDATE ${table} SET ${assignments.join(', ')}`, describeWrite)
   compiles(`DELETE FROM ${table}`, describeWrite)
-}
-
-function quote(name: unknown): string {
-  return `"${String(name).replaceAll('"', '""')}"`
 }
 
 function toRefusal(error: SqliteError, what: string): QuorumliteError {

@@ -1,4 +1,9 @@
-import { ClosedError, type PageStore, type PinnedVersion } from '@quorumlite/sqlite'
+import {
+  ClosedError,
+  type PageStore,
+  type PinnedVersion,
+  setRollbackMode,
+} from '@quorumlite/sqlite'
 import {
   EXPORT_CHUNK_BYTES_MAX,
   PAGE_BYTES,
@@ -12,12 +17,6 @@ import type { SendReport } from '../protocol/messages.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
 const CHUNK_PAGES = EXPORT_CHUNK_BYTES_MAX / PAGE_BYTES
-/**
- * The file format write and read versions of the header:
- * https://sqlite.org/fileformat2.html#file_format_version_numbers
- */
-const FORMAT_VERSION_OFFSETS = [18, 19] as const
-const ROLLBACK_JOURNAL_MODE = 1
 
 interface RunningExport extends OpenSnapshot {
   /** The time of the last chunk, so that an export only becomes too old if it makes no progress. */
@@ -136,6 +135,6 @@ function readPages(pin: PinnedVersion, first: number, count: number): Uint8Array
     const page = pin.page(first + i)
     if (page) data.set(page, i * PAGE_BYTES)
   }
-  if (first === 1) for (const at of FORMAT_VERSION_OFFSETS) data[at] = ROLLBACK_JOURNAL_MODE
+  if (first === 1) setRollbackMode(data)
   return data
 }

@@ -13,6 +13,7 @@ import {
   type Statement,
   type StatementResult,
   tokenize,
+  unquoteName,
 } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import type { RequestTimer } from '../execution/request-timer.ts'
@@ -205,13 +206,9 @@ function insertsWithoutIntegerKey(writer: Connection, sql: string): boolean {
   const tokens = firstTokens(sql, 7)
   const into = tokens.findIndex((token) => token.text.toLowerCase() === 'into')
   const name = tokens[tokens[into + 2]?.text === '.' ? into + 3 : into + 1]
-  return name !== undefined && writer.cached(HAS_INTEGER_KEY).get([unquote(name.text)])?.[0] !== 1
-}
-
-function unquote(name: string): string {
-  const quote = name[0]!
-  if (quote === '[') return name.slice(1, -1)
-  return '"\'`'.includes(quote) ? name.slice(1, -1).replaceAll(quote + quote, quote) : name
+  return (
+    name !== undefined && writer.cached(HAS_INTEGER_KEY).get([unquoteName(name.text)])?.[0] !== 1
+  )
 }
 
 function visiblePart(result: StatementResult, hidesRowid: boolean): StatementResult {

@@ -5,10 +5,14 @@ import { SqliteError } from '../errors.ts'
 import {
   type Exports,
   type Pointer,
+  SQLITE_BLOB,
   SQLITE_DONE,
+  SQLITE_FLOAT,
+  SQLITE_INTEGER,
   SQLITE_NOMEM,
   SQLITE_OK,
   SQLITE_ROW,
+  SQLITE_TEXT,
 } from '../module/abi.ts'
 import type { Heap } from '../module/heap.ts'
 import type { Runtime } from '../module/runtime.ts'
@@ -39,10 +43,6 @@ type BindBytes = (
   destructor: Pointer,
 ) => number
 
-const SQLITE_INTEGER = 1
-const SQLITE_FLOAT = 2
-const SQLITE_TEXT = 3
-const SQLITE_BLOB = 4
 const SQLITE_OPEN_READONLY = 1
 const SQLITE_OPEN_READWRITE = 2
 const SQLITE_STATIC = 0

@@ -1,12 +1,14 @@
 // Converts the arguments and results of SQL functions. https://sqlite.org/c3ref/value_blob.html
 import { isNumberObject, isPromise, isUint8Array } from 'node:util/types'
-import type { Pointer } from '../module/abi.ts'
+import {
+  type Pointer,
+  SQLITE_BLOB,
+  SQLITE_FLOAT,
+  SQLITE_INTEGER,
+  SQLITE_TEXT,
+} from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 
-const SQLITE_INTEGER = 1
-const SQLITE_FLOAT = 2
-const SQLITE_TEXT = 3
-const SQLITE_BLOB = 4
 /**
  * The largest result that is passed to SQLite. SQLite checks its own limit, but its API takes
  * lengths of only 31 bits.

@@ -27,6 +27,10 @@ export const SQLITE_STMTSTATUS_REPREPARE = 5
 export const QL_PREPARE_HOST_CONTROL = 0x10000
 export const SQLITE_FULL = 13
 /** The type code of a NULL value. Unlike the constants above, it is not a result code. */
+export const SQLITE_INTEGER = 1
+export const SQLITE_FLOAT = 2
+export const SQLITE_TEXT = 3
+export const SQLITE_BLOB = 4
 export const SQLITE_NULL = 5
 
 export const QL_MALFORMED = 100_001
@@ -63,6 +67,14 @@ export const READER_RECORD_BYTES = 64
 export const READER_MARK_BYTES = 32
 
 export const ENTRY_HEADER_BYTES = 32
+/** The offsets of the fields in the header of an encoded commit. `@quorumlite/wire` has a copy. */
+export const ENTRY_AT = {
+  flags: 1,
+  recordCount: 8,
+  length: 12,
+  checksumBefore: 16,
+  checksumAfter: 24,
+} as const
 export const RECORD_HEADER_BYTES = 8
 export const ENTRY_FLAG_IMPORT = 1
 export const ENTRY_FLAG_FRAGMENTED = 2

@@ -2,16 +2,18 @@
 // memory as a whole.
 import assert from 'node:assert'
 import { PageStoreError } from '../errors.ts'
-import { ENTRY_HEADER_BYTES, QL_NO_VERSION, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'
+import {
+  ENTRY_AT,
+  ENTRY_HEADER_BYTES,
+  QL_NO_VERSION,
+  QL_PAGE_DAMAGED,
+  SQLITE_OK,
+} from '../module/abi.ts'
 import { copyOut } from '../module/heap.ts'
 import { pageStoreError } from './page-store-error.ts'
 import type { CommitFragments, EncodedCommit, StoreHandle } from './page-store.ts'
 
 const NO_BYTES = new Uint8Array(0)
-const RECORD_COUNT_AT = 8
-const LENGTH_AT = 12
-const CHECKSUM_BEFORE_AT = 16
-const CHECKSUM_AFTER_AT = 24
 
 /** Implements `PageStore.takeCommit`. A `bytesMax` of 0 means no limit. */
 export function encodeNextCommit(store: StoreHandle, bytesMax: number): EncodedCommit | undefined {
@@ -60,11 +62,11 @@ class WasmEncodedCommit implements EncodedCommit {
   // The checksums are converted to text on demand. Doing so for every commit would take a few
   // percent of the time of a small write.
   get checksumBefore(): string {
-    return this.#checksumAt(CHECKSUM_BEFORE_AT)
+    return this.#checksumAt(ENTRY_AT.checksumBefore)
   }
 
   get checksumAfter(): string {
-    return this.#checksumAt(CHECKSUM_AFTER_AT)
+    return this.#checksumAt(ENTRY_AT.checksumAfter)
   }
 
   #checksumAt(offset: number): string {
@@ -151,8 +153,8 @@ class WasmCommitFragments implements CommitFragments {
 
   #count(records: number, bytes: number): void {
     const view = new DataView(this.#header.buffer, this.#header.byteOffset)
-    view.setUint32(RECORD_COUNT_AT, view.getUint32(RECORD_COUNT_AT, true) + records, true)
-    view.setUint32(LENGTH_AT, view.getUint32(LENGTH_AT, true) + bytes, true)
+    view.setUint32(ENTRY_AT.recordCount, view.getUint32(ENTRY_AT.recordCount, true) + records, true)
+    view.setUint32(ENTRY_AT.length, view.getUint32(ENTRY_AT.length, true) + bytes, true)
   }
 }
 

@@ -1,14 +1,9 @@
 // Exports a database as a file that any SQLite can open.
+import { setRollbackMode } from '../conversion/file-header.ts'
 import { PAGE_BYTES } from '../module/abi.ts'
 import type { PinnedVersion } from './pinned-version.ts'
 
 const CHUNK_PAGES = 64
-/**
- * The file format write and read versions of the header:
- * https://sqlite.org/fileformat2.html#file_format_version_numbers
- */
-const FORMAT_VERSION_OFFSETS = [18, 19] as const
-const ROLLBACK_JOURNAL_MODE = 1
 
 /**
  * Yields the file in chunks of up to 256 KiB, which are copies. Do not release the pin before the
@@ -26,7 +21,7 @@ export function* exportDatabase(pin: PinnedVersion): Generator<Uint8Array, void,
       const page = pin.page(first + index)
       if (page !== undefined) chunk.set(page, index * PAGE_BYTES)
     }
-    if (first === 1) for (const at of FORMAT_VERSION_OFFSETS) chunk[at] = ROLLBACK_JOURNAL_MODE
+    if (first === 1) setRollbackMode(chunk)
     yield chunk
   }
 }

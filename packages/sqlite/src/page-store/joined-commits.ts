@@ -1,10 +1,11 @@
 // Reads the encoded commits of an overlay. The byte tables are in wasm/include/quorumlite.h.
-import { ENTRY_FLAG_FRAGMENTED, ENTRY_HEADER_BYTES, RECORD_HEADER_BYTES } from '../module/abi.ts'
+import {
+  ENTRY_AT,
+  ENTRY_FLAG_FRAGMENTED,
+  ENTRY_HEADER_BYTES,
+  RECORD_HEADER_BYTES,
+} from '../module/abi.ts'
 
-const FLAGS_AT = 1
-const RECORD_COUNT_AT = 8
-const LENGTH_AT = 12
-const CHECKSUM_AFTER_AT = 24
 const RECORD_LENGTH_AT = 6
 
 /**
@@ -20,13 +21,16 @@ export class JoinedCommits {
     const header = viewOf(this.header)
     const increase = (at: number, by: number): void =>
       header.setUint32(at, header.getUint32(at, true) + by, true)
-    if (this.header[FLAGS_AT] === 0) {
+    if (this.header[ENTRY_AT.flags] === 0) {
       this.header.set(commit.subarray(0, ENTRY_HEADER_BYTES))
-      this.header[FLAGS_AT] = ENTRY_FLAG_FRAGMENTED
+      this.header[ENTRY_AT.flags] = ENTRY_FLAG_FRAGMENTED
     } else {
-      increase(RECORD_COUNT_AT, viewOf(commit).getUint32(RECORD_COUNT_AT, true))
-      increase(LENGTH_AT, fragment.length)
-      this.header.set(commit.subarray(CHECKSUM_AFTER_AT, ENTRY_HEADER_BYTES), CHECKSUM_AFTER_AT)
+      increase(ENTRY_AT.recordCount, viewOf(commit).getUint32(ENTRY_AT.recordCount, true))
+      increase(ENTRY_AT.length, fragment.length)
+      this.header.set(
+        commit.subarray(ENTRY_AT.checksumAfter, ENTRY_HEADER_BYTES),
+        ENTRY_AT.checksumAfter,
+      )
     }
     return fragment
   }

@@ -10,6 +10,7 @@ import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { toBuffer } from '../to-buffer.ts'
 import { EMPTY_BYTES, plainView } from './protobuf.ts'
 
 /** A value of one of SQLite's five storage classes: NULL, INTEGER, REAL, TEXT or BLOB. */
@@ -457,10 +458,6 @@ class CellReader {
       throw malformed(`${this.#cells.length - this.#at} bytes follow the last cell`)
     }
   }
-}
-
-function toBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length)
 }
 
 /** Reads a little-endian int32 from single bytes, because creating a DataView costs more. */

@@ -3,6 +3,7 @@
 // each settable limit is copied into docs/limits.md, and has to stay on one line.
 // `isolatedDeclarations` needs the `as` in each row.
 
+import { COMMIT_HEADER } from '../commit-header.ts'
 import {
   ENTRY_PAGES_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
@@ -29,9 +30,8 @@ const GIB = 1024 * MIB
 const HOUR = 3_600_000
 const DAY = 24 * HOUR
 /** The sizes within an encoded commit: see wasm/README.md. */
-const COMMIT_HEADER_BYTES = 32
 const PAGE_RECORD_BYTES = 8 + PAGE_BYTES
-const COMMIT_PAGES = Math.floor((TRANSACTION_BYTES_MAX - COMMIT_HEADER_BYTES) / PAGE_RECORD_BYTES)
+const COMMIT_PAGES = Math.floor((TRANSACTION_BYTES_MAX - COMMIT_HEADER.bytes) / PAGE_RECORD_BYTES)
 
 export const STABLE_LIMITS = {
   /** Memory for pages, transactions and connections. A follower with less than its leader can run out. */

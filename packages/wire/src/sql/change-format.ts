@@ -4,6 +4,7 @@
 import type * as pb from '../../generated/messages.js'
 import type { SqlValue } from '../codecs/value-codec.ts'
 import { integer } from '../options/option-rules.ts'
+import { foldName } from './quoting.ts'
 
 export type { CaptureSettings, StoreCursorRequest } from '../../generated/messages.js'
 
@@ -117,14 +118,6 @@ export function isCaptureSettings(value: unknown): value is pb.CaptureSettings {
     integer(CAPTURE_BYTES_MIN).accepts(keepBytes) &&
     integer(CAPTURE_BYTES_MIN, CAPTURE_BYTES_MAX).accepts(bytesMax)
   )
-}
-
-/**
- * Normalizes a name for comparison. SQLite ignores the case of ASCII letters in names, but not of
- * other letters.
- */
-export function foldName(name: string): string {
-  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
 
 /**

@@ -1,6 +1,7 @@
 // Finds the violations of foreign keys that a migration has caused: step 10 of
 // https://sqlite.org/lang_altertable.html#otheralter, without the faults that were there before.
 import { QuorumliteError } from '../errors.ts'
+import { foldName, quoteName, quoteText } from './quoting.ts'
 
 /**
  * A generator that yields SQL queries and receives their rows as arrays, or their errors through
@@ -59,7 +60,7 @@ const SQLITE_ERROR = 1
  * table could hide a table of the same name.
  */
 export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
-  const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
+  const names = yield "SELECT foldName(name) FROM sqlite_schema WHERE type = 'table'"
   const tables = new Set(names.map(([name]) => String(name)))
   const orphans: Orphans[] = []
   const mismatches: Mismatch[] = []
@@ -67,12 +68,12 @@ export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
     let suspects = foreignKeys
     try {
       const ids =
-        yield `SELECT DISTINCT fkid FROM temp.pragma_foreign_key_check(${literal(table)}, 'main')`
+        yield `SELECT DISTINCT fkid FROM temp.pragma_foreign_key_check(${quoteText(table)}, 'main')`
       suspects = foreignKeys.filter(({ id }) => ids.some(([found]) => Number(found) === id))
     } catch (error) {
       const { message } = error as Error
       if (!message.startsWith('foreign key mismatch')) throw error
-      const rows = yield `SELECT 1 FROM main.${quote(table)} LIMIT 1`
+      const rows = yield `SELECT 1 FROM main.${quoteName(table)} LIMIT 1`
       mismatches.push({ table, message, hasRows: rows.length > 0 })
     }
     for (const foreignKey of suspects) orphans.push(...(yield* readOrphans(foreignKey, tables)))
@@ -92,7 +93,7 @@ export function findNewFault(
   const isInBoth = (name: string): boolean => before.tables.has(name) && after.tables.has(name)
   // A table that only one state has may have been renamed.
   const mayBeSame = (a: string, b: string): boolean =>
-    lower(a) === lower(b) || !isInBoth(lower(a)) || !isInBoth(lower(b))
+    foldName(a) === foldName(b) || !isInBoth(foldName(a)) || !isInBoth(foldName(b))
 
   const mismatch = after.mismatches.find(
     ({ table, hasRows }) =>
@@ -121,7 +122,7 @@ export function findNewFault(
   }
   // Groups are first matched by equal table names, so that a match with a possibly renamed table
   // does not use up their rows.
-  for (const isSame of [(a: string, b: string) => lower(a) === lower(b), mayBeSame]) {
+  for (const isSame of [(a: string, b: string) => foldName(a) === foldName(b), mayBeSame]) {
     match(isSame, ({ key }) => oldByKey.get(key) ?? [])
     match(isSame, ({ key }) =>
       key === undefined ? before.orphans : (oldByKey.get(undefined) ?? []),
@@ -170,25 +171,25 @@ function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
  */
 function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Queries<Orphans[]> {
   const { table, hasRowid, parent } = foreignKey
-  const from = foreignKey.from.map((column) => `c.${quote(column)}`)
+  const from = foreignKey.from.map((column) => `c.${quoteName(column)}`)
   const conditions = from.map((column) => `${column} IS NOT NULL`)
   let join = ''
-  if (tables.has(lower(parent))) {
-    const to = (yield* readParentColumns(foreignKey)).map((column) => `p.${quote(column)}`)
+  if (tables.has(foldName(parent))) {
+    const to = (yield* readParentColumns(foreignKey)).map((column) => `p.${quoteName(column)}`)
     if (to.length !== from.length) return []
     // The unary + makes SQLite compare with the affinity and collation of the parent column, as it
     // does for a foreign key.
     const equalities = to.map((column, i) => `${column} = +${from[i]}`)
-    join = `LEFT JOIN main.${quote(parent)} p ON ${equalities.join(' AND ')}`
+    join = `LEFT JOIN main.${quoteName(parent)} p ON ${equalities.join(' AND ')}`
     conditions.push(`${to[0]} IS NULL`)
   }
   const text = from
-    .map((column) => `iif(typeof(${column}) = 'blob', quote(${column}), ${column})`)
+    .map((column) => `iif(typeof(${column}) = 'blob', quoteName(${column}), ${column})`)
     .join(" || ', ' || ")
   const groups =
     yield `SELECT substr(${text}, 1, ${KEY_CHARS_MAX}), count(*), sum(count(*)) OVER (),
       ${hasRowid ? 'CAST(max(c._rowid_) AS TEXT)' : 'NULL'}
-    FROM main.${quote(table)} c ${join} WHERE ${conditions.join(' AND ')}
+    FROM main.${quoteName(table)} c ${join} WHERE ${conditions.join(' AND ')}
     GROUP BY 1 ORDER BY 1 LIMIT ${KEYS_MAX}`
   const orphans: Orphans[] = groups.map(([key, rows, , rowid]) => ({
     foreignKey,
@@ -204,20 +205,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
 /** Returns the parent's columns that a foreign key refers to, leaving out any that do not exist. */
 function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
   const rows =
-    yield `SELECT name, pk FROM temp.pragma_table_xinfo(${literal(parent)}, 'main') ORDER BY pk`
+    yield `SELECT name, pk FROM temp.pragma_table_xinfo(${quoteText(parent)}, 'main') ORDER BY pk`
   if (to.length === 0) return rows.filter(([, pk]) => pk).map(([name]) => String(name))
-  return to.filter((column) => rows.some(([name]) => lower(String(name)) === lower(column)))
-}
-
-/** SQLite ignores the case of ASCII letters only. */
-function lower(name: string): string {
-  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`
-}
-
-function literal(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`
+  return to.filter((column) => rows.some(([name]) => foldName(String(name)) === foldName(column)))
 }

@@ -1,3 +1,4 @@
+import { unquoteName } from './quoting.ts'
 import { firstTokens } from './tokenizer.ts'
 
 /** A parsed PRAGMA statement. Its parts are in lower case, without quotes. */
@@ -23,9 +24,16 @@ export function parsePragma(sql: string): Pragma | undefined {
   const operands = tokens.filter(({ kind, text }) => kind !== 'other' || QUOTED.test(text))
   const shape = tokens.map((token) => (operands.includes(token) ? 'x' : token.text)).join('')
   if (!SYNTAX.test(shape)) return undefined
-  const [, ...parts] = operands.map(({ text }) =>
-    (QUOTED.test(text) ? text.slice(1, -1) : text).toLowerCase(),
-  )
+  const [, ...parts] = operands.map(({ text }) => unquoteName(text).toLowerCase())
   const [schema = '', name = '', value] = shape.includes('.') ? parts : ['main', ...parts]
   return { schema, name, value: shape.includes('-') ? `-${value}` : value }
+}
+
+/**
+ * Reads the value of a pragma that is on or off. Returns undefined for any other value, which
+ * SQLite would take for one of the two without an error.
+ */
+export function parseOnOff(value: Pragma['value'] = ''): boolean | undefined {
+  if (/^(1|on|true|yes)$/.test(value)) return true
+  return /^(0|off|false|no)$/.test(value) ? false : undefined
 }

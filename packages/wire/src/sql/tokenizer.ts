@@ -74,3 +74,6 @@ export function firstWord(sql: string): string {
   const [token] = firstTokens(sql, 1)
   return token?.kind === 'word' ? token.text.toLowerCase() : ''
 }
+
+/** A statement that begins with one of these keywords never changes the database. */
+export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])

@@ -13,6 +13,7 @@ import {
   type ExecuteBatch,
   failureToError,
   type QuorumliteError,
+  readCommitHeader,
   type SqlParameters,
   type SqlValue,
   type Statement,
@@ -22,7 +23,6 @@ import {
 import { expect } from 'vitest'
 // The service is internal to the package: its exports are for services and simulators.
 import type { Port } from '../../../../packages/runtime/src/port.ts'
-import { readCommitHeader } from '../../../../packages/node/src/replica/state-machine/commit-header.ts'
 import type { StoreListener } from '../../../../packages/sql/src/databases/page-addresses.ts'
 import { heapCapacity } from '../../../../packages/sql/src/execution/heap-usage.ts'
 import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'

@@ -6,7 +6,7 @@ import {
   type DropDatabaseCommand,
   type SqlClient,
 } from '@quorumlite/sql'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { COMMIT_HEADER, PAGE_BYTES, readCommitField } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { ApplyResult } from '../state-machine/state-machine.ts'
 import { FragmentStaging } from './fragment-staging.ts'
@@ -31,8 +31,6 @@ interface PostedChanges {
  * memory in the threads.
  */
 const AHEAD_BYTES_MAX = 64 * 1024 * 1024
-/** The offset of the record count in the header of a commit (wasm/include/quorumlite.h). */
-const RECORD_COUNT_AT = 8
 /** Besides commits, these kinds of results give a database new content. */
 const VISIBLE_KINDS: ReadonlySet<ApplyResult['kind']> = new Set(['created', 'copied', 'adopted'])
 
@@ -173,7 +171,7 @@ export class ApplyQueue {
   }: Extract<DatabaseChange, { kind: 'committed' }>): void {
     if (!pages) return
     // Each record counts as a page, because a delta of a few bytes makes a whole page dirty.
-    const records = new DataView(pages.buffer, pages.byteOffset).getUint32(RECORD_COUNT_AT, true)
+    const records = readCommitField(pages, COMMIT_HEADER.recordCount)
     this.#unmarkedBytes += records * PAGE_BYTES
     if (fragmented) return this.#staging.complete(fragmented, pages.slice())
     // A small commit needs no buffer of its own, since it is copied into the message anyway.

@@ -21,6 +21,7 @@ import {
   errorToFailure,
   type AdoptDraft,
   type BeginDraft,
+  readCommitHeader,
   type RequestOutcome,
   type ChangeAccess,
   type Commit,
@@ -37,7 +38,6 @@ import {
 } from '@quorumlite/wire'
 import { AccessTable } from './access-table.ts'
 import { DatabaseCatalog, type Database, type Draft } from './database-catalog.ts'
-import { readCommitHeader } from './commit-header.ts'
 import { timeAfter } from './entry-time.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'

@@ -1,15 +1,17 @@
 import { type Clock, sleep } from '@quorumlite/runtime'
 import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
 import {
+  COMMIT_HEADER,
   DRAFTS_CLUSTER_VERSION,
   QuorumliteError,
   checksumFromHex,
+  readCommitField,
+  readCommitHeader,
   requireClusterVersion,
   sizeOf,
   type AdoptDraft,
 } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import { readCommitHeader, readRecordCount } from '../state-machine/commit-header.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer, Retry } from './commit-proposer.ts'
 import type { DirtyPageBudget } from './dirty-page-budget.ts'
@@ -231,7 +233,7 @@ class DraftTransfer implements DraftProgress {
       baseSequence: this.#proposed++,
       pages,
     }
-    const count = readRecordCount(pages)
+    const count = readCommitField(pages, COMMIT_HEADER.recordCount)
     const { fragmentsInFlightMax } = this.#options.limits
     this.#options.dirtyPages.spend(count)
     const onApplied = ({ index }: { readonly index: number }): void => {

@@ -6,7 +6,7 @@ import { Option } from '@commander-js/extra-typings'
 import { connect, type Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { freeAddresses } from '../../free-addresses.ts'
 import type { CommandIo, DefineCommand } from '../command.ts'
 import { integer } from '../parsers.ts'
@@ -147,8 +147,7 @@ class Demo {
     )
     let rows = 0
     for (const { name } of tables) {
-      const quoted = String(name).replaceAll('"', '""')
-      const [counted] = await database.query(`select count(*) as n from "${quoted}"`)
+      const [counted] = await database.query(`select count(*) as n from ${quoteName(String(name))}`)
       rows += Number(counted?.['n'])
     }
     const kib = Math.round(image.size / 1024)

@@ -18,7 +18,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
-import { commaSeparated, databaseName, durationMs, integer, repeatable } from '../../parsers.ts'
+import { commaSeparated, databaseName, duration, integer, repeatable } from '../../parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { parseSize, toMib } from '../../size.ts'
 
@@ -52,7 +52,7 @@ docs/changes.md.`)
     .command('enable')
     .description('turns the feed on, or replaces its settings')
     .option('--tables <NAMES>', 'captures only these; repeatable (default: all)', commaSeparated)
-    .option('--keep <DURATION>', 'how long changes are kept (default: 24h)', durationMs)
+    .option('--keep <DURATION>', 'how long changes are kept (default: 24h)', duration)
     .option('--keep-bytes <SIZE>', 'how much of them is kept, like 512MiB', size)
     .option(
       '--bytes-max <SIZE>',

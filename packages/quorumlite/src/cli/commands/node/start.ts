@@ -14,7 +14,6 @@ import { checkArchiveBeforeFounding } from '../../../archive/before-founding.ts'
 import { startNodeArchiver } from '../../../archive/node-archiver.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
 import {
-  archiveDuration,
   EVERY_HELP,
   KEEP_HELP,
   keyFile,
@@ -26,7 +25,14 @@ import {
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
-import { commaSeparated, integer, oneOf, repeatable } from '../../parsers.ts'
+import {
+  commaSeparated,
+  duration,
+  durationOrNever,
+  integer,
+  oneOf,
+  repeatable,
+} from '../../parsers.ts'
 import { toJson } from '../../output.ts'
 
 type StartFlags = ReturnType<ReturnType<typeof declareOptions>['opts']>
@@ -214,10 +220,10 @@ once. The exit code is 1 if the node has failed.`)
       '--archive <URL>',
       'the leader archives every commit to s3://BUCKET/PATH, or to a directory that all nodes share',
     )
-    .option('--archive-every <DURATION>', EVERY_HELP, archiveDuration)
-    .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
-    .option('--archive-keep <DURATION>', KEEP_HELP, archiveDuration)
-    .option('--archive-verify-every <DURATION>', VERIFY_EVERY_HELP, archiveDuration)
+    .option('--archive-every <DURATION>', EVERY_HELP, duration)
+    .option('--archive-ltx-every <DURATION>', LTX_EVERY_HELP, duration)
+    .option('--archive-keep <DURATION>', KEEP_HELP, duration)
+    .option('--archive-verify-every <DURATION>', VERIFY_EVERY_HELP, durationOrNever)
     .option(
       '--archive-if-exists <ACTION>',
       'if all nodes are empty, and the archive has an earlier cluster: refuse (default), restore, or start-anew',
@@ -227,7 +233,7 @@ once. The exit code is 1 if the node has failed.`)
     .option(
       '--archive-close-timeout <DURATION>',
       'how long a node that stops waits until the archive has its last commits (default: 10s)',
-      archiveDuration,
+      duration,
     )
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)

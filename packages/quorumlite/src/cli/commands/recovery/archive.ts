@@ -6,7 +6,6 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/archive.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
 import {
-  archiveDuration,
   EVERY_HELP,
   KEEP_HELP,
   keyFile,
@@ -21,7 +20,7 @@ import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../comm
 import { connectOptions, withConnection } from '../../connection.ts'
 import { createLogger } from '../../create-logger.ts'
 import { counted, printable, toJson } from '../../output.ts'
-import { databaseName } from '../../parsers.ts'
+import { databaseName, duration, durationOrNever } from '../../parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { toMib } from '../../size.ts'
 import { defineDecrypt, defineKeys } from './archive-keys.ts'
@@ -87,7 +86,7 @@ ${URL_HELP}`)
     .option(
       '--keep <DURATION>',
       'any state of this long a past stays restorable, like 30d',
-      archiveDuration,
+      duration,
     )
     .option('--timeline <TIMELINE>', TIMELINE_HELP)
     .option('--dry-run', 'only counts, and shows the oldest state that would stay')
@@ -130,11 +129,11 @@ store refuses it at the start, or if the cluster does not accept it any more, as
 it is stopped, it uploads the last commits; the exit code is 1 if the archive still lacks any.`)
     .argument('<URL>')
     .option('--keys <FILE>', KEYS_HELP, keyFile)
-    .option('--every <DURATION>', EVERY_HELP, archiveDuration)
-    .option('--ltx-every <DURATION>', LTX_EVERY_HELP, archiveDuration)
-    .option('--keep <DURATION>', KEEP_HELP, archiveDuration)
+    .option('--every <DURATION>', EVERY_HELP, duration)
+    .option('--ltx-every <DURATION>', LTX_EVERY_HELP, duration)
+    .option('--keep <DURATION>', KEEP_HELP, duration)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
-    .option('--verify-every <DURATION>', VERIFY_EVERY_HELP, archiveDuration)
+    .option('--verify-every <DURATION>', VERIFY_EVERY_HELP, durationOrNever)
     .option(
       '--start-anew',
       'accepts that the URL also has a history that this cluster does not continue',

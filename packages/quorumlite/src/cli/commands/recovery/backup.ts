@@ -1,11 +1,11 @@
 import { Option } from '@commander-js/extra-typings'
 import { describeMoment } from '@quorumlite/archive'
 import { backup } from '../../../archive/archive.ts'
-import { archiveDuration, keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
+import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { counted, toJson } from '../../output.ts'
-import { integer } from '../../parsers.ts'
+import { duration, integer } from '../../parsers.ts'
 import { toMib } from '../../size.ts'
 
 export const define: DefineCommand = (command, io) => {
@@ -25,7 +25,7 @@ ${URL_HELP}`)
     .option(
       '--keep <DURATION>',
       'then deletes what no state of this long a past needs, like 30d',
-      archiveDuration,
+      duration,
     )
     .addOption(new Option('--every <DURATION>').hideHelp())
     .action(async (url, options) => {
