@@ -205,6 +205,11 @@ test.each([
     'fails for arrays of another context: use isUint8Array',
     /\/(cli|libp2p)\/|^packages\/console\//,
   ],
+  [
+    "addEventListener('abort'",
+    'makes Node warn when many calls share a signal: use onAbort',
+    /^packages\/(runtime|console)\/|\/cli\/shell\//,
+  ],
   ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
   ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],
 ])('no package uses %s, which %s', (text, _, exempt) => {

@@ -157,22 +157,14 @@ async function followsAHandlerThatClosesAtOnce(harness: TransportHarness): Promi
   assert.equal(await harness.settle(ends[0]!), undefined)
 }
 
-async function notifiesOfALostPeer(harness: TransportHarness): Promise<void> {
+async function endsChannelsOfAClosedPeer(harness: TransportHarness): Promise<void> {
   const { dialer, target, local, remote } = await openPair(harness)
-  const atDialer: string[] = []
-  const atTarget: string[] = []
-  dialer.onPeerDisconnect((peerId) => atDialer.push(peerId))
-  target.onPeerDisconnect((peerId) => atTarget.push(peerId))
   await harness.settle(local.close())
   await harness.settle(remote.closed)
-  await harness.quiesce()
-  assert.deepEqual([...atDialer, ...atTarget], [], 'closing a channel does not disconnect the peer')
   const other = await openChannel(harness, dialer, target)
   await harness.settle(target.close())
   await harness.settle(other.local.closed)
-  await harness.until(() => atDialer.length > 0)
   await harness.quiesce()
-  assert.deepEqual(atDialer, [target.peerId])
   const redial = dialer.open(target.addresses[0] ?? harness.refusingAddress, PROTOCOL)
   const error = await rejection(harness, redial, 'UNAVAILABLE')
   assert(error instanceof DialError)
@@ -209,6 +201,9 @@ export const connectionContract: readonly TransportContractCase[] = [
     run: deliversWhatAHandlerSendsAtOnce,
   },
   { name: 'closes if a handler closes immediately', run: followsAHandlerThatClosesAtOnce },
-  { name: 'notifies once if a peer disconnects', run: notifiesOfALostPeer },
+  {
+    name: 'ends the channels to a peer that closes, and refuses new ones',
+    run: endsChannelsOfAClosedPeer,
+  },
   { name: 'rejects all calls after close', run: closesForGood },
 ]

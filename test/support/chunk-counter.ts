@@ -34,10 +34,6 @@ export class ChunkCounter implements Transport {
     return this.#watched(await this.#transport.open(address, protocol, options))
   }
 
-  onPeerDisconnect(listener: (peerId: string) => void): void {
-    this.#transport.onPeerDisconnect(listener)
-  }
-
   close(): Promise<void> {
     return this.#transport.close()
   }

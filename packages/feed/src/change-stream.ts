@@ -2,8 +2,8 @@ import { type Database, originOf, type ReadFrom } from '@quorumlite/client'
 import { AbortScope, onAbort } from '@quorumlite/runtime'
 import {
   checkOptions,
+  OneTimeStream,
   type OptionRules,
-  QuorumliteError,
   rule,
   throwIfAborted,
 } from '@quorumlite/wire'
@@ -107,17 +107,17 @@ export function changes(db: Database, options: ChangesOptions = {}): ChangeStrea
   return new FeedStream(db, options)
 }
 
-class FeedStream implements ChangeStream {
+class FeedStream extends OneTimeStream<ChangeBatch> implements ChangeStream {
   readonly #ended: AbortScope
   readonly #source: Source
   readonly #reader: ChangeReader
   readonly #follows: boolean
   readonly #timeoutMs: number
   #starting: Promise<number> | undefined
-  #isRead = false
   #isClosed = false
 
   constructor(db: Database, options: ChangesOptions) {
+    super()
     const origin = originOf(db)
     const { after = 'now', follow = true, exactlyOnce = false, reloadRows = true } = options
     const { integers = origin.integers === 'bigint' ? 'bigint' : 'mixed', readFrom } = options
@@ -141,28 +141,17 @@ class FeedStream implements ChangeStream {
     await this.#start()
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<ChangeBatch, undefined> {
-    if (this.#isRead)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
-    this.#isRead = true
-    return this.#batches()
-  }
-
   close(): Promise<void> {
     this.#isClosed = true
     this.#ended.abort()
     return Promise.resolve()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
   #start(): Promise<number> {
     return (this.#starting ??= this.#reader.start())
   }
 
-  async *#batches(): AsyncGenerator<ChangeBatch, undefined> {
+  protected async *read(): AsyncGenerator<ChangeBatch, undefined> {
     try {
       const newest = await this.#start()
       for (;;) {

@@ -2,7 +2,7 @@
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import type { SqlValue } from '@quorumlite/wire'
+import { foldName, QuorumliteError, type SqlValue, toBuffer } from '@quorumlite/wire'
 import type { TableInfo } from './change.ts'
 import { InvalidText } from './invalid-text.ts'
 
@@ -21,6 +21,19 @@ export function identityOf(table: TableInfo, row: Row, rowid: number | bigint | 
   return table.primaryKey.map((column) => valueIdentity(row[column]!)).join(',')
 }
 
+/**
+ * Returns one of SQLite's three names of the rowid that no column of the table has taken.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if there is none
+ */
+export function rowidName({ name, columns }: TableInfo): string {
+  const taken = columns.map((column) => foldName(column.name))
+  const free = ['rowid', '_rowid_', 'oid'].find((it) => !taken.includes(it))
+  if (free) return free
+  const message = `the columns of table '${name}' hide its rowid: they are named rowid, _rowid_ and oid`
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Rename one of these columns.' })
+}
+
 export function valueIdentity(value: SqlValue): string {
   if (typeof value === 'string') return `t${value.length}:${value}`
   if (!isUint8Array(value)) return typeof value === 'number' ? `r${value}` : `${value}`
@@ -28,5 +41,5 @@ export function valueIdentity(value: SqlValue): string {
 }
 
 export function toHex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex')
+  return toBuffer(bytes).toString('hex')
 }

@@ -1,4 +1,4 @@
-import type { SqlValue } from '@quorumlite/wire'
+import { type SqlValue, toBuffer } from '@quorumlite/wire'
 
 /**
  * Encodes an SQL value as JSON that any parser reads without loss. A real always has a fraction or
@@ -13,5 +13,5 @@ export function valueToJson(value: SqlValue): string {
     return /[.e]/.test(text) ? text : `${text}.0`
   }
   if (value === null || typeof value === 'string') return JSON.stringify(value)
-  return `{"$blob":"${Buffer.from(value.buffer, value.byteOffset, value.length).toString('hex')}"}`
+  return `{"$blob":"${toBuffer(value).toString('hex')}"}`
 }

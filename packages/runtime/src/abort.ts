@@ -38,6 +38,11 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   }
 }
 
+/** Resolves when the signal has aborted. */
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => onAbort(signal, resolve))
+}
+
 function listenTo(signal: AbortSignal): SharedListener {
   const callbacks = new Set<() => void>()
   const callAll = (): void => {

@@ -1,9 +1,9 @@
-// @quorumlite/runtime: clock, waiting, randomness and message ports. Product code gets the time and random
-//   numbers only through these interfaces, so that the simulator can replace them.
+// @quorumlite/runtime: clock, waiting, randomness and message ports. Product code gets the time and
+// random numbers only through these interfaces, so that the simulator can replace them.
 
 import './dispose-symbols.ts'
 
-export { AbortScope, onAbort } from './abort.ts'
+export { AbortScope, onAbort, whenAborted } from './abort.ts'
 export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { FREED_BYTES_MIN, freeBuffer } from './free-buffer.ts'

@@ -15,8 +15,8 @@ export class Wakeup {
   }
 
   /**
-   * Resolves with true at the next call of `wake`, or with false when the time is over or the signal
-   * has aborted.
+   * Resolves with true at the next call of `wake`, or with false when the time is over or the
+   * signal has aborted.
    */
   wait(timeoutMs: number = Infinity, signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {

@@ -145,9 +145,6 @@ export interface Transport extends AsyncDisposable {
    */
   resolve?(address: string): Promise<readonly string[]>
 
-  /** Calls `listener` when the last connection to a peer has closed, by either end. */
-  onPeerDisconnect(listener: (peerId: string) => void): void
-
   /** Aborts every channel, closes every connection, stops listening. Idempotent. */
   close(): Promise<void>
 }

@@ -28,7 +28,11 @@ export interface CommitHeader {
   readonly checksumAfter: string
 }
 
-/** Returns undefined if the bytes are too short for a commit. @throws QuorumliteError FORMAT_VERSION */
+/**
+ * Returns undefined if the bytes are too short for a commit.
+ *
+ * @throws QuorumliteError FORMAT_VERSION
+ */
 export function readCommitHeader(commit: Uint8Array): CommitHeader | undefined {
   if (commit.length < COMMIT_HEADER.bytes) return undefined
   const format = commit[0] ?? 0
@@ -39,7 +43,9 @@ export function readCommitHeader(commit: Uint8Array): CommitHeader | undefined {
   }
 }
 
-/** Reads a field of 32 bits. It runs for each commit on each node, and is faster than a DataView. */
+/**
+ * Reads a field of 32 bits. It runs for each commit on each node, and is faster than a DataView.
+ */
 export function readCommitField(commit: Uint8Array, offset: number): number {
   let value = 0
   for (let i = offset + 3; i >= offset; i--) value = value * 256 + (commit[i] as number)

@@ -18,6 +18,12 @@ export const DATABASE_NAME_RULE: OptionRule = where(
   (it) => isValidDatabaseName(it as string),
 )
 
+/** The rule for an option that selects databases, by their names or by a predicate. */
+export const DATABASES_RULE: OptionRule = where(
+  'a list of names of databases, or a function',
+  (it) => typeof it === 'function' || (Array.isArray(it) && it.every(DATABASE_NAME_RULE.accepts)),
+)
+
 /** Whether a word of a text looks like a secret or token, which an error must not repeat. */
 export function looksLikeKey(text: string): boolean {
   return /(?<!\S)ql[a-z]_[\w-]{40,}(?!\S)/.test(text)

@@ -47,7 +47,7 @@ test('settings have defaults, and wrong ones change nothing', async () => {
   expect(await cluster.run(changeSettings(client))).toBeUndefined()
   await cluster.run(enableChanges(client, { keep: '1.5h' }))
   for (const wrong of [
-    { keep: '1 day' },
+    { keep: '1 fortnight' },
     { tables: [] },
     { tables: ['u'] },
     { bytesMax: 2 ** 30 },

@@ -141,25 +141,19 @@ describe('a libp2p transport', () => {
     for (const socket of sockets) socket.destroy()
   })
 
-  it('accepts many short-lived clients from one host, and reports the end of each', async () => {
+  it('accepts many short-lived clients from one host', async () => {
     const target = await start({ listen: [LOOPBACK] })
     await target.handle(PROTOCOL, (channel) => {
       channel.onFrame((frame) => channel.send(frame.slice()))
     })
-    const gone: string[] = []
-    target.onPeerDisconnect((peerId) => gone.push(peerId))
-    const peers = new Set<string>()
     for (let i = 0; i < 20; i++) {
       await using client = await openLibp2pTransport()
-      peers.add(client.peerId)
       const channel = await client.open(target.addresses[0]!, PROTOCOL)
       const answer = new Promise((resolve) => channel.onFrame(resolve))
       channel.send(Buffer.from('hello'))
-      await answer
+      expect(Buffer.from((await answer) as Uint8Array).toString()).toBe('hello')
       await channel.close()
     }
-    await untilTrue(() => gone.length === 20)
-    expect(new Set(gone)).toEqual(peers)
   })
 
   it('refuses to dial itself', async () => {

@@ -1,5 +1,6 @@
 import type { HandshakeSide } from '@quorumlite/transport'
 import {
+  isSameTimeline,
   QuorumliteError,
   timelineOf,
   type LogPosition,
@@ -88,12 +89,4 @@ export class PositionTracker {
  */
 function isContained(index: number, term: number, fork: TimelineFork): boolean {
   return index <= fork.commitIndex || (index <= fork.index && term <= fork.term)
-}
-
-function isSameTimeline(a: LogPosition, b: LogPosition): boolean {
-  if (a.group !== b.group || a.timelineId.length !== b.timelineId.length) return false
-  // For a few bytes a loop is faster than a call of a native function.
-  for (let i = 0; i < a.timelineId.length; i++)
-    if (a.timelineId[i] !== b.timelineId[i]) return false
-  return true
 }

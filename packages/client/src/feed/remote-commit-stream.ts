@@ -6,7 +6,7 @@ import {
   fromTableList,
   type LogPosition,
   malformed,
-  QuorumliteError,
+  OneTimeStream,
   readCommitField,
   readCommitHeader,
   type TermStart,
@@ -14,6 +14,8 @@ import {
 import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream.ts'
 import type { ChunkStream } from '../reads/chunk-stream.ts'
 import { toStoredDatabase } from './remote-page-stream.ts'
+
+type Item = CommitEvent | CommitNotice
 
 export type CommitChunks = ChunkStream<CommitsChunk & { readonly last: false }>
 
@@ -36,26 +38,19 @@ export interface CommitSource {
  * Implements `Client.commits`. When the serving node fails, it requests the rest from another node,
  * so that the reader sees one unbroken sequence of events.
  */
-export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNotice> {
+export class RemoteCommitStream extends OneTimeStream<Item> implements CommitStream<Item> {
   termStart: TermStart | undefined
   readonly #source: CommitSource
   /** The log position up to which all events have been delivered. */
   #after: LogPosition | undefined
   #chunks: CommitChunks
-  #isRead = false
   #isClosed = false
 
   constructor(source: CommitSource) {
+    super()
     this.#source = source
     this.#after = source.after
     this.#chunks = source.open(source.after)
-  }
-
-  [Symbol.asyncIterator](): AsyncIterator<CommitEvent | CommitNotice, undefined> {
-    if (this.#isRead)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
-    this.#isRead = true
-    return this.#events()
   }
 
   close(): Promise<void> {
@@ -64,11 +59,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
     return Promise.resolve()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
-  async *#events(): AsyncGenerator<CommitEvent | CommitNotice, undefined> {
+  protected async *read(): AsyncGenerator<Item, undefined> {
     let fragments: Uint8Array[] = []
     try {
       for (let isServed = false, hasMoved = false; ;) {
@@ -101,11 +92,7 @@ export class RemoteCommitStream implements CommitStream<CommitEvent | CommitNoti
     }
   }
 
-  #toEvent(
-    record: CommitRecord,
-    position: LogPosition,
-    fragments: readonly Uint8Array[],
-  ): CommitEvent | CommitNotice {
+  #toEvent(record: CommitRecord, position: LogPosition, fragments: readonly Uint8Array[]): Item {
     const { kind, timeMs, databaseId, sequence, name, others } = record
     if (!this.#source.pages && (kind === 'created' || kind === 'changed' || kind === 'dropped'))
       return { kind, position, timeMs, databaseId, name, sequence, tables: tablesOf(record) }

@@ -3,6 +3,7 @@ import {
   decodeReplicatedState,
   type LogPosition,
   malformed,
+  OneTimeStream,
   PAGE_BYTES,
   type PageRun,
   type PagesChunk,
@@ -17,14 +18,14 @@ const HASH_BYTES = 8
 /**
  * Implements `Client.pages`: decodes the chunks of one node into a catalog and batches of pages.
  */
-export class RemotePageStream implements PageStream {
+export class RemotePageStream extends OneTimeStream<PageBatch> implements PageStream {
   readonly #chunks: ChunkStream<PagesChunk>
   readonly #observe: (position: LogPosition) => LogPosition
   #catalog: Promise<Catalog> | undefined
   #deliveredBytes = 0
-  #isRead = false
 
   constructor(chunks: ChunkStream<PagesChunk>, observe: (position: LogPosition) => LogPosition) {
+    super()
     this.#chunks = chunks
     this.#observe = observe
   }
@@ -34,20 +35,9 @@ export class RemotePageStream implements PageStream {
     return this.#catalog
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<PageBatch, undefined> {
-    if (this.#isRead)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
-    this.#isRead = true
-    return this.#batches()
-  }
-
   close(): Promise<void> {
     this.#chunks.close()
     return Promise.resolve()
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
   }
 
   async #readCatalog(): Promise<Catalog> {
@@ -60,7 +50,7 @@ export class RemotePageStream implements PageStream {
     throw malformed('a stream of pages ends before its catalog')
   }
 
-  async *#batches(): AsyncGenerator<PageBatch, undefined> {
+  protected async *read(): AsyncGenerator<PageBatch, undefined> {
     const databases = new Map((await this.catalog()).databases.map((each) => [each.id, each]))
     try {
       for (let chunk = await this.#next(); chunk; chunk = await this.#next()) {

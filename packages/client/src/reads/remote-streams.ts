@@ -5,6 +5,7 @@ import {
   type ExportChunk,
   malformed,
   type LogPosition,
+  OneTimeStream,
   QuorumliteError,
   type Rows as RowsChunk,
 } from '@quorumlite/wire'
@@ -23,16 +24,20 @@ import type { ChunkStream } from './chunk-stream.ts'
 type ObservePosition = (position: LogPosition | undefined) => LogPosition
 
 /** What streams of rows and of bytes have in common. */
-abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
+abstract class RemoteStream<
+  Chunk extends RowsChunk | ExportChunk,
+  Head,
+  Item,
+> extends OneTimeStream<Item> {
   protected readonly chunks: ChunkStream<Chunk>
   protected headOfStream: Head | undefined
   /** The number of rows or bytes that the caller has received. */
   protected delivered = 0
   readonly #observe: ObservePosition
   readonly #unit: 'rows' | 'bytes'
-  #isRead = false
 
   constructor(chunks: ChunkStream<Chunk>, observe: ObservePosition, unit: 'rows' | 'bytes') {
+    super()
     this.chunks = chunks
     this.#observe = observe
     this.#unit = unit
@@ -50,10 +55,6 @@ abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
     return Promise.resolve()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
   protected async peek(): Promise<Chunk | undefined> {
     try {
       const chunk = await this.chunks.peek()
@@ -68,18 +69,10 @@ abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
     if (!(error instanceof QuorumliteError)) return error
     return new StreamError(error, this.delivered, this.#unit)
   }
-
-  /** Marks the stream as read. @throws QuorumliteError INVALID_ARGUMENT if it was read before */
-  protected startReading(): void {
-    if (this.#isRead) {
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
-    }
-    this.#isRead = true
-  }
 }
 
 export class RemoteRowStream<T>
-  extends RemoteStream<RowsChunk, StreamHead>
+  extends RemoteStream<RowsChunk, StreamHead, T>
   implements RowStream<T>
 {
   readonly #format: RowFormat
@@ -99,11 +92,6 @@ export class RemoteRowStream<T>
     this.#format = format
     this.#withStatement = withStatement
     this.#startSpan = startSpan
-  }
-
-  [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
-    this.startReading()
-    return this.#rows()
   }
 
   batches(): AsyncIterable<T[], undefined> {
@@ -132,7 +120,7 @@ export class RemoteRowStream<T>
     return this.#withStatement(super.toStreamError(error))
   }
 
-  async *#rows(): AsyncGenerator<T, undefined> {
+  protected async *read(): AsyncGenerator<T, undefined> {
     try {
       for (let batch = await this.#next(); batch; batch = await this.#next()) {
         for (const row of batch) {
@@ -175,23 +163,18 @@ export class RemoteRowStream<T>
 }
 
 export class RemoteExportStream
-  extends RemoteStream<ExportChunk, ExportHead>
+  extends RemoteStream<ExportChunk, ExportHead, Uint8Array>
   implements ExportStream
 {
   constructor(chunks: ChunkStream<ExportChunk>, observe: ObservePosition) {
     super(chunks, observe, 'bytes')
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<Uint8Array, undefined> {
-    this.startReading()
-    return this.#bytes()
-  }
-
   protected toHead({ bytesTotal, nodeId }: ExportChunk, position: LogPosition): ExportHead {
     return { bytesTotal, nodeId, position }
   }
 
-  async *#bytes(): AsyncGenerator<Uint8Array, undefined> {
+  protected async *read(): AsyncGenerator<Uint8Array, undefined> {
     try {
       for (let chunk = await this.peek(); chunk; chunk = await this.peek()) {
         this.#checkOffset(chunk)

@@ -22,7 +22,9 @@ export interface EnableChangesOptions extends OperationOptions {
    * also after it was rebuilt. Default: all ordinary tables, including later ones.
    */
   readonly tables?: readonly string[] | undefined
-  /** For how long changes are kept: milliseconds, or a text such as `90s` or `7 days`. Default: `24h`. */
+  /**
+   * How long changes are kept: milliseconds, or a text such as `90s` or `7 days`. Default: `24h`.
+   */
   readonly keep?: Duration | undefined
   /**
    * How many bytes of changes are kept at most; never more than a quarter of the size limit of the

@@ -11,6 +11,7 @@ import {
   type SqlValue,
   type StoredSchemaChange,
   type StoredTable,
+  toBuffer,
 } from '@quorumlite/wire'
 import type { Change, RowChange, SchemaChange, TableInfo } from '../change.ts'
 import { toLosslessText } from '../invalid-text.ts'
@@ -142,7 +143,7 @@ class ValueReader {
   readonly #options: DecodeOptions
 
   constructor(bytes: Uint8Array, options: DecodeOptions) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    this.#bytes = toBuffer(bytes)
     this.#options = options
   }
 

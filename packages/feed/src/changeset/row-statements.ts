@@ -2,10 +2,10 @@
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import { foldName, QuorumliteError, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
+import { quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
 import { InvalidText } from '../invalid-text.ts'
-import { toHex } from '../row-identity.ts'
+import { rowidName, toHex } from '../row-identity.ts'
 import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined
@@ -35,14 +35,6 @@ export function deleteStatement(table: TableInfo, row: Row, rowid: Rowid): strin
     return `(${column} = ${value} collate binary and typeof(${column}) = typeof(${value}))`
   })
   return `delete from ${name} where ${id} = (select ${id} from ${name} where ${conditions.join(' and ')});`
-}
-
-function rowidName({ name, columns }: TableInfo): string {
-  const taken = columns.map((column) => foldName(column.name))
-  const free = ['rowid', '_rowid_', 'oid'].find((it) => !taken.includes(it))
-  if (free) return free
-  const message = `the columns of ${quoteName(name)} hide its rowid, and a row has no key`
-  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Give the table a primary key.' })
 }
 
 function toLiteral(value: SqlValue): string {

@@ -2,7 +2,7 @@
 
 import type { OperationOptions } from '@quorumlite/client'
 import {
-  DATABASE_NAME_RULE,
+  DATABASES_RULE,
   type LogPosition,
   type OptionRule,
   type QuorumliteError,
@@ -127,15 +127,8 @@ export interface DuckDBWaitOptions extends OperationOptions {
   readonly database?: string | undefined
 }
 
-const NAMES_RULE = rule.array(DATABASE_NAME_RULE)
-
 export const SYNC_OPTIONS_RULE: OptionRule = rule.object<DuckDBSyncOptions>({
-  databases: rule.where(
-    'a list of names of databases, or a function',
-    (it) =>
-      typeof it === 'function' ||
-      (NAMES_RULE.accepts(it) && (it as unknown[]).every(DATABASE_NAME_RULE.accepts)),
-  ),
+  databases: DATABASES_RULE,
   tenantColumn: rule.text,
   schema: rule.text,
   catalog: rule.text,

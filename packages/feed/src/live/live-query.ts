@@ -11,7 +11,7 @@ import {
   toRows,
 } from '@quorumlite/client'
 import { onAbort } from '@quorumlite/runtime'
-import { QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { OneTimeStream, QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { defineQuery, type QueryDefinition } from './query-definition.ts'
 import { joinQuery, type QueryReader, type ValueRows } from './shared-query.ts'
 
@@ -99,13 +99,12 @@ const ignore = (): void => undefined
  * The iterable that `liveQuery` returns. It is no async generator, because the `return` of a
  * generator would wait for the next result.
  */
-class LiveResults<T> {
+class LiveResults<T> extends OneTimeStream<T> {
   readonly #definition: QueryDefinition
   readonly #convert: (rows: ValueRows) => T
   readonly #signal: AbortSignal | undefined
   #reader: QueryReader | undefined
   #signalListener: Disposable | undefined
-  #isRead = false
   #isClosed = false
   /**
    * The latest call of `next`, after which the following call runs. This promise resolves without
@@ -118,15 +117,13 @@ class LiveResults<T> {
     signal: AbortSignal | undefined,
     convert: (rows: ValueRows) => T,
   ) {
+    super()
     this.#definition = definition
     this.#convert = convert
     this.#signal = signal
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
-    if (this.#isRead)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a live query can be read only once')
-    this.#isRead = true
+  protected read(): AsyncIterator<T, undefined> {
     return {
       next: () => {
         const call = this.#lastCall.then(() => this.#next())
@@ -141,10 +138,6 @@ class LiveResults<T> {
     this.#isClosed = true
     this.#leave()
     return Promise.resolve()
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
   }
 
   async #next(): Promise<IteratorResult<T, undefined>> {

@@ -1,11 +1,12 @@
 // Reads the next rows that a consumer lacks, in one short read-only transaction.
 
 import { real, type Row, toRow, type Transaction } from '@quorumlite/client'
-import { QuorumliteError, quoteName, type SqlParameters, type SqlValue } from '@quorumlite/wire'
+import { quoteName, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { keyOf } from '../capture/row-key.ts'
 import type { InsertChange, ReloadChange, TableInfo } from '../change.ts'
 import { mayBeInvalid, toLosslessText } from '../invalid-text.ts'
+import { rowidName } from '../row-identity.ts'
 import { compareNames, type CopyProgress, isUnread, withoutTable } from './copy-progress.ts'
 import { readRowOrder } from './read-schema.ts'
 import { type KeyValue, type OrderKey, type RowOrder, toKeyValue } from './row-order.ts'
@@ -217,12 +218,4 @@ function sum(terms: readonly string[]): string {
   if (terms.length === 1) return terms[0]!
   const half = terms.length >> 1
   return `(${sum(terms.slice(0, half))} + ${sum(terms.slice(half))})`
-}
-
-function rowidName({ name, columns }: TableInfo): string {
-  const isFree = (alias: string): boolean => !columns.some((it) => it.name.toLowerCase() === alias)
-  const free = ['rowid', '_rowid_', 'oid'].find(isFree)
-  if (free) return free
-  const message = `table '${name}' cannot be copied: it has columns named rowid, _rowid_ and oid`
-  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Rename one of these columns.' })
 }

@@ -5,6 +5,7 @@ import type {
   OpenTransaction,
   StatementDescription,
 } from '@quorumlite/client'
+import { onAbort } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { type HttpError, mayBeCommitted } from '../http-error.ts'
 import { alterColumn } from './alter-column.ts'
@@ -315,14 +316,8 @@ async function abortingWith<T>(
   controller: AbortController,
   work: () => Promise<T>,
 ): Promise<T> {
-  const abort = (): void => controller.abort()
-  if (signal.aborted) abort()
-  signal.addEventListener('abort', abort)
-  try {
-    return await work()
-  } finally {
-    signal.removeEventListener('abort', abort)
-  }
+  using _listener = onAbort(signal, () => controller.abort())
+  return await work()
 }
 
 function endedBy(cause: SqlError): QuorumliteError {

@@ -1,6 +1,5 @@
 import type { NodeStorage } from '@quorumlite/storage'
 import {
-  acceptHandshake,
   DISCOVERY_PROTOCOL,
   SelfDialError,
   withoutPeer,
@@ -23,7 +22,14 @@ import {
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
-import { ANONYMOUS, callPeer, toCallFailure, type Caller, type CallFailure } from './peer-call.ts'
+import {
+  acceptCall,
+  ANONYMOUS,
+  callPeer,
+  toCallFailure,
+  type Caller,
+  type CallFailure,
+} from './peer-call.ts'
 import { describeTimeline } from './timeline-state.ts'
 
 /** Returns a multiaddr for each IP address of a host name. */
@@ -237,22 +243,11 @@ export class Discovery {
   }
 
   async #answer(channel: Channel): Promise<void> {
-    const { transport, clock, random, key, onWrongProof } = this.#caller
-    const credentials = [{ role: 'member', key }]
-    const localPeer = transport.peerId
     // A node that is too old for the founding version is refused. A founder that was rolled back
     // meanwhile would otherwise write a first checkpoint of another version than the others.
     const admit = ({ version }: HandshakeResult): QuorumliteError | undefined =>
       this.#storage.identity && refuseOutdatedNode(this.foundingVersion, version)
-    await acceptHandshake(channel, {
-      localPeer,
-      side: ANONYMOUS,
-      credentials,
-      clock,
-      random,
-      admit,
-      onWrongProof,
-    })
+    await acceptCall(this.#caller, channel, admit)
     channel.onFrame(() => undefined)
     channel.send(encodeNodeDescription(this.#describe()))
     await channel.close()

@@ -3,9 +3,11 @@
 
 import type { Clock, Random } from '@quorumlite/runtime'
 import {
+  acceptHandshake,
   type Channel,
   DialError,
   formatAddress,
+  type HandshakeResult,
   initiateHandshake,
   type HandshakeSide,
   type Transport,
@@ -79,6 +81,20 @@ export async function callPeer(
   } finally {
     void channel.close()
   }
+}
+
+/**
+ * Performs the other side of the handshake of `callPeer`, for a caller of any cluster that has the
+ * same secret. `admit` returns an error to refuse the caller.
+ */
+export async function acceptCall(
+  { transport, clock, random, key, onWrongProof }: Caller,
+  channel: Channel,
+  admit: (caller: HandshakeResult) => QuorumliteError | undefined = () => undefined,
+): Promise<void> {
+  const credentials = [{ role: 'member', key }]
+  const own = { localPeer: transport.peerId, side: ANONYMOUS, credentials }
+  await acceptHandshake(channel, { ...own, clock, random, admit, onWrongProof })
 }
 
 export function toCallFailure(address: string, cause: unknown): CallFailure {

@@ -1,11 +1,5 @@
 import type { NodeStorage, Rival } from '@quorumlite/storage'
-import {
-  acceptHandshake,
-  formatAddress,
-  TIMELINE_PROTOCOL,
-  withoutPeer,
-  type Channel,
-} from '@quorumlite/transport'
+import { formatAddress, TIMELINE_PROTOCOL, withoutPeer, type Channel } from '@quorumlite/transport'
 import {
   decodeNodeDescription,
   encodeNodeDescription,
@@ -20,7 +14,7 @@ import type { Replica } from '../replica/replica.ts'
 import { toContender } from './contender.ts'
 import type { Discovery, FoundNode, MemberDescription } from './discovery.ts'
 import { TimelineEndError } from './node-end.ts'
-import { ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
+import { acceptCall, ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
 import {
   describeEnd,
   describeRival,
@@ -120,17 +114,10 @@ export class TimelineGuard {
   }
 
   async #answer(channel: Channel): Promise<void> {
-    const { transport, clock, random, key, onWrongProof } = this.#options.caller
-    await acceptHandshake(channel, {
-      localPeer: transport.peerId,
-      side: ANONYMOUS,
-      credentials: [{ role: 'member', key }],
-      clock,
-      random,
-      onWrongProof,
-    })
+    const { caller } = this.#options
+    await acceptCall(caller, channel)
     try {
-      const other = this.#decode(await receiveFrame(channel, clock))
+      const other = this.#decode(await receiveFrame(channel, caller.clock))
       if (!other) return
       const own = this.#options.discovery.describeMember()
       // A conflict is stored before the answer is sent, because the other node may then stop, and

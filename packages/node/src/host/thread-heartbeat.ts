@@ -1,4 +1,4 @@
-import { createScopedClock, type Clock } from '@quorumlite/runtime'
+import { type Clock, settlesWithin } from '@quorumlite/runtime'
 import { STALL_TIMEOUTS } from '../monitoring/stall-detector.ts'
 
 const INTERVAL_MS = 1_000
@@ -51,17 +51,13 @@ export class ThreadHeartbeat {
 
   /** Resolves with the result of `work`, or with `otherwise` as soon as the worker is stalled. */
   async unlessStalled<T>(work: Promise<T>, otherwise: T): Promise<T> {
-    const clock = createScopedClock(this.#clock)
-    const stalled = new Promise<T>((resolve) => {
-      // A stall has to be seen twice in a row: after a pause of the whole process, the worker needs
-      // a moment for its next beat.
-      const check = (wasStalled: boolean): void => {
-        const { isStalled } = this
-        if (wasStalled && isStalled) resolve(otherwise)
-        else clock.setTimer(INTERVAL_MS, () => check(isStalled))
-      }
-      check(false)
-    })
-    return Promise.race([work, stalled]).finally(() => clock.close())
+    // A stall has to be seen twice in a row: after a pause of the whole process, the worker needs
+    // a moment for its next beat.
+    for (let wasStalled = false; ;) {
+      const { isStalled } = this
+      if (wasStalled && isStalled) return otherwise
+      if (await settlesWithin(this.#clock, INTERVAL_MS, work)) return work
+      wasStalled = isStalled
+    }
   }
 }

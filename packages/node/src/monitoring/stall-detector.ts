@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, settlesWithin } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { DiskQueue } from '@quorumlite/storage'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -151,17 +151,12 @@ export class StallDetector {
     clock: Clock,
   ): Promise<void> {
     const { readApplyProgress, timing } = this.#options
-    let timer: Timer | undefined
-    const stalled = new Promise<void>((resolve) => {
-      const check = (): void => {
-        this.#observe(readApplyProgress())
-        const part = this.#findStall()?.part
-        if (part && needs.includes(part)) resolve()
-        else timer = clock.setTimer(timing.tickMs, check)
-      }
-      timer = clock.setTimer(timing.tickMs, check)
-    })
-    await Promise.race([work, stalled]).finally(() => timer?.cancel())
+    while (!(await settlesWithin(clock, timing.tickMs, work))) {
+      this.#observe(readApplyProgress())
+      const part = this.#findStall()?.part
+      if (part && needs.includes(part)) return
+    }
+    await work
   }
 
   #observe(progress: ApplyProgress): void {

@@ -85,7 +85,12 @@ export abstract class CreditStream {
     await this.responder.sendChunk(chunk)
   }
 
-  /** Ends early with `wakeup.wake`, and with the first credit. @throws the cause if the stream fails */
+  /**
+   * Waits for `durationMs`. The wait ends early if `wakeup` is woken, or if a stream without credit
+   * gets some.
+   *
+   * @throws the cause if the stream fails
+   */
   protected async pause(durationMs: number): Promise<void> {
     this.#throwIfFailed()
     await this.wakeup.wait(durationMs)

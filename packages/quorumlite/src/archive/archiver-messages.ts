@@ -1,10 +1,10 @@
-// What the host thread and the thread of the archiver send each other.
+// What the host thread and the thread of the archiver send each other. The only message of the
+// host thread is an `ArchiverStop`.
 
 import type { MessagePort } from 'node:worker_threads'
-import type { S3Credentials } from '@quorumlite/archive'
 import type { NodeInfo } from '@quorumlite/node'
 import type { Failure } from '@quorumlite/wire'
-import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
+import type { LeaderArchiverOptions } from './leader-archiver.ts'
 
 export interface ArchiverThreadData extends Pick<LeaderArchiverOptions, 'secret'> {
   readonly info: NodeInfo
@@ -13,7 +13,8 @@ export interface ArchiverThreadData extends Pick<LeaderArchiverOptions, 'secret'
    * the field is undefined here.
    */
   readonly archive: LeaderArchiverOptions['archive']
-  readonly asksForCredentials: boolean
+  /** The port on which the thread calls that function, if there is one. */
+  readonly credentialsPort: MessagePort | undefined
 }
 
 export type ArchiverRequest =
@@ -22,11 +23,5 @@ export type ArchiverRequest =
    * the host thread.
    */
   | { readonly kind: 'connect'; readonly peerId: string; readonly port: MessagePort }
-  | { readonly kind: 'credentials'; readonly id: number }
   /** The last message of the thread. */
   | { readonly kind: 'ended'; readonly failure: Failure | undefined }
-
-export type ArchiverCommand =
-  | { readonly kind: 'credentials'; readonly id: number; readonly value: S3Credentials }
-  | { readonly kind: 'noCredentials'; readonly id: number; readonly message: string }
-  | { readonly kind: 'stop'; readonly value: ArchiverStop }

@@ -4,29 +4,16 @@ import { MessageChannel, parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import { openPortChannel } from '@quorumlite/node/thread-channel'
 import { errorToFailure } from '@quorumlite/wire'
+import { hostCaller } from '../host-calls.ts'
 import type { LocalNode } from '../local-transport.ts'
-import type { ArchiverCommand, ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
-import { runLeaderArchiver } from './leader-archiver.ts'
+import type { ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
+import { type ArchiverStop, runLeaderArchiver } from './leader-archiver.ts'
 
-const { info, secret, archive, asksForCredentials } = workerData as ArchiverThreadData
+const { info, secret, archive, credentialsPort } = workerData as ArchiverThreadData
 const host = parentPort!
 const stop = new AbortController()
-const waiting = new Map<number, (answer: Exclude<ArchiverCommand, { kind: 'stop' }>) => void>()
-let nextId = 1
 
-host.on('message', (command: ArchiverCommand) => {
-  if (command.kind === 'stop') return stop.abort(command.value)
-  waiting.get(command.id)?.(command)
-  waiting.delete(command.id)
-})
-
-function askForCredentials(): Promise<S3Credentials> {
-  const id = nextId++
-  host.postMessage({ kind: 'credentials', id } satisfies ArchiverRequest)
-  return new Promise((resolve, reject) => {
-    waiting.set(id, (it) => ('value' in it ? resolve(it.value) : reject(new Error(it.message))))
-  })
-}
+host.on('message', (how: ArchiverStop) => stop.abort(how))
 
 const node: LocalNode = {
   info,
@@ -39,7 +26,8 @@ const node: LocalNode = {
   },
 }
 
-const credentials = asksForCredentials ? askForCredentials : archive.credentials
+const callHost = credentialsPort && hostCaller<'credentials'>(credentialsPort)
+const credentials = callHost ? () => callHost<S3Credentials>('credentials') : archive.credentials
 const task = { node, secret, archive: { ...archive, credentials }, signal: stop.signal }
 const failure = await runLeaderArchiver(task).then(() => undefined, errorToFailure)
 host.postMessage({ kind: 'ended', failure } satisfies ArchiverRequest)

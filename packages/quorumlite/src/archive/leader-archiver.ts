@@ -3,7 +3,7 @@
 
 import { type ArchiveSettings, checkArchive, type DrainPlan } from '@quorumlite/archive'
 import { type Client, connect, type ConnectOptions, nodeRequestsOf } from '@quorumlite/client'
-import { AbortScope, onAbort, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, onAbort, sleep, systemClock, whenAborted } from '@quorumlite/runtime'
 import { createIdentity } from '@quorumlite/transport'
 import {
   type ArchiveCheck,
@@ -151,7 +151,7 @@ async function archiveWhileLeading(
     } catch (error) {
       // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits
       // for the stop.
-      if (error instanceof OptionError) await sleep(systemClock, Infinity, signal)
+      if (error instanceof OptionError) await whenAborted(signal)
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     }
   }

@@ -6,8 +6,9 @@ import { Worker } from 'node:worker_threads'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
 import { onAbort, sleep, systemClock, workerEntry } from '@quorumlite/runtime'
 import { failureToError, type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'
+import { answerCalls, readCredentials } from '../host-calls.ts'
 import type { ArchiveOptions } from './archive-options.ts'
-import type { ArchiverCommand, ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
+import type { ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
 import type { ArchiverStop, LeaderArchiverOptions } from './leader-archiver.ts'
 
 export interface NodeArchiver {
@@ -94,38 +95,33 @@ async function runInThread(
   connectPort: NonNullable<MonitoredNode['connectPort']>,
 ): Promise<void> {
   const { credentials } = archive
-  const provide = typeof credentials === 'function' ? credentials : undefined
+  const credentialsPort =
+    typeof credentials === 'function' ? answerCalls(() => readCredentials(credentials)) : undefined
   const workerData: ArchiverThreadData = {
     info: node.info,
     secret,
-    archive: provide ? { ...archive, credentials: undefined } : archive,
-    asksForCredentials: provide !== undefined,
+    archive: credentialsPort ? { ...archive, credentials: undefined } : archive,
+    credentialsPort,
   }
   // Workers run built files, also if a test runs this file from its source.
   const entry = new URL('../../dist/archive/archiver-thread-entry.js', import.meta.url)
   // The worker must not inherit the Node.js condition with which such a test resolves packages to
   // their sources.
   const isSource = import.meta.url.endsWith('.ts')
-  const worker = new Worker(workerEntry(entry), { workerData, ...(isSource && { execArgv: [] }) })
-  const send = (command: ArchiverCommand): void => worker.postMessage(command)
-  const answer = async (id: number): Promise<void> => {
-    try {
-      const { accessKeyId, secretAccessKey, sessionToken } = await provide!()
-      send({ kind: 'credentials', id, value: { accessKeyId, secretAccessKey, sessionToken } })
-    } catch (cause) {
-      send({ kind: 'noCredentials', id, message: cause instanceof Error ? cause.message : '' })
-    }
-  }
+  const worker = new Worker(workerEntry(entry), {
+    workerData,
+    transferList: credentialsPort ? [credentialsPort] : [],
+    ...(isSource && { execArgv: [] }),
+  })
   let failure: Error | undefined = new Error('its thread did not finish in time')
   worker.on('message', (request: ArchiverRequest) => {
     if (request.kind === 'connect') connectPort(request.peerId, request.port)
-    else if (request.kind === 'ended') failure = request.failure && failureToError(request.failure)
-    else void answer(request.id)
+    else failure = request.failure && failureToError(request.failure)
   })
   let timer: NodeJS.Timeout | undefined
   using _listener = onAbort(signal, () => {
     const value = signal.reason as ArchiverStop
-    send({ kind: 'stop', value })
+    worker.postMessage(value)
     timer = setTimeout(() => void worker.terminate(), value.drainMs + EXIT_MS)
   })
   try {

@@ -43,7 +43,7 @@ export function durationMs(text: string): number {
 /** Checks only the spelling of a duration. The option that receives the text checks its range. */
 export function duration(text: string): string {
   if (durationMsOf(text) >= 0) return text
-  throw usage('It must be a duration, like 1s, 5m or 30d.')
+  throw usage('It must be a duration from milliseconds to weeks, like 1s, 5m or 30d.')
 }
 
 export const durationOrNever: Parser<string> = (text) => (text === 'never' ? text : duration(text))

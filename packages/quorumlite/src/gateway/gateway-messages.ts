@@ -3,8 +3,8 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { GatewayArchive, GatewaySettings, ListenOptions } from '@quorumlite/http'
 import type { NodeInfo } from '@quorumlite/node'
-import { errorToFailure, type Failure, failureToError, OptionError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
+import type { SentError } from '../host-calls.ts'
 
 export type ThreadOptions = ListenOptions & Omit<GatewaySettings, 'logger' | 'archive'>
 
@@ -23,6 +23,8 @@ export interface GatewayThreadData {
    */
   readonly archive: ArchiveOptions | 'host' | undefined
   readonly asksForCredentials: boolean
+  /** The port on which the thread makes each `HostCall`. */
+  readonly calls: MessagePort
   /**
    * Set if the node has started already, which happens when this thread replaces one that has
    * ended.
@@ -56,31 +58,8 @@ export type GatewayReport =
       readonly fields: object
       readonly message: string
     }
-  | { readonly kind: 'call'; readonly id: number; readonly call: HostCall }
-  | { readonly kind: 'abortCall'; readonly id: number }
 
 export type GatewayCommand =
   | ({ readonly kind: 'attach' } & Attachment)
   | { readonly kind: 'nodeFailed' }
-  | {
-      readonly kind: 'answer'
-      readonly id: number
-      readonly value?: unknown
-      readonly error?: SentError
-    }
   | { readonly kind: 'close'; readonly drainMs: number }
-
-/**
- * An error in the form in which it is sent between threads. An Error object would lose its class
- * and its fields.
- */
-export type SentError = { readonly option: string; readonly problem: string } | Failure
-
-export function toSentError(error: unknown): SentError {
-  if (!(error instanceof OptionError)) return errorToFailure(error)
-  return { option: error.option, problem: error.message.slice(`option ${error.option} `.length) }
-}
-
-export function fromSentError(sent: SentError): Error {
-  return 'option' in sent ? new OptionError(sent.option, sent.problem) : failureToError(sent)
-}

@@ -4,19 +4,18 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import { type GatewayArchive, serveGateway, tokenOf } from '@quorumlite/http'
 import { connectThrough } from '@quorumlite/node/thread-channel'
-import { onAbort, startBufferCollector, systemClock } from '@quorumlite/runtime'
+import { startBufferCollector, systemClock } from '@quorumlite/runtime'
 import { toGatewayArchive } from '../archive/gateway-archive.ts'
+import { hostCaller, toSentError } from '../host-calls.ts'
 import type { LocalNode } from '../local-transport.ts'
 import { besideNode } from './beside-node.ts'
 import { toGatewayLogger } from './gateway-logger.ts'
-import {
-  type Attachment,
-  fromSentError,
-  type GatewayCommand,
-  type GatewayReport,
-  type GatewayThreadData,
-  type HostCall,
-  toSentError,
+import type {
+  Attachment,
+  GatewayCommand,
+  GatewayReport,
+  GatewayThreadData,
+  HostCall,
 } from './gateway-messages.ts'
 
 /**
@@ -25,34 +24,17 @@ import {
  */
 const LOG_LINES_PER_SECOND = 10
 
-const { options, archive, asksForCredentials, attachment } = workerData as GatewayThreadData
+const { options, archive, asksForCredentials, attachment, calls } = workerData as GatewayThreadData
 const host = parentPort!
 const report = (message: GatewayReport): void => host.postMessage(message)
-const calls = new Map<number, PendingCall>()
-let nextId = 1
+const callHost = hostCaller<HostCall>(calls)
 let onNodeFailed: (cause: Error) => void = () => undefined
 const failed = new Promise<Error>((resolve) => (onNodeFailed = resolve))
 let node = attachment && toNode(attachment)
 let logged = { second: 0, lines: 0 }
 
-interface PendingCall {
-  resolve(value: unknown): void
-  reject(error: Error): void
-}
-
 function toNode({ info, connector }: Attachment): LocalNode {
   return { info, failed, connect: (peerId) => connectThrough(connector, peerId, info.peerId) }
-}
-
-async function callHost<T>(call: HostCall, signal?: AbortSignal): Promise<T> {
-  const id = nextId++
-  report({ kind: 'call', id, call })
-  using _listener = onAbort(signal, () => report({ kind: 'abortCall', id }))
-  try {
-    return (await new Promise((resolve, reject) => calls.set(id, { resolve, reject }))) as T
-  } finally {
-    calls.delete(id)
-  }
 }
 
 function openArchive(): GatewayArchive | undefined {
@@ -93,9 +75,7 @@ try {
       report({ kind: 'attached' })
     } else if (command.kind === 'nodeFailed') onNodeFailed(new Error('the node has failed'))
     // In a worker, `exit` ends only the thread.
-    else if (command.kind === 'close') void server.close(command).then(() => process.exit())
-    else if (command.error) calls.get(command.id)?.reject(fromSentError(command.error))
-    else calls.get(command.id)?.resolve(command.value)
+    else void server.close(command).then(() => process.exit())
   })
   report({ kind: 'listening', url: server.url })
 } catch (error) {

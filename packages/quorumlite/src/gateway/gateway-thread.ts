@@ -9,16 +9,15 @@ import type { Node } from '@quorumlite/node'
 import { backoffMs, systemClock, type Timer, workerEntry } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
+import { answerCalls, fromSentError, readCredentials } from '../host-calls.ts'
 import { besideNode } from './beside-node.ts'
-import {
-  type Attachment,
-  fromSentError,
-  type GatewayCommand,
-  type GatewayReport,
-  type GatewayThreadData,
-  type HostCall,
-  type ThreadOptions,
-  toSentError,
+import type {
+  Attachment,
+  GatewayCommand,
+  GatewayReport,
+  GatewayThreadData,
+  HostCall,
+  ThreadOptions,
 } from './gateway-messages.ts'
 
 const DRAIN_MS = 5000
@@ -111,7 +110,6 @@ export class GatewayThread implements GatewayServer {
   #start(): Promise<void> {
     const worker = (this.#worker = this.#createWorker())
     if (this.#hasNodeFailed) this.#send({ kind: 'nodeFailed' })
-    const calls = new Map<number, AbortController>()
     let isListening = false
     let failure: Error | undefined
     return new Promise((resolve, reject) => {
@@ -124,14 +122,10 @@ export class GatewayThread implements GatewayServer {
           resolve()
         } else if (report.kind === 'notListening') failure = fromSentError(report.error)
         else if (report.kind === 'attached') this.#onAttached?.()
-        else if (report.kind === 'log')
-          this.#settings.logger?.[report.level](report.fields, report.message)
-        else if (report.kind === 'call') void this.#answer(worker, report.id, report.call, calls)
-        else calls.get(report.id)?.abort()
+        else this.#settings.logger?.[report.level](report.fields, report.message)
       })
       this.#exited = new Promise<number>((onExit) => worker.once('exit', onExit)).then((code) => {
         this.#worker = undefined
-        for (const call of calls.values()) call.abort()
         const cause = failure ?? new Error(`its exit code is ${code}`)
         if (isListening) this.#restartAfter(cause, 1)
         else reject(cause instanceof QuorumliteError ? cause : notStarted(cause))
@@ -156,11 +150,13 @@ export class GatewayThread implements GatewayServer {
     const asksForCredentials = typeof nodeArchive?.credentials === 'function'
     const archive = asksForCredentials ? { ...nodeArchive, credentials: undefined } : nodeArchive
     const attachment = this.#node && this.#toAttachment(this.#node)
+    const calls = answerCalls<HostCall>((call, signal) => this.#run(call, signal))
     const workerData: GatewayThreadData = {
       options: { ...options, listen: this.#listen },
       archive: ownArchive ? 'host' : archive,
       asksForCredentials,
       attachment,
+      calls,
     }
     // Workers run built files, also if a test runs this file from its source.
     const entry = new URL('../../dist/gateway/gateway-thread-entry.js', import.meta.url)
@@ -169,7 +165,7 @@ export class GatewayThread implements GatewayServer {
     const isSource = import.meta.url.endsWith('.ts')
     return new Worker(workerEntry(entry), {
       workerData,
-      transferList: attachment ? [attachment.connector] : [],
+      transferList: attachment ? [calls, attachment.connector] : [calls],
       resourceLimits: {
         maxOldGenerationSizeMb:
           HEAP_BASE_MIB + Math.ceil((HEAP_PER_BUDGET * budgetBytes) / 2 ** 20),
@@ -189,26 +185,10 @@ export class GatewayThread implements GatewayServer {
     this.#worker?.postMessage(command)
   }
 
-  async #answer(worker: Worker, id: number, call: HostCall, calls: Map<number, AbortController>) {
-    const controller = new AbortController()
-    calls.set(id, controller)
-    try {
-      const value = await this.#run(call, controller.signal)
-      worker.postMessage({ kind: 'answer', id, value } satisfies GatewayCommand)
-    } catch (error) {
-      worker.postMessage({ kind: 'answer', id, error: toSentError(error) } satisfies GatewayCommand)
-    } finally {
-      calls.delete(id)
-    }
-  }
-
   async #run(call: HostCall, signal: AbortSignal): Promise<unknown> {
     const { ownArchive, nodeArchive } = this.#settings
-    if (call.kind === 'credentials') {
-      const provide = nodeArchive!.credentials as Extract<ArchiveOptions['credentials'], Function>
-      const { accessKeyId, secretAccessKey, sessionToken } = await provide()
-      return { accessKeyId, secretAccessKey, sessionToken }
-    }
+    if (call.kind === 'credentials')
+      return readCredentials(nodeArchive!.credentials as Parameters<typeof readCredentials>[0])
     if (call.kind === 'list') return ownArchive!.list({ ...call.options, signal })
     // The gateway's client cannot be passed between threads, so the restore gets a new client with
     // the same token.

@@ -1,12 +1,6 @@
 import { isPromise } from 'node:util/types'
 import { type Client, MIGRATION_TIMEOUT_MS, type OperationOptions } from '@quorumlite/client'
-import {
-  checkOptions,
-  DATABASE_NAME_RULE,
-  OptionError,
-  QuorumliteError,
-  rule,
-} from '@quorumlite/wire'
+import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { applyMissing, type MigrateResult, upTo } from './migrate.ts'
@@ -69,14 +63,8 @@ export interface MigrateAllResult {
 
 export const CONCURRENCY = 4
 
-const NAMES_RULE = rule.array(DATABASE_NAME_RULE)
 const OPTIONS_RULE = rule.object<MigrateAllOptions>({
-  databases: rule.where(
-    'a list of names of databases, or a function',
-    (it) =>
-      typeof it === 'function' ||
-      (NAMES_RULE.accepts(it) && (it as unknown[]).every(DATABASE_NAME_RULE.accepts)),
-  ),
+  databases: DATABASES_RULE,
   concurrency: rule.integer(1, 256),
   stopAfterFailures: rule.integer(1),
   baseline: rule.text,

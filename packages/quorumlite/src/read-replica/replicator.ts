@@ -12,11 +12,17 @@ import {
 } from '@quorumlite/client'
 import { backoffMs } from '@quorumlite/runtime'
 import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
-import { type ErrorCode, type LogPosition, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import {
+  type ErrorCode,
+  isSameTimeline,
+  type LogPosition,
+  PAGE_BYTES,
+  QuorumliteError,
+} from '@quorumlite/wire'
 import { type DatabaseCopy, notFound } from './database-copy.ts'
 import { LeaderProbe, type Probe } from './leader-probe.ts'
 import type { ReadReplicaOptions } from './read-replica.ts'
-import { type Follower, isSameTimeline, SharedCommits } from './shared-commits.ts'
+import { type Follower, SharedCommits } from './shared-commits.ts'
 
 type LoadOptions = Pick<ReadReplicaOptions, 'onProgress'> & { readonly timeoutMs: number }
 

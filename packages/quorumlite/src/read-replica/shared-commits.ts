@@ -1,5 +1,5 @@
 import type { CommitEvent, CommitStream, DatabaseOrigin, Deadline } from '@quorumlite/client'
-import { type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import { isSameTimeline, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
 /** A read replica, as the receiver of one database's commits. */
 export interface Follower {
@@ -169,8 +169,4 @@ class Routes {
   #ofId(id: number): readonly Member[] {
     return this.#members.get(this.#names.get(id) ?? '') ?? []
   }
-}
-
-export function isSameTimeline(a: LogPosition, b: LogPosition): boolean {
-  return a.timelineId === b.timelineId || Buffer.compare(a.timelineId, b.timelineId) === 0
 }

@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import {
   createMetricsReader,
   HealthMonitor,
@@ -13,7 +12,13 @@ import {
   type StopOptions,
   withFunctions,
 } from '@quorumlite/node'
-import { type Clock, createScopedClock, onAbort, systemRandom } from '@quorumlite/runtime'
+import {
+  type Clock,
+  createScopedClock,
+  onAbort,
+  systemRandom,
+  whenAborted,
+} from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
@@ -150,7 +155,7 @@ export class MemoryMachine {
       stop: async (stopOptions?: StopOptions) => {
         // A killed node is not drained: its clock has stopped, so it would never finish.
         if (life.signal.aborted) return
-        await Promise.race([node.drain(stopOptions), once(life.signal, 'abort')]).finally(() =>
+        await Promise.race([node.drain(stopOptions), whenAborted(life.signal)]).finally(() =>
           life.abort(),
         )
       },

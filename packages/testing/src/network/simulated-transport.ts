@@ -51,7 +51,6 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
    */
   readonly #unansweredEnds = new Set<ConnectionEnd>()
   readonly #dialing = new Map<string, Promise<ConnectionEnd>>()
-  readonly #disconnectListeners: ((peerId: string) => void)[] = []
   #closed = false
 
   constructor(router: NetworkRouter, peerId: string, host: string | undefined) {
@@ -87,10 +86,6 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
     return this.#router.resolve(address)
   }
 
-  onPeerDisconnect(listener: (peerId: string) => void): void {
-    this.#disconnectListeners.push(listener)
-  }
-
   close(): Promise<void> {
     this.shutDown((end, error) => end.close(error))
     return Promise.resolve()
@@ -117,9 +112,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
 
   connectionClosed(end: ConnectionEnd): void {
     this.#unansweredEnds.delete(end)
-    if (!this.#ends.delete(end) || this.#closed) return
-    for (const other of this.#ends) if (other.remotePeer === end.remotePeer) return
-    for (const listener of this.#disconnectListeners) listener(end.remotePeer)
+    this.#ends.delete(end)
   }
 
   /** Adds this process's end of a new connection. */

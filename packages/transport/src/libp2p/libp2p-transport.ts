@@ -205,10 +205,6 @@ class Libp2pTransport implements Transport {
     return resolveAllAddresses(address)
   }
 
-  onPeerDisconnect(listener: (peerId: string) => void): void {
-    this.#node.addEventListener('peer:disconnect', ({ detail }) => listener(detail.toString()))
-  }
-
   close(): Promise<void> {
     this.#closing ??= this.#stop()
     return this.#closing

@@ -1,6 +1,6 @@
 // A timeline is one unbroken log of a cluster. Each recovery from a lost majority begins a new one.
 
-import type { TimelineFork } from '../../generated/messages.js'
+import type { LogPosition, TimelineFork } from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 
 export type { TimelineFork }
@@ -34,6 +34,15 @@ export function createTimeline(number: number, random: Uint8Array): string {
 export function timelineOf(ids: { clusterId: Uint8Array; timelineId: Uint8Array }): Timeline {
   const id = Buffer.from(ids.timelineId)
   return id.equals(ids.clusterId) ? undefined : id.toString('hex')
+}
+
+/** Whether two positions are in the same log, so that their indexes can be compared. */
+export function isSameTimeline(a: LogPosition, b: LogPosition): boolean {
+  if (a.group !== b.group || a.timelineId.length !== b.timelineId.length) return false
+  // For a few bytes a loop is faster than a call of a native function.
+  for (let i = 0; i < a.timelineId.length; i++)
+    if (a.timelineId[i] !== b.timelineId[i]) return false
+  return true
 }
 
 /** Checks the field `timeline` of a message. Throws MALFORMED. */

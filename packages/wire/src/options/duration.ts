@@ -4,7 +4,7 @@
 import { QuorumliteError } from '../errors.ts'
 
 /**
- * Milliseconds, or a text such as `'500ms'`, `'90s'`, `'5min'`, `'1.5h'`, `'7 days'` or `'2 weeks'`.
+ * Milliseconds, or a text such as `'500ms'`, `'90s'`, `'5min'`, `'1.5h'` or `'7 days'`.
  * An option that allows an unlimited time also takes `'forever'`.
  */
 export type Duration = number | string
@@ -18,7 +18,9 @@ const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
   [/^(w|weeks?)$/, 604_800_000],
 ]
 
-/** Returns the milliseconds of a duration: Infinity for `'forever'`, and NaN for anything invalid. */
+/**
+ * Returns the milliseconds of a duration: Infinity for `'forever'`, and NaN for anything invalid.
+ */
 export function durationMsOf(duration: unknown): number {
   if (typeof duration === 'number') return duration
   if (duration === 'forever') return Infinity
@@ -27,7 +29,11 @@ export function durationMsOf(duration: unknown): number {
   return Number(match[1]) * (UNITS.find(([unit]) => unit.test(match[2]!))?.[1] ?? NaN)
 }
 
-/** Works like `durationMsOf`, but refuses what is invalid. @throws QuorumliteError INVALID_ARGUMENT */
+/**
+ * Works like `durationMsOf`, but refuses what is invalid.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
 export function parseDuration(duration: Duration): number {
   const ms = durationMsOf(duration)
   if (ms >= 0) return ms

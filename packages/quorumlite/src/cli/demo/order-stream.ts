@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { settlesWithin, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { OrderWriterReport, OrderWriterSettings } from './order-messages.ts'
 
@@ -58,22 +59,14 @@ export class OrderStream {
    * Resolves at the first report for which the condition holds; rejects if the client ends or time
    * is over.
    */
-  until(condition: (progress: OrderProgress) => boolean, timeoutMs: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const unwatch = this.watch(() => {
-        if (this.#latest && condition(this.#latest)) finish(resolve)
-      })
-      const timer = setTimeout(
-        () => finish(() => reject(new QuorumliteError('TIMEOUT', 'no order was acknowledged'))),
-        timeoutMs,
-      )
-      const finish = (settle: () => void): void => {
-        clearTimeout(timer)
-        unwatch()
-        settle()
-      }
-      this.#done.catch((cause: unknown) => finish(() => reject(cause as Error)))
+  async until(condition: (progress: OrderProgress) => boolean, timeoutMs: number): Promise<void> {
+    let unwatch!: () => void
+    const reported = new Promise<void>((resolve, reject) => {
+      unwatch = this.watch(() => this.#latest && condition(this.#latest) && resolve())
+      this.#done.catch(reject)
     })
+    if (await settlesWithin(systemClock, timeoutMs, reported).finally(unwatch)) return reported
+    throw new QuorumliteError('TIMEOUT', 'no order was acknowledged')
   }
 
   /** Waits for pending orders. Resolves with all that were acknowledged. */

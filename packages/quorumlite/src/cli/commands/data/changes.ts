@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import type { Client } from '@quorumlite/client'
 import {
@@ -14,6 +13,7 @@ import {
   readFeedExtent,
   removeWebhook,
 } from '@quorumlite/feed'
+import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
@@ -126,9 +126,8 @@ docs/changes.md.`)
         }
         await using delivery = await deliverWebhook(db, options)
         done(`delivering webhook ${name} of ${db.name}`, { started: true, webhook: name })
-        const stopped = io.signal.aborted || once(io.signal, 'abort')
-        const outcome = await Promise.race([delivery.failed, Promise.resolve(stopped)])
-        if (outcome instanceof Error) throw outcome
+        const failure = await Promise.race([delivery.failed, whenAborted(io.signal)])
+        if (failure) throw failure
       },
     )
   parent

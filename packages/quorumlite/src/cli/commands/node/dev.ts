@@ -1,8 +1,8 @@
-import { once } from 'node:events'
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Cluster } from '@quorumlite/cluster'
+import { whenAborted } from '@quorumlite/runtime'
 import { loadToken } from '@quorumlite/transport'
 import { ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
 import { open, type Quorumlite } from '../../../open.ts'
@@ -51,9 +51,8 @@ SIGINT and SIGTERM stop it.`)
           ? toJson({ started: true, ...settings, pid: process.pid })
           : describe(settings, directory),
       )
-      const stopped = io.signal.aborted || once(io.signal, 'abort')
-      const failure = await Promise.race([ql.failed, stopped])
-      if (failure instanceof Error) throw failure
+      const failure = await Promise.race([ql.failed, whenAborted(io.signal)])
+      if (failure) throw failure
     })
 }
 

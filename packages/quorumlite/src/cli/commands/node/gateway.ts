@@ -1,5 +1,5 @@
-import { once } from 'node:events'
 import { serveGateway } from '@quorumlite/http'
+import { whenAborted } from '@quorumlite/runtime'
 import { openArchive } from '../../../archive/archive.ts'
 import { toGatewayLogger } from '../../../gateway/gateway-logger.ts'
 import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
@@ -33,7 +33,7 @@ stop it, after the requests in progress. See docs/http.md.`)
       logger: toGatewayLogger(createLogger({ logLevel: 'info', ...flags }, io)),
     })
     io.out(toJson({ started: true, url: server.url, pid: process.pid }))
-    if (!io.signal.aborted) await once(io.signal, 'abort')
+    await whenAborted(io.signal)
     await server.close({ drainMs: flags.drainMs })
   })
 }

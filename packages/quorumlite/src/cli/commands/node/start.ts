@@ -7,7 +7,7 @@ import {
   type NodeOptions,
   parseLimit,
 } from '@quorumlite/node'
-import { onAbort } from '@quorumlite/runtime'
+import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type ArchiveOptions, checkNodeArchive } from '../../../archive/archive-options.ts'
 import { checkArchiveBeforeFounding } from '../../../archive/before-founding.ts'
@@ -105,8 +105,7 @@ export const define: DefineCommand = (command, io) => {
         pid: process.pid,
       }),
     )
-    const stopped = new Promise<void>((resolve) => onAbort(io.signal, resolve))
-    const failure = await Promise.race([node.failed, stopped])
+    const failure = await Promise.race([node.failed, whenAborted(io.signal)])
     await server?.close({ drainMs })
     await archiver?.close(resolveStopOptions({ drainMs }).drainMs)
     await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })

@@ -1,0 +1,68 @@
+// An application may pass one signal, such as that of its shutdown, to any number of calls. Node 20
+// warns of a leak from eleven listeners on, and later versions do not, so the tests count them.
+
+import { getEventListeners } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { openArchive } from '@quorumlite/archive'
+import { connect } from '@quorumlite/client'
+import { changes, enableChanges, liveQuery } from '@quorumlite/feed'
+import { openLibp2pTransport } from '@quorumlite/transport'
+import { open } from 'quorumlite'
+import { afterAll, expect, test } from 'vitest'
+
+const directory = await mkdtemp(join(tmpdir(), 'quorumlite-shared-signal-'))
+const dataDir = join(directory, 'node')
+const ql = await open({ dataDir, bootstrap: true })
+const { db } = ql
+await db.execute('create table t (v)')
+await enableChanges(db)
+const transport = await openLibp2pTransport()
+const { addresses } = ql.node
+const secret = { file: join(dataDir, 'cluster.secret') }
+afterAll(async () => {
+  await transport.close()
+  await ql.close()
+  await rm(directory, { recursive: true })
+})
+
+const listenersOf = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length
+
+async function readAll(items: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of items);
+}
+
+/** Each call is in progress for a while after it has returned its promise. */
+const CALLS: Record<string, (signal: AbortSignal, i: number) => Promise<unknown>> = {
+  writes: (signal) => db.execute('insert into t values (1)', [], { signal }),
+  transactions: (signal) => db.transaction(() => new Promise(() => undefined), { signal }),
+  streams: (signal) => readAll(db.stream('select * from t', [], { signal })),
+  'live queries': (signal, i) => readAll(liveQuery(db, `select ${i} from t`, [], { signal })),
+  'change feeds': (signal) => readAll(changes(db, { signal })),
+  'calls of an archive': async (signal) => (await openArchive(directory)).list({ signal }),
+  // All dials of one client share a signal.
+  dials: (signal) => transport.open(addresses[0]!, '/unknown/1', { signal }),
+  connects: (signal) =>
+    connect({ addresses, secret, transport, signal }).then((client) => client.close()),
+}
+
+test.each(Object.entries(CALLS))('100 %s share one listener', async (_name, call) => {
+  const controller = new AbortController()
+  const { signal } = controller
+  let most = 0
+  const add = signal.addEventListener.bind(signal)
+  const listening = new Promise<void>((resolve) => {
+    signal.addEventListener = (...args: Parameters<typeof add>) => {
+      add(...args)
+      most = Math.max(most, listenersOf(signal))
+      resolve()
+    }
+  })
+  const calls = Promise.allSettled(Array.from({ length: 100 }, (_, i) => call(signal, i)))
+  await Promise.race([listening, calls])
+  await db.query('select 1')
+  controller.abort()
+  await calls
+  expect({ most, left: listenersOf(signal) }).toEqual({ most: 1, left: 0 })
+})
