@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
-import { systemClock } from '@quorumlite/runtime'
+import { onAbort, systemClock } from '@quorumlite/runtime'
 import {
   checkOptions,
   OptionError,
@@ -172,7 +172,7 @@ function paceConnections(
   const [parse] = server.listeners(event) as [(socket: PacedSocket) => void]
   server.off(event, parse)
   const silent = new Set<Connection>()
-  draining.addEventListener('abort', () => silent.forEach((each) => each.abort()))
+  onAbort(draining, () => silent.forEach((each) => each.abort()))
   const parseOnInput = (socket: Socket, connection: Connection): void => {
     const abort = (): void => connection.abort()
     silent.add(connection)
