@@ -4,8 +4,30 @@ import { dirname, join } from 'node:path/posix'
 import { findCycle } from '../checkers/graph.ts'
 import { filesBelow, importsOf, read } from './sources.ts'
 
-/** A folder imports only folders below it in this list. `.` is the folder `src` itself. */
+/**
+ * A folder imports only folders below it in this list. `.` is the folder `src` itself. A file that
+ * is listed has a rank of its own.
+ */
 const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
+  client: [
+    'index.ts',
+    'adapters',
+    'migrations',
+    'sql-session',
+    '.',
+    'transactions',
+    'feed',
+    'writes',
+    'reads',
+    'connections',
+    'encoding',
+    'sql-text',
+    'tracing',
+    'timing',
+    'api',
+    'gateway-hooks.ts',
+    'limits.ts',
+  ],
   node: [
     '.',
     'host',
@@ -81,13 +103,15 @@ export function findImportCycle(name: string): string[] | undefined {
 export function findUpwardImports(name: string): string[] {
   const order = FOLDER_ORDER[name]
   if (!order) return []
-  const folderOf = (path: string): string =>
-    dirname(path).slice(`packages/${name}/src/`.length) || '.'
+  const rankOf = (path: string): number => {
+    const file = path.slice(`packages/${name}/src/`.length)
+    return order.indexOf(order.includes(file) ? file : dirname(file))
+  }
   return sourcesOf(name).flatMap((path) => {
-    const rank = order.indexOf(folderOf(path))
+    const rank = rankOf(path)
     if (rank < 0) return [`${path} is in a folder without a rank`]
     return dependenciesOf(path)
-      .filter((other) => order.indexOf(folderOf(other)) < rank)
+      .filter((other) => rankOf(other) < rank)
       .map((other) => `${path} imports ${other}`)
   })
 }

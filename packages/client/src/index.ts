@@ -109,16 +109,16 @@ export {
   runStatement,
   type RunResult,
   toAdapterSettings,
-} from './scripts/run-statement.ts'
-export { fromDriverRows, toDriverParameters } from './scripts/adapter-values.ts'
-export { keepingForeignKeys, parseSettingChange } from './scripts/handle-settings.ts'
-export { applyMigration, type Migration } from './scripts/apply-migration.ts'
+} from './adapters/run-statement.ts'
+export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
+export { keepingForeignKeys, parseSettingChange } from './sql-text/handle-settings.ts'
+export { applyMigration, type Migration } from './migrations/apply-migration.ts'
 export {
   endsTransaction,
   type SplitStatement,
   splitStatements,
   StatementSplitter,
-} from './scripts/statement-splitter.ts'
+} from './sql-text/statement-splitter.ts'
 export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from './transactions/running-function.ts'

@@ -53,14 +53,14 @@ import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
-import { checkCounters } from './scripts/check-counters.ts'
+import { checkCounters } from './sql-text/check-counters.ts'
 import {
   findLastingSettings,
   HANDLE_SETTINGS,
   HandleSettings,
   type SettingChange,
   toPragmas,
-} from './scripts/handle-settings.ts'
+} from './sql-text/handle-settings.ts'
 import { Deadline } from './timing/deadline.ts'
 import { CallTracer, traced } from './tracing/call-tracer.ts'
 import {

@@ -10,7 +10,7 @@ import {
   limitExceeded,
 } from '@quorumlite/wire'
 import type { StatementInput } from '../api/statement.ts'
-import { checkCounters } from '../scripts/check-counters.ts'
+import { checkCounters } from '../sql-text/check-counters.ts'
 
 /**
  * Like `encodeStatement`, but for a query. The parameters of a query are never uploaded separately,

@@ -32,7 +32,7 @@ import {
   toRows,
 } from '../encoding/decode-result.ts'
 import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
-import { CounterCheck } from '../scripts/check-counters.ts'
+import { CounterCheck } from '../sql-text/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { checkAttachedAtBegin } from '../reads/attachments.ts'
 import { type CallTracer, traced } from '../tracing/call-tracer.ts'

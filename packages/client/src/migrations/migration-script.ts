@@ -7,8 +7,8 @@ import {
   parsePragma,
   SQL_TEXT_BYTES_MAX,
 } from '@quorumlite/wire'
-import { parseSettingChange } from './handle-settings.ts'
-import { endsTransaction, splitStatements } from './statement-splitter.ts'
+import { parseSettingChange } from '../sql-text/handle-settings.ts'
+import { endsTransaction, splitStatements } from '../sql-text/statement-splitter.ts'
 
 /** One or several statements, and where they are in the script. */
 export interface ScriptPart {

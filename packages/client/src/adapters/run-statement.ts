@@ -8,8 +8,8 @@ import type { ExecuteResult } from '../api/result.ts'
 import { RemoteDatabase } from '../remote-database.ts'
 import { TransactionLevel } from '../transactions/transaction-level.ts'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
-import { HANDLE_SETTINGS, keepingForeignKeys } from './handle-settings.ts'
-import { splitStatements } from './statement-splitter.ts'
+import { HANDLE_SETTINGS, keepingForeignKeys } from '../sql-text/handle-settings.ts'
+import { splitStatements } from '../sql-text/statement-splitter.ts'
 
 /**
  * Options for all statements of an adapter. The read options do not apply within transactions that
