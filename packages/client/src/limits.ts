@@ -132,7 +132,7 @@ export const AVOID_READER_MS = 10_000
  * Connections to the other members are opened this long after the client has connected, so that
  * services that start together do not all connect at once.
  */
-export const SPARE_CONNECTIONS_DELAY_MS = 1000
+export const CONNECT_TO_FOLLOWERS_DELAY_MS = 1000
 /** The interval at which the list of members is refreshed. */
 export const MEMBERS_REFRESH_MS = 30_000
 /**

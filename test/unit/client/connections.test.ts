@@ -28,7 +28,7 @@ describe('connecting', () => {
     await cluster.settle(client.execute('insert'))
     expect(cluster.node(1).received('write')).toHaveLength(1)
     expect(cluster.node(3).streams.size).toBe(0)
-    // Spare connections are opened later.
+    // Connections to the followers are opened later.
     await cluster.clock.advance(2000)
     expect(cluster.node(3).streams.size).toBe(1)
   })

@@ -2,7 +2,7 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   LONE_MEMBER_REFRESH_MS,
   MEMBERS_REFRESH_MS,
-  SPARE_CONNECTIONS_DELAY_MS,
+  CONNECT_TO_FOLLOWERS_DELAY_MS,
   STATUS_TIMEOUT_MS,
 } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
@@ -34,8 +34,8 @@ export class MemberRefresh {
 
   /** Runs until the client is closed. */
   async run(): Promise<void> {
-    const openSpareConnections = (): Promise<void> => this.#openSpareConnections()
-    this.#lifetime.sleep(SPARE_CONNECTIONS_DELAY_MS).then(openSpareConnections, () => undefined)
+    const connectToFollowers = (): Promise<void> => this.#connectToFollowers()
+    this.#lifetime.sleep(CONNECT_TO_FOLLOWERS_DELAY_MS).then(connectToFollowers, () => undefined)
     let succeeded = true
     while (!this.#lifetime.reason) {
       // If only one member is known, usually while a cluster is being set up, the list is refreshed
@@ -50,7 +50,7 @@ export class MemberRefresh {
       succeeded = await this.refresh()
       this.#pool.bypassRelays()
       void this.#pool.renew()
-      void openSpareConnections()
+      void connectToFollowers()
     }
   }
 
@@ -82,7 +82,7 @@ export class MemberRefresh {
    * Connects to the other members if this client is connected to the leader. After a failover it
    * can then find the next leader without a handshake.
    */
-  async #openSpareConnections(): Promise<void> {
+  async #connectToFollowers(): Promise<void> {
     const { leader } = this.#topology
     if (!leader || !this.#pool.get(leader.nodeId)) return
     for (const target of this.#topology.targets()) {

@@ -17,7 +17,7 @@ export class PositionTracker {
    * The TIMELINE_CHANGED error about possibly lost writes. It is kept until one call has failed
    * with it.
    */
-  #loss: QuorumliteError | undefined
+  #timelineError: QuorumliteError | undefined
 
   get latest(): LogPosition | undefined {
     return this.#latest
@@ -33,7 +33,7 @@ export class PositionTracker {
     this.#latest = undefined
     const end = fork ? `a log that ends at index ${fork.index}` : 'another log'
     const message = `the cluster was recovered from ${end}, and this client has seen index ${latest.index}: acknowledged writes may be missing`
-    this.#loss = new QuorumliteError('TIMELINE_CHANGED', message, {
+    this.#timelineError = new QuorumliteError('TIMELINE_CHANGED', message, {
       hint: 'This call was not executed, and later calls work. Check which of the last writes are missing.',
     })
   }
@@ -42,10 +42,10 @@ export class PositionTracker {
    * Returns a TIMELINE_CHANGED error if a recovery may have lost writes that this client has seen.
    * It returns each such error only once.
    */
-  takeLoss(): QuorumliteError | undefined {
-    const loss = this.#loss
-    this.#loss = undefined
-    return loss
+  takeTimelineError(): QuorumliteError | undefined {
+    const error = this.#timelineError
+    this.#timelineError = undefined
+    return error
   }
 
   /**

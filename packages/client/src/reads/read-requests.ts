@@ -50,7 +50,7 @@ export class ReadRequests {
   readonly #positions: PositionTracker
   readonly #topology: ClusterTopology
   readonly #meter: ResultMeter | undefined
-  #reportsLoss = true
+  #reportsTimelineChange = true
 
   constructor(
     router: Router,
@@ -65,12 +65,12 @@ export class ReadRequests {
   }
 
   /**
-   * Returns a `ReadRequests` for reads that the application does not await. Its `throwIfLost` never
+   * Returns a `ReadRequests` for reads that the application does not await. Its `throwIfTimelineChanged` never
    * throws, so that the application's own next call gets the TIMELINE_CHANGED error.
    */
   inBackground(): ReadRequests {
     const reads = new ReadRequests(this.#router, this.#positions, this.#topology, this.#meter)
-    reads.#reportsLoss = false
+    reads.#reportsTimelineChange = false
     return reads
   }
 
@@ -100,7 +100,7 @@ export class ReadRequests {
     // `tryNodes` would take several times as long.
     const connection = this.#router.openReader(readFrom, deadline)
     if (!connection) return this.tryNodes(readFrom, deadline, read)
-    this.throwIfLost()
+    this.throwIfTimelineChanged()
     try {
       return await read(connection)
     } catch (error) {
@@ -148,9 +148,9 @@ export class ReadRequests {
    * @throws QuorumliteError TIMELINE_CHANGED, once after a recovery that may have lost what this
    * client has seen
    */
-  throwIfLost(): void {
-    const loss = this.#reportsLoss && this.#positions.takeLoss()
-    if (loss) throw loss
+  throwIfTimelineChanged(): void {
+    const error = this.#reportsTimelineChange && this.#positions.takeTimelineError()
+    if (error) throw error
   }
 
   /** Records the position of an answer. Returns the latest known one if the answer has none. */
@@ -191,7 +191,7 @@ export class ReadRequests {
         throw lastError
       if (attempt > 1) await this.#router.pause(attempt - 1, deadline, lastError)
       const connection = await this.#connect(readFrom, avoid, deadline, lastError)
-      this.throwIfLost()
+      this.throwIfTimelineChanged()
       try {
         const result = await read(connection)
         if (avoid.size > 0) this.#router.preferReader(connection)

@@ -22,9 +22,9 @@ import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requ
 import { toRereadable, withUpload } from '../writes/upload.ts'
 import { closed } from './statement-queue.ts'
 import type { Guardable, TransactionGuard } from './transaction-guard.ts'
-import { type Beginning, type LevelContext, TransactionLevel } from './transaction-level.ts'
+import { type NodeTransaction, type LevelContext, TransactionLevel } from './transaction-level.ts'
 
-export interface BeginOutcome extends Beginning {
+export interface BeginOutcome extends NodeTransaction {
   /** The pending result of the first statement, if that was sent together with BEGIN. */
   readonly first: Promise<Uint8Array> | undefined
 }
@@ -57,7 +57,7 @@ export interface TransactionContext extends LevelContext {
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
   protected readonly guards: TransactionGuard[] = []
   readonly #context: TransactionContext
-  beginning: Beginning | undefined
+  nodeTransaction: NodeTransaction | undefined
   #beginError: QuorumliteError | undefined
   /**
    * The result of the rollback that `#confirm` has sent. It resolves with an error if the node
@@ -78,7 +78,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   get holdsWriter(): boolean {
-    return this.beginning !== undefined && !this.#context.concurrent
+    return this.nodeTransaction !== undefined && !this.#context.concurrent
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
@@ -91,9 +91,9 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.#context.addGuard(guard)
   }
 
-  async begin(): Promise<Beginning> {
+  async begin(): Promise<NodeTransaction> {
     using deadline = this.#deadline()
-    return this.beginning ?? (await this.#begin(deadline))
+    return this.nodeTransaction ?? (await this.#begin(deadline))
   }
 
   rollback(): Promise<void> {
@@ -147,8 +147,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   async #sendRollback(confirms: boolean): Promise<void> {
-    if (!this.beginning) return
-    const { connection, begun } = this.beginning
+    if (!this.nodeTransaction) return
+    const { connection, begun } = this.nodeTransaction
     using deadline = this.#deadline()
     const value = { transaction: begun.transaction, ...(confirms && { confirms }) }
     const { position } = await connection.request({ kind: 'rollback', value }, 'done', deadline)
@@ -171,7 +171,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
       throw this.ended
     }
-    this.beginning = outcome
+    this.nodeTransaction = outcome
     this.#isUnconfirmed = !readOnly && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
     const keptAlive = !readOnly && connection.keepAlive()
     if (keptAlive) this.queue.onEnd(() => keptAlive[Symbol.dispose]())
@@ -189,7 +189,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     if (ignored) throw await this.fail(ignored.error)
     if (this.#context.readOnly) return this.abandon(closed('it was committed'))
     if (this.ended) throw await this.fail(this.ended)
-    if (!this.beginning) return this.queue.end(closed('it was committed'))
+    if (!this.nodeTransaction) return this.queue.end(closed('it was committed'))
     // The reads need no separate confirmation now, because the outcome of COMMIT follows everything
     // that the transaction has read in the log.
     this.#isUnconfirmed = false
@@ -206,7 +206,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   async #sendCommit(deadline: Deadline): Promise<void> {
     const { commits } = this.#context
-    const { connection, begun } = this.beginning!
+    const { connection, begun } = this.nodeTransaction!
     const { transaction } = begun
     const send: SendWrite = (to, request, until, onSent) =>
       to.requestOutcome({ kind: 'commit', value: { transaction, request } }, until, onSent)
@@ -231,8 +231,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   abandon(reason: QuorumliteError): void {
     if (this.ended) return
     this.queue.end(reason)
-    if (!this.beginning) return
-    const { connection, begun } = this.beginning
+    if (!this.nodeTransaction) return
+    const { connection, begun } = this.nodeTransaction
     connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
   }
 
@@ -246,7 +246,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     const { rowsBytesMax } = this.#context
     using deadline = this.#deadline()
     const isSmall = statement.length <= INLINE_BATCH_BYTES
-    const begun = this.beginning
+    const begun = this.nodeTransaction
       ? undefined
       : await this.#begin(deadline, isSmall ? statement : undefined)
     let result: StatementResult
@@ -269,7 +269,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     deadline: Deadline,
     first: Promise<Uint8Array> | undefined,
   ): Promise<Uint8Array> {
-    const { connection, begun } = this.beginning!
+    const { connection, begun } = this.nodeTransaction!
     try {
       if (first) return await first
     } catch (error) {
@@ -297,7 +297,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     execute: (sent: StepRequest['statement']) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
     const { readOnly } = this.#context
-    const { connection } = this.beginning!
+    const { connection } = this.nodeTransaction!
     // A read-only transaction may not upload, so it sends as much inline as a query can.
     const inlineBytes = readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES
     if (statement.length <= inlineBytes) return execute(statement)

@@ -41,7 +41,7 @@ import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 
 /** A transaction that a node has begun. */
-export interface Beginning {
+export interface NodeTransaction {
   readonly connection: NodeConnection
   readonly begun: Begun
   readonly position: LogPosition
@@ -76,7 +76,7 @@ export abstract class TransactionLevel implements Transaction {
   }
 
   get position(): LogPosition {
-    return this.beginning?.position ?? this.#context.position
+    return this.nodeTransaction?.position ?? this.#context.position
   }
 
   /**
@@ -91,9 +91,9 @@ export abstract class TransactionLevel implements Transaction {
    * The node's answer to BEGIN, with its connection. Undefined until it arrives; BEGIN may be
    * delayed until the first statement.
    */
-  abstract readonly beginning: Beginning | undefined
+  abstract readonly nodeTransaction: NodeTransaction | undefined
   /** Sends BEGIN unless that was done. */
-  abstract begin(): Promise<Beginning>
+  abstract begin(): Promise<NodeTransaction>
   abstract rollback(): Promise<void>
   /** Executes an encoded statement now, without the queue. */
   abstract send(statement: Uint8Array): Promise<StatementResult>
@@ -156,7 +156,7 @@ export abstract class TransactionLevel implements Transaction {
         columns,
         columnTypes,
         position: this.position,
-        nodeId: this.beginning!.begun.nodeId,
+        nodeId: this.nodeTransaction!.begun.nodeId,
       })
     })
   }
@@ -267,11 +267,11 @@ class NestedTransaction extends TransactionLevel {
     })
   }
 
-  get beginning(): Beginning | undefined {
-    return this.#outer.beginning
+  get nodeTransaction(): NodeTransaction | undefined {
+    return this.#outer.nodeTransaction
   }
 
-  begin(): Promise<Beginning> {
+  begin(): Promise<NodeTransaction> {
     return this.#outer.begin()
   }
 

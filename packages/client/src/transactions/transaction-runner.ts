@@ -30,7 +30,7 @@ import {
   type TransactionContext,
 } from './interactive-transaction.ts'
 import { RunningFunction } from './running-function.ts'
-import type { Beginning } from './transaction-level.ts'
+import type { NodeTransaction } from './transaction-level.ts'
 import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
 
 /** No node lets a transaction stay open for longer than a day. */
@@ -279,7 +279,7 @@ export class TransactionRunner {
     statement: Uint8Array | undefined,
   ): Promise<BeginOutcome> {
     const { reads } = this.#options
-    reads.throwIfLost()
+    reads.throwIfTimelineChanged()
     const isInThread = value.long || value.hasRaisedTimeout
     let first: Promise<Uint8Array> | undefined
     const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
@@ -407,9 +407,9 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
    * Sends BEGIN and starts the guard. The caller may be waiting for another write of this client,
    * which must not be committed without this transaction.
    */
-  override async begin(): Promise<Beginning> {
-    if (this.beginning || !this.#guard) return super.begin()
-    const beginning = await super.begin()
+  override async begin(): Promise<NodeTransaction> {
+    if (this.nodeTransaction || !this.#guard) return super.begin()
+    const nodeTransaction = await super.begin()
     const guard = this.#guard
     const expire = (): void => {
       for (const each of this.guards) each.expire()
@@ -422,7 +422,7 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
       timer?.cancel()
       guard.onEnded()
     })
-    return beginning
+    return nodeTransaction
   }
 
   /**

@@ -70,8 +70,8 @@ export class ExactlyOnceRequests {
 
   /**
    * Executes a write exactly once, and calls `send` for each attempt. `database` names the database
-   * whose writer the write needs. With `reportsLoss`, the write may fail with the client's pending
-   * TIMELINE_CHANGED error before it is sent.
+   * whose writer the write needs. With `reportsTimelineChange`, the write may fail with the
+   * client's pending TIMELINE_CHANGED error before it is sent.
    *
    * @throws the error of the write itself; WriteError if the deadline ended
    */
@@ -79,14 +79,14 @@ export class ExactlyOnceRequests {
     send: SendWrite,
     deadline: Deadline,
     database: string = '',
-    reportsLoss: boolean = true,
+    reportsTimelineChange: boolean = true,
   ): Promise<ExecutedWrite> {
     this.#running++
     try {
       for (;;) {
         const number =
           this.#sessions.acquireNow(deadline, database) ?? (await this.#acquire(deadline, database))
-        const outcome = await this.#sendUntilAnswered(number, send, deadline, reportsLoss)
+        const outcome = await this.#sendUntilAnswered(number, send, deadline, reportsTimelineChange)
         if (outcome) return toExecuted(outcome)
       }
     } finally {
@@ -141,7 +141,7 @@ export class ExactlyOnceRequests {
     number: SequenceNumber,
     send: SendWrite,
     deadline: Deadline,
-    reportsLoss: boolean,
+    reportsTimelineChange: boolean,
   ): Promise<RecordedOutcome | undefined> {
     /** Whether an earlier attempt may have been executed, or may still be. */
     let mayExecute = false
@@ -155,10 +155,11 @@ export class ExactlyOnceRequests {
       }
       // A write that may have been executed has to report its own outcome, so it must not fail with
       // the client's pending TIMELINE_CHANGED error.
-      const loss = mayExecute || !reportsLoss ? undefined : this.#positions.takeLoss()
-      if (loss) {
+      const timelineError =
+        mayExecute || !reportsTimelineChange ? undefined : this.#positions.takeTimelineError()
+      if (timelineError) {
         number.release()
-        throw loss
+        throw timelineError
       }
       let isSent = false
       let error: QuorumliteError
