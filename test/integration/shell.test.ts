@@ -284,9 +284,9 @@ describe('a transaction', () => {
 
   test('cannot be begun twice, or ended without being begun', async () => {
     const { ask } = await openShell()
-    expect(await ask('commit;')).toContain('there is no transaction to COMMIT')
+    expect(await ask('commit;')).toContain('cannot commit - no transaction is active')
     await ask('begin;', 'main*> ')
-    expect(await ask('begin;', 'main*> ')).toContain('already open')
+    expect(await ask('begin;', 'main*> ')).toContain('within a transaction')
     expect(await ask('.open main', 'main*> ')).toContain('COMMIT or ROLLBACK first')
     await ask('rollback;')
   })

@@ -107,14 +107,11 @@ export {
   checkDatabase,
   isRead,
   runStatement,
-  type RunResult,
   toAdapterSettings,
 } from './adapters/run-statement.ts'
 export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
-export { keepingForeignKeys, parseSettingChange } from './sql-text/handle-settings.ts'
 export { applyMigration, type Migration } from './migrations/apply-migration.ts'
 export {
-  endsTransaction,
   type SplitStatement,
   splitStatements,
   StatementSplitter,
@@ -124,3 +121,20 @@ export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from './transactions/running-function.ts'
 export { TransactionGuard } from './transactions/transaction-guard.ts'
 export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'
+export { mayBeCommitted } from './api/write-error.ts'
+export {
+  NO_RESULT,
+  type RunResult,
+  type SessionCall,
+  type SessionStatement,
+  type SqlSessionOptions,
+} from './sql-session/session-options.ts'
+export { SqlSession } from './sql-session/sql-session.ts'
+export {
+  parseCommon,
+  type ParsedSql,
+  parseScript,
+  parseSql,
+  parseStatement,
+  type SettingChange,
+} from './sql-text/parse-sql.ts'

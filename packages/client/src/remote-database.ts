@@ -56,11 +56,11 @@ import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { checkCounters } from './sql-text/check-counters.ts'
 import {
   findLastingSettings,
-  HANDLE_SETTINGS,
   HandleSettings,
-  type SettingChange,
+  settingsIn,
   toPragmas,
 } from './sql-text/handle-settings.ts'
+import type { SettingChange } from './sql-text/parse-sql.ts'
 import { Deadline } from './timing/deadline.ts'
 import { CallTracer, traced } from './tracing/call-tracer.ts'
 import {
@@ -368,10 +368,7 @@ export class RemoteDatabase implements Database {
   }
 
   #settingsOf(options: object | undefined): HandleSettings {
-    return (
-      (options as { [HANDLE_SETTINGS]?: HandleSettings } | undefined)?.[HANDLE_SETTINGS] ??
-      this.#settings
-    )
+    return settingsIn(options) ?? this.#settings
   }
 
   #format({ values = false, integers = this.context.integers }: RowOptions): RowFormat {

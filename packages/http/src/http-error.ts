@@ -1,3 +1,4 @@
+import { mayBeCommitted } from '@quorumlite/client'
 import { type ErrorCode, type ErrorDetails, QuorumliteError } from '@quorumlite/wire'
 
 /** A refusal by the gateway itself, with the status that it is sent with. */
@@ -14,6 +15,9 @@ export class HttpError extends Error {
     this.hint = hint
   }
 }
+
+/** The error of a statement: from the driver, or a refusal by the gateway. */
+export type SqlError = QuorumliteError | HttpError
 
 export function badRequest(message: string, hint?: string): HttpError {
   return new HttpError(400, 'MALFORMED', message, hint)
@@ -70,15 +74,6 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
   WRONG_CLUSTER: 502,
   WRONG_TIMELINE: 503,
   CLOSED: 503,
-}
-
-/** Whether a write has or may have been committed although its call has failed. */
-export function mayBeCommitted(error: unknown): boolean {
-  if (!(error instanceof QuorumliteError)) return false
-  const { code, details } = error
-  const { outcome } = details as { outcome?: string }
-  if (outcome !== undefined) return outcome !== 'not-executed'
-  return code === 'OUTCOME_UNKNOWN' || code === 'RESULT_NOT_KEPT'
 }
 
 /**

@@ -51,7 +51,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     else if (query === COMMIT) await this.#commit()
     else if (query === ROLLBACK) await this.#rollback()
     else if (query === BEGIN_MIGRATIONS)
-      this.#migrator = new MigratorRun(this.#database, this.#options)
+      this.#migrator = new MigratorRun(this.#database, this.#options, this.#roundsIntegers)
     else if (query === END_MIGRATIONS) await this.#migrator?.end(this.#transaction)
     else return await this.#run(query, signal)
     return { rows: [] }
@@ -130,24 +130,26 @@ export class QuorumliteConnection implements DatabaseConnection {
     // strategy decides whether the query is cancelled too, by calling `cancelQuery`.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
-    const target = this.#migrator?.on(this.#transaction) ?? this.#transaction ?? this.#database
-    const { rows, columns, changes, lastInsertRowid } = await runStatement<R & object>(
-      target,
-      sql,
-      parameters,
-      options,
-      this.#roundsIntegers,
-    )
-    if (columns.length > 0) return { rows }
+    const { rows, columns, changes, lastInsertRowid } =
+      this.#migrator?.hasEnded === false
+        ? await this.#migrator.execute(sql, parameters, this.#transaction, options.signal)
+        : await runStatement(
+            this.#transaction ?? this.#database,
+            sql,
+            parameters,
+            options,
+            this.#roundsIntegers,
+          )
+    if (columns.length > 0) return { rows: rows as R[] }
     const insertId = lastInsertRowid !== undefined && { insertId: BigInt(lastInsertRowid) }
-    return { rows, numAffectedRows: BigInt(changes), ...insertId }
+    return { rows: [], numAffectedRows: BigInt(changes), ...insertId }
   }
 
   async #begin(readOnly: boolean): Promise<void> {
     if (this.#transaction) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'this connection has an open transaction')
     }
-    const options = this.#migrator?.beginOptions ?? this.#options
+    const options = this.#migrator?.hasEnded === false ? this.#migrator.beginOptions : this.#options
     this.#transaction = await this.#database.begin({ ...options, readOnly })
   }
 

@@ -2,96 +2,104 @@ import {
   type AdapterOptions,
   type BeginOptions,
   type Database,
-  endsTransaction,
+  fromDriverRows,
   MIGRATION_TIMEOUT_MS,
+  NO_RESULT,
   type OpenTransaction,
   type OperationOptions,
-  splitStatements,
+  parseSql,
+  type RunResult,
+  SqlSession,
+  type SqlSessionOptions,
+  toDriverParameters,
 } from '@quorumlite/client'
 import {
   findNewFault,
-  firstWords,
   type ForeignKeyFaults,
-  parseOnOff,
-  parsePragma,
   QuorumliteError,
   readForeignKeyFaults,
 } from '@quorumlite/wire'
 
-type Target = Pick<Database, 'execute' | 'query'>
-
-const NO_RESULT = { rows: [], columns: [], changes: 0, lastInsertRowid: undefined }
-/**
- * The statements that replace a migration's own BEGIN, COMMIT and ROLLBACK when it runs inside the
- * Migrator's transaction.
- */
-const SAVEPOINT_COMMANDS = {
-  begin: 'SAVEPOINT quorumlite_migration',
-  commit: 'RELEASE quorumlite_migration',
-  rollback: 'ROLLBACK TO quorumlite_migration; RELEASE quorumlite_migration',
-}
-
-type Control = keyof typeof SAVEPOINT_COMMANDS
-
 /**
  * Executes the statements of one run of Kysely's Migrator under the foreign key rules of
  * docs/migrations.md: foreign keys are off at first, DROP TABLE never changes child rows, and new
- * violations are an error. A run that writes nothing checks nothing. A migration may send BEGIN,
- * COMMIT, ROLLBACK and VACUUM.
+ * violations are an error. A run that writes nothing checks nothing. The statements run in an SQL
+ * session, so a migration may send BEGIN, COMMIT, ROLLBACK and savepoints, and also VACUUM.
  */
 export class MigratorRun {
   readonly #database: Database
   readonly #options: OperationOptions
+  readonly #roundsIntegers: boolean
+  readonly #sessionOptions: SqlSessionOptions
   /**
-   * The options for the Migrator's transaction. They allow a long one, because it contains all
-   * migrations of the run, and they may be slow.
+   * The session for statements outside of Kysely's transactions. They occur with Kysely's option
+   * `disableTransactions`.
    */
-  readonly beginOptions: BeginOptions
-  readonly #beforeTransaction = new WeakMap<Target, ForeignKeyFaults>()
-  /**
-   * The foreign key violations that existed before the first write outside of a transaction. Such
-   * writes occur with Kysely's option `disableTransactions`.
-   */
+  readonly #session: SqlSession<object>
+  /** The session within the transaction that Kysely has opened last. */
+  #nestedSession: SqlSession<object> | undefined
+  /** The foreign key violations that existed before the first write of a transaction. */
+  readonly #beforeTransaction = new WeakMap<OpenTransaction, ForeignKeyFaults>()
+  /** The foreign key violations that existed before the first write outside of a transaction. */
   #beforeLoneWrites: ForeignKeyFaults | undefined
-  /** The transaction that a migration has opened with BEGIN, if the Migrator has none. */
-  #ownTransaction: OpenTransaction | undefined
   #needsVacuum = false
+  /** Whether the last statement other than a query has failed. */
   #hasFailed = false
-  #hasEnded = false
-  /**
-   * Whether foreign keys are on for statements outside of transactions, and at the start of each
-   * transaction.
-   */
-  #hasForeignKeys = false
+  hasEnded = false
 
-  constructor(database: Database, options: AdapterOptions) {
+  constructor(database: Database, options: AdapterOptions, roundsIntegers: boolean) {
     const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = options
-    this.beginOptions = { ...options, timeoutMs, durationMs: Infinity, long: true }
     this.#database = database
+    this.#roundsIntegers = roundsIntegers
     this.#options = { timeoutMs, ...(signal && { signal }) }
+    this.#sessionOptions = {
+      database: () => database,
+      statementOptions: { ...options, timeoutMs },
+      // The transaction of the Migrator contains all migrations of the run, and they may be slow.
+      beginOptions: { ...options, timeoutMs, durationMs: Infinity, long: true },
+      settings: [{ name: 'foreign_keys', on: false }],
+      foreignKeyRules: 'script',
+      beforeCommit: (transaction) => this.beforeCommit(transaction),
+    }
+    this.#session = new SqlSession(this.#sessionOptions)
   }
 
-  /**
-   * Returns a target that runs statements under these rules: in `transaction`, or on the database
-   * if there is no transaction.
-   */
-  on(transaction: Target | undefined): Target {
-    const target = transaction ?? this.#ownTransaction ?? this.#database
-    if (this.#hasEnded) return target
-    const execute = async (...[sql, params, options]: Parameters<Target['execute']>) => {
-      this.#hasFailed = true
-      const result = await this.#execute(transaction, sql as string, params, options)
-      this.#hasFailed = false
-      return result
+  /** The options for the transactions that Kysely opens during the run. */
+  get beginOptions(): BeginOptions {
+    return this.#session.beginOptions
+  }
+
+  /** Executes a statement of a migration. `transaction` is the one that Kysely has open, if any. */
+  async execute(
+    sql: string,
+    parameters: readonly unknown[],
+    transaction: OpenTransaction | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<RunResult<object>> {
+    if (transaction && this.#nestedSession?.transaction !== transaction)
+      this.#nestedSession = new SqlSession({ ...this.#sessionOptions, within: transaction })
+    const session = transaction ? this.#nestedSession! : this.#session
+    const parsed = parseSql(sql)
+    if (transaction && parsed.verb === 'vacuum') {
+      this.#needsVacuum = true
+      return NO_RESULT
     }
-    return { execute: execute as Target['execute'], query: target.query.bind(target) }
+    const isQuery = parsed.kind === 'read' && parsed.verb !== 'pragma'
+    this.#hasFailed ||= !isQuery
+    if (session.transaction) {
+      if (!isQuery && parsed.kind !== 'rollback') await this.#prepare(session.transaction)
+    } else if (parsed.kind === 'write' || parsed.kind === 'script')
+      this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
+    const result = await session.run({ parsed, params: toDriverParameters(parameters) }, { signal })
+    this.#hasFailed &&= isQuery
+    return { ...result, rows: fromDriverRows(result.rows, this.#roundsIntegers) }
   }
 
   /** @throws QuorumliteError if the transaction has caused a new foreign key violation */
-  async beforeCommit(transaction: Target): Promise<void> {
+  async beforeCommit(transaction: OpenTransaction): Promise<void> {
     const before = this.#beforeTransaction.get(transaction)
     if (!before) return
-    await transaction.execute('PRAGMA defer_foreign_keys = OFF', [], this.#options)
+    await transaction.execute('PRAGMA defer_foreign_keys = OFF')
     const fault = findNewFault(before, await this.#readFaults(transaction))
     if (fault) throw fault
   }
@@ -113,10 +121,10 @@ export class MigratorRun {
    * @throws QuorumliteError if writes outside of transactions have caused a foreign key violation,
    *   or if a migration has sent BEGIN without COMMIT
    */
-  async end(transaction: Target | undefined): Promise<void> {
-    this.#hasEnded = true
-    if (this.#ownTransaction) {
-      await this.#ownTransaction.rollback().catch(() => undefined)
+  async end(transaction: OpenTransaction | undefined): Promise<void> {
+    this.hasEnded = true
+    if (!this.#session.isAutocommit) {
+      await this.#session.rollback().catch(() => undefined)
       if (this.#hasFailed) return
       const message = 'a migration has ended after its BEGIN without a COMMIT, and was rolled back'
       throw new QuorumliteError('INVALID_MIGRATIONS', message)
@@ -135,79 +143,20 @@ export class MigratorRun {
     throw new QuorumliteError(fault.code, message, { hint, details: fault.details })
   }
 
-  async #execute(
-    ofMigrator: Target | undefined,
-    sql: string,
-    params: Parameters<Target['execute']>[1],
-    options: Parameters<Target['execute']>[2],
-  ): Promise<unknown> {
-    const control = parseControl(sql)
-    const transaction = ofMigrator ?? this.#ownTransaction
-    if (!transaction) {
-      if (control !== 'begin')
-        return this.#executeAlone(sql, params, { ...this.#options, ...options })
-      this.#ownTransaction = await this.#database.begin(this.beginOptions)
-      return NO_RESULT
-    }
-    if (!ofMigrator && (control === 'commit' || control === 'rollback')) {
-      await this.#endOwnTransaction(this.#ownTransaction!, control)
-      return NO_RESULT
-    }
-    if (ofMigrator && /^vacuum( main)?$/.test(firstWords(sql, 3))) {
-      this.#needsVacuum = true
-      return NO_RESULT
-    }
-    if (!this.#beforeTransaction.has(transaction)) await this.#prepare(transaction)
-    const text = ofMigrator && control ? SAVEPOINT_COMMANDS[control] : sql
-    return transaction.execute(text, params, options)
-  }
-
-  /** As in SQLite, the transaction stays open if a violation fails its COMMIT. */
-  async #endOwnTransaction(
-    transaction: OpenTransaction,
-    how: 'commit' | 'rollback',
-  ): Promise<void> {
-    if (how === 'commit') await this.beforeCommit(transaction)
-    await transaction[how]()
-    this.#ownTransaction = undefined
-  }
-
   /**
-   * Records the existing violations, and sets the pragmas as for a batch with the option
-   * `migration`. Once foreign keys have been off in a transaction, the node keeps DROP TABLE from
-   * changing child rows.
+   * Once for each transaction, records the existing violations and sets the pragmas as for a batch
+   * with the option `migration`. Once foreign keys have been off in a transaction, the node keeps
+   * DROP TABLE from changing child rows.
    */
-  async #prepare(transaction: Target): Promise<void> {
+  async #prepare(transaction: OpenTransaction): Promise<void> {
+    if (this.#beforeTransaction.has(transaction)) return
     const before = await this.#readFaults(transaction)
-    const settings = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = ${this.#hasForeignKeys}`
-    await transaction.execute(settings, [], this.#options)
+    const settings = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = ${this.#session.hasForeignKeys}`
+    await transaction.execute(settings)
     this.#beforeTransaction.set(transaction, before)
   }
 
-  async #executeAlone(
-    sql: string,
-    params: Parameters<Target['execute']>[1],
-    options: Parameters<Target['execute']>[2],
-  ): Promise<unknown> {
-    const { name, value = '' } = parsePragma(sql) ?? {}
-    const isOn = parseOnOff(value)
-    if (name === 'foreign_keys' && isOn !== undefined) {
-      this.#hasForeignKeys = isOn
-      return NO_RESULT
-    }
-    this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
-    const hasDrop = splitStatements(sql).some(({ verb }) => verb === 'drop')
-    if (!this.#hasForeignKeys || !hasDrop) {
-      return this.#database.execute(sql, params, {
-        ...options,
-        foreignKeysOff: !this.#hasForeignKeys,
-      })
-    }
-    const statements = ['PRAGMA foreign_keys = ON', { sql, params: params ?? [] }]
-    return (await this.#database.batch(statements, { ...options, foreignKeysOff: true }))[1]
-  }
-
-  async #readFaults(target: Target): Promise<ForeignKeyFaults> {
+  async #readFaults(target: Pick<Database, 'query'>): Promise<ForeignKeyFaults> {
     const options = { ...this.#options, values: true } as const
     const queries = readForeignKeyFaults()
     let step = queries.next()
@@ -219,12 +168,4 @@ export class MigratorRun {
     }
     return step.value
   }
-}
-
-function parseControl(sql: string): Control | undefined {
-  const [only, other] = splitStatements(sql)
-  if (!only || other) return undefined
-  if (only.verb === 'begin') return 'begin'
-  if (!endsTransaction(only.text, only.verb)) return undefined
-  return only.verb === 'rollback' ? 'rollback' : 'commit'
 }

@@ -1,5 +1,6 @@
 // The gateway's parsers that can be interrupted have to agree with those that cannot.
 
+import { parseScript, parseSql } from '@quorumlite/client'
 import { tokenize } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -12,7 +13,6 @@ import {
   parseScriptInSteps,
   parseSqlInSteps,
 } from '../../../packages/http/src/sql/parse-in-steps.ts'
-import { parseScript, parseSql } from '../../../packages/http/src/sql/parse-sql.ts'
 import { SEED } from '../../support/seed.ts'
 
 const FREE = { hold: () => undefined }

@@ -1,15 +1,15 @@
 // The code that the adapters for Kysely, Drizzle and Prisma share. These tools use one method for
 // both reads and writes, so the adapter has to tell from the SQL which one it is.
 
-import { QuorumliteError, READING_VERBS } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { BeginOptions, QueryOptions } from '../api/options.ts'
-import type { ExecuteResult } from '../api/result.ts'
 import { RemoteDatabase } from '../remote-database.ts'
 import { TransactionLevel } from '../transactions/transaction-level.ts'
-import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
+import { NO_RESULT, type RunResult } from '../sql-session/session-options.ts'
 import { HANDLE_SETTINGS, keepingForeignKeys } from '../sql-text/handle-settings.ts'
-import { splitStatements } from '../sql-text/statement-splitter.ts'
+import { parseSql } from '../sql-text/parse-sql.ts'
+import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
 
 /**
  * Options for all statements of an adapter. The read options do not apply within transactions that
@@ -26,11 +26,6 @@ export interface AdapterSettings {
   /** Whether bigints in results become numbers. */
   readonly roundsIntegers: boolean
 }
-
-export type RunResult<T> = Pick<
-  ExecuteResult<T>,
-  'rows' | 'columns' | 'columnTypes' | 'changes' | 'lastInsertRowid'
->
 
 /**
  * Sends a read as a query, and any other text as a write. The target is a database or a
@@ -53,22 +48,13 @@ export async function runStatement<T extends object>(
   const rows = await target.query<T>(sql, parameters, options)
   const { columns, columnTypes } = rows
   fromDriverRows(rows, roundsIntegers)
-  return {
-    rows,
-    columns,
-    ...(columnTypes && { columnTypes }),
-    changes: 0,
-    lastInsertRowid: undefined,
-  }
+  return { ...NO_RESULT, rows, columns, ...(columnTypes && { columnTypes }) }
 }
 
 /** Whether the text is one statement that cannot write. A PRAGMA counts as a write. */
 export function isRead(sql: string): boolean {
-  // Most statements are recognized without splitting them.
-  if (/^(insert|update|delete) /i.test(sql)) return false
-  if (/^select /i.test(sql) && !sql.includes(';')) return true
-  const statements = splitStatements(sql)
-  return statements.length === 1 && READING_VERBS.has(statements[0]!.verb)
+  const { kind, verb } = parseSql(sql)
+  return kind === 'read' && verb !== 'pragma'
 }
 
 /**

@@ -88,3 +88,12 @@ export class OutcomeUnknownError extends WriteError {
     this.ask = ask
   }
 }
+
+/** Whether a write has or may have been committed although its call has failed. */
+export function mayBeCommitted(error: unknown): boolean {
+  if (!(error instanceof QuorumliteError)) return false
+  const { code, details } = error
+  const { outcome } = details as { outcome?: string }
+  if (outcome !== undefined) return outcome !== 'not-executed'
+  return code === 'OUTCOME_UNKNOWN' || code === 'RESULT_NOT_KEPT'
+}

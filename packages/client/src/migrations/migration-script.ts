@@ -3,12 +3,10 @@
 import {
   BATCH_STATEMENTS_MAX,
   firstTokens,
-  firstWords,
   parsePragma,
   SQL_TEXT_BYTES_MAX,
 } from '@quorumlite/wire'
-import { parseSettingChange } from '../sql-text/handle-settings.ts'
-import { endsTransaction, splitStatements } from '../sql-text/statement-splitter.ts'
+import { type ParsedSql, parseScript } from '../sql-text/parse-sql.ts'
 
 /** One or several statements, and where they are in the script. */
 export interface ScriptPart {
@@ -31,9 +29,7 @@ export interface MigrationScript {
   readonly hasVacuum: boolean
 }
 
-interface ScriptStatement extends ScriptPart {
-  readonly verb: string
-}
+type ScriptStatement = ScriptPart & ParsedSql
 
 /**
  * The number of parts to aim for. The rest of the batch is reserved for the record of the
@@ -54,15 +50,16 @@ export function parseMigration(script: string, migrations: number): MigrationScr
   const statements: ScriptStatement[] = []
   let hasVacuum = false
   let end = 0
-  for (const { text: sql, verb } of splitStatements(script)) {
+  for (const parsed of parseScript(script)) {
+    const { sql, verb } = parsed
     const offset = script.indexOf(sql, end)
     end = offset + sql.length
     const first = offset + (firstTokens(sql, 1)[0]?.start ?? 0)
-    if (verb === 'vacuum' && /^vacuum( main)?$/.test(firstWords(sql, 3))) hasVacuum = true
+    if (verb === 'vacuum') hasVacuum = true
     // `PRAGMA foreign_key_check` is dropped, because the node does its own check. The pragma would
     // fail for a foreign key mismatch that existed before the migration.
     else if (verb !== 'pragma' || parsePragma(sql)?.name !== 'foreign_key_check') {
-      statements.push({ sql, verb, first, last: first })
+      statements.push({ ...parsed, first, last: first })
     }
   }
   return {
@@ -80,10 +77,10 @@ export function parseMigration(script: string, migrations: number): MigrationScr
 function withoutIgnoredPragmas(statements: readonly ScriptStatement[]): ScriptStatement[] {
   let isInBlock = false
   let hasChosen = false
-  return statements.filter(({ sql, verb }) => {
-    if (verb === 'begin') isInBlock = true
-    else if (endsTransaction(sql, verb)) isInBlock = false
-    if (verb !== 'pragma' || parseSettingChange(sql)?.name !== 'foreign_keys') return true
+  return statements.filter((parsed) => {
+    if (parsed.kind === 'begin') isInBlock = true
+    else if (parsed.kind === 'commit' || parsed.kind === 'rollback') isInBlock = false
+    if (parsed.kind !== 'setting' || parsed.name !== 'foreign_keys') return true
     hasChosen ||= !isInBlock
     return !isInBlock || !hasChosen
   })
@@ -101,17 +98,16 @@ function completeBlocks(statements: readonly ScriptStatement[]): ScriptPart[] {
   let block: 'none' | 'own' | 'added' = 'none'
   let expectsRunner = false
   for (const statement of statements) {
-    const { sql, verb } = statement
-    const commits = verb === 'commit' || verb === 'end'
-    if (verb === 'begin') {
+    const { kind } = statement
+    if (kind === 'begin') {
       if (block === 'added') add('COMMIT', statement)
       block = 'own'
-    } else if (block === 'none' && (commits || verb === 'savepoint')) {
+    } else if (block === 'none' && (kind === 'commit' || kind === 'savepoint')) {
       add('BEGIN', statement)
       block = 'added'
     }
-    expectsRunner ||= commits && block === 'added'
-    if (endsTransaction(sql, verb)) block = 'none'
+    expectsRunner ||= kind === 'commit' && block === 'added'
+    if (kind === 'commit' || kind === 'rollback') block = 'none'
     parts.push(statement)
   }
   if (block === 'added' || (block === 'own' && expectsRunner)) add('COMMIT', parts.at(-1)!)

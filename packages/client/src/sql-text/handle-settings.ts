@@ -3,25 +3,10 @@
 // driver therefore remembers the settings of each handle (a `Database` object or an adapter), and
 // sends them along with its requests.
 
-import { parseOnOff, parsePragma, type Statement } from '@quorumlite/wire'
-import { endsTransaction, splitStatements } from './statement-splitter.ts'
-
-/** The settings that a handle remembers, with their initial values. */
-const DEFAULTS: ReadonlyMap<string, boolean> = new Map([
-  ['foreign_keys', true],
-  ['defer_foreign_keys', false],
-  ['legacy_alter_table', false],
-  ['recursive_triggers', false],
-])
-/** This pragma is accepted because SQL dumps set it, but it has no effect. */
-const IGNORED = 'writable_schema'
+import { parsePragma, type Statement } from '@quorumlite/wire'
+import { INITIAL_SETTINGS, parseScript, parseSql, type SettingChange } from './parse-sql.ts'
 
 const PRAGMA = /pragma/i
-
-export interface SettingChange {
-  readonly name: string
-  readonly on: boolean
-}
 
 /** What a request means for the settings of its handle. */
 export interface LastingSettings {
@@ -43,6 +28,11 @@ const NO_CHANGES: readonly SettingChange[] = []
  */
 export const HANDLE_SETTINGS: unique symbol = Symbol('settings')
 
+/** Returns the settings that the options of a call carry, if any. */
+export function settingsIn(options: object | undefined): HandleSettings | undefined {
+  return (options as { [HANDLE_SETTINGS]?: HandleSettings } | undefined)?.[HANDLE_SETTINGS]
+}
+
 /** The PRAGMA settings that one handle has made. */
 export class HandleSettings {
   readonly #values = new Map<string, boolean>()
@@ -56,7 +46,7 @@ export class HandleSettings {
   /** The settings that differ from their initial values. */
   get changed(): readonly SettingChange[] {
     if (this.#isUnused) return NO_CHANGES
-    return [...DEFAULTS]
+    return [...INITIAL_SETTINGS]
       .filter(([name, on]) => this.#valueOf(name) !== on)
       .map(([name, on]) => ({ name, on: !on }))
   }
@@ -71,8 +61,14 @@ export class HandleSettings {
    */
   takeChanged(): readonly SettingChange[] {
     const { changed } = this
-    if (changed.length > 0) this.#endTransaction()
+    if (changed.length > 0) this.endTransaction()
     return changed
+  }
+
+  /** Resets `defer_foreign_keys`. */
+  endTransaction(): void {
+    this.#values.delete('defer_foreign_keys')
+    this.#inherited?.endTransaction()
   }
 
   /**
@@ -82,9 +78,9 @@ export class HandleSettings {
    */
   toQuery(statement: Statement): Statement {
     if (this.#isUnused || !PRAGMA.test(statement.sql)) return statement
-    const [only, other] = splitStatements(statement.sql)
-    const { schema, name = '', value } = (only && !other ? parsePragma(only.text) : undefined) ?? {}
-    if (schema !== 'main' || value !== undefined || !DEFAULTS.has(name)) return statement
+    const { sql, kind } = parseSql(statement.sql)
+    const { schema, name = '', value } = (kind === 'read' ? parsePragma(sql) : undefined) ?? {}
+    if (schema !== 'main' || value !== undefined || !INITIAL_SETTINGS.has(name)) return statement
     return { ...statement, sql: `SELECT ${Number(this.#valueOf(name))} AS ${name}` }
   }
 
@@ -95,53 +91,35 @@ export class HandleSettings {
   #valueOf(name: string): boolean {
     return (
       this.#values.get(name) ??
-      (this.#inherited ? this.#inherited.#valueOf(name) : DEFAULTS.get(name)!)
+      (this.#inherited ? this.#inherited.#valueOf(name) : INITIAL_SETTINGS.get(name)!)
     )
   }
-
-  #endTransaction(): void {
-    this.#values.delete('defer_foreign_keys')
-    if (this.#inherited) this.#inherited.#endTransaction()
-  }
-}
-
-/**
- * Parses a PRAGMA that sets one of the remembered settings. Returns undefined for any other
- * statement, and for an invalid value, which the node has to refuse.
- */
-export function parseSettingChange(sql: string): SettingChange | undefined {
-  const { schema, name = '', value = '' } = parsePragma(sql) ?? {}
-  const isSetting = schema === 'main' && (DEFAULTS.has(name) || name === IGNORED)
-  const on = parseOnOff(value)
-  return isSetting && on !== undefined ? { name, on } : undefined
 }
 
 export function findLastingSettings(statements: readonly Statement[]): LastingSettings {
   const last = statements.at(-1)?.sql ?? ''
   if (!PRAGMA.test(last)) return NO_PRAGMAS
   const { changes, rest } = findTrailingPragmas(statements)
-  const isScript = statements.length === 1 && rest === 'statements'
-  return { changes: isScript ? [...findScriptSettings(last), ...changes] : changes, rest }
+  if (statements.length > 1 || rest !== 'statements') return { changes, rest }
+  // `foreign_keys = OFF` does not outlast a script: every dump begins with it, and all callers that
+  // share the handle would lose their foreign key checks.
+  const ofScript = settingsAfterScript(last).filter(({ name, on }) => name !== 'foreign_keys' || on)
+  return { changes: [...ofScript, ...changes], rest }
 }
 
-/**
- * Returns the settings that stay in force after a script, as they would on a connection.
- * `foreign_keys = OFF` is an exception: every dump begins with it, and all callers that share the
- * handle would lose their foreign key checks.
- */
-function findScriptSettings(script: string): SettingChange[] {
+/** Returns the settings that a script leaves in force on an ordinary SQLite connection. */
+export function settingsAfterScript(script: string): SettingChange[] {
   const values = new Map<string, boolean>()
   let isInBlock = false
-  for (const { text, verb } of splitStatements(script)) {
-    if (verb === 'begin') isInBlock = true
-    else if (endsTransaction(text, verb)) isInBlock = false
-    const change = verb === 'pragma' && parseSettingChange(text)
+  for (const parsed of PRAGMA.test(script) ? parseScript(script) : []) {
+    if (parsed.kind === 'begin') isInBlock = true
+    else if (parsed.kind === 'commit' || parsed.kind === 'rollback') isInBlock = false
     // SQLite ignores `foreign_keys` within a transaction.
-    if (change && !(isInBlock && change.name === 'foreign_keys')) values.set(change.name, change.on)
+    else if (parsed.kind === 'setting' && !(isInBlock && parsed.name === 'foreign_keys'))
+      values.set(parsed.name, parsed.on)
   }
   values.delete('defer_foreign_keys')
-  values.delete(IGNORED)
-  if (!values.get('foreign_keys')) values.delete('foreign_keys')
+  values.delete('writable_schema')
   return [...values].map(([name, on]) => ({ name, on }))
 }
 
@@ -151,11 +129,10 @@ function findTrailingPragmas(statements: readonly Statement[]): LastingSettings 
   let rest: LastingSettings['rest'] = 'nothing'
   for (const { sql, parameters } of statements.toReversed()) {
     if (parameters.cells.length > 0) return { changes, rest: 'statements' }
-    for (const { text, verb } of splitStatements(sql).toReversed()) {
-      if (verb !== 'pragma') return { changes, rest: 'statements' }
-      const change = parseSettingChange(text)
-      if (change) changes.unshift(change)
-      else rest = 'pragmas'
+    for (const parsed of parseScript(sql).toReversed()) {
+      if (parsed.kind === 'setting') changes.unshift(parsed)
+      else if (parsed.verb === 'pragma') rest = 'pragmas'
+      else return { changes, rest: 'statements' }
     }
   }
   return changes.length === 0 && rest === 'nothing' ? NO_PRAGMAS : { changes, rest }
@@ -174,9 +151,8 @@ export function toPragmas(changes: readonly SettingChange[]): string {
  */
 export function keepingForeignKeys(sql: string, initialPragmas: string): string {
   if (!PRAGMA.test(sql)) return sql
-  const [only, other] = splitStatements(sql)
-  const change = only && !other ? parseSettingChange(only.text) : undefined
-  if (change?.name !== 'foreign_keys') return sql
+  const change = parseSql(sql)
+  if (change.kind !== 'setting' || change.name !== 'foreign_keys') return sql
   const off = { name: 'foreign_keys', on: false }
   const initial = { ...off, on: !initialPragmas.split(';').includes(toPragmas([off])) }
   return toPragmas(change.on ? [initial] : [off, initial])

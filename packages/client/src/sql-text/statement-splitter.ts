@@ -1,4 +1,4 @@
-import { firstWords, tokenize, type SqlToken } from '@quorumlite/wire'
+import { tokenize, type SqlToken } from '@quorumlite/wire'
 
 export interface SplitStatement {
   /** The statement, without its semicolon and surrounding white space. */
@@ -133,12 +133,6 @@ export function splitStatements(text: string, limit: number = Infinity): SplitSt
   // An incomplete statement is passed on, so that SQLite reports its syntax error.
   if (last === 'broken') return [...statements, { text: rest, verb: '' }]
   return last ? [...statements, last] : statements
-}
-
-/** Whether the statement is COMMIT, END, or a ROLLBACK that names no savepoint. */
-export function endsTransaction(text: string, verb: string): boolean {
-  if (verb !== 'rollback') return verb === 'commit' || verb === 'end'
-  return !firstWords(text, 4).split(' ').includes('to')
 }
 
 /**

@@ -8,7 +8,7 @@ import {
   UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
-import type { SettingChange } from '../sql-text/handle-settings.ts'
+import type { SettingChange } from '../sql-text/parse-sql.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
 import { toRereadable, withUpload } from './upload.ts'
 

@@ -5,18 +5,25 @@
 //   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
+import type { SettingChange } from '@quorumlite/client'
 import { onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Budget, Holding } from '../budget/budget.ts'
 import type { Exchange } from '../exchange.ts'
 import { HttpError, tooLittleMemory } from '../http-error.ts'
 import type { GatewayLimits } from '../options.ts'
-import { SessionSettings } from '../sql/session-settings.ts'
-import { SqlSession } from '../sql/sql-session.ts'
+import { GatewaySession } from '../sql/gateway-session.ts'
 import type { TokenClient, TokenUser } from '../token-client.ts'
 import { Stream } from './stream.ts'
 
 const BATON = /^(idle|stored|transaction)\.([\da-f])(?:\.[\w-]{24})?$/
+/** The bits of SETTINGS, from the lowest. Gateways of other releases read them, so the order is fixed. */
+const CHANGED_SETTINGS: readonly SettingChange[] = [
+  { name: 'foreign_keys', on: false },
+  { name: 'defer_foreign_keys', on: true },
+  { name: 'legacy_alter_table', on: true },
+  { name: 'recursive_triggers', on: true },
+]
 
 /** The token and the database to which a stream belongs. */
 export interface Owner {
@@ -74,11 +81,11 @@ export class Batons {
     const [, kind, bits] = baton ? (BATON.exec(baton) ?? []) : ['', 'idle', '0']
     if (!bits) throw new HttpError(400, 'BATON_INVALID', 'the baton is not one of this server')
     if (kind === 'stored') throw expired()
-    const settings = new SessionSettings(Number.parseInt(bits, 16))
+    const settings = CHANGED_SETTINGS.filter((_, i) => Number.parseInt(bits, 16) & (1 << i))
     // The transaction is lost. After an error status, Turso's client would send the rest of it on a
     // new stream, in autocommit mode. So the request gets a stream in which all statements fail.
     const loss = kind === 'transaction' ? expired() : undefined
-    return new Stream(new SqlSession(caller.clientFor(address), database, settings), loss)
+    return new Stream(new GatewaySession(caller.clientFor(address), database, settings), loss)
   }
 
   /**
@@ -97,7 +104,7 @@ export class Batons {
   keep(stream: Stream, owner: Owner): { baton: string; isLocal: boolean } {
     const { session } = stream
     session.endRequest()
-    const bits = session.settings.bits.toString(16)
+    const bits = toBits(session.settings).toString(16)
     if (session.isAutocommit && !stream.hasStoredSql) {
       this.close(stream, owner)
       return { baton: `idle.${bits}`, isLocal: false }
@@ -164,6 +171,11 @@ export class Batons {
     for (const timer of waiting.timers) timer.cancel()
     return waiting
   }
+}
+
+function toBits(settings: readonly SettingChange[]): number {
+  const bitOf = (name: string): number => 1 << CHANGED_SETTINGS.findIndex((it) => it.name === name)
+  return settings.reduce((bits, { name }) => bits | bitOf(name), 0)
 }
 
 function expired(): HttpError {

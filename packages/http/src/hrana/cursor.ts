@@ -1,9 +1,9 @@
-import type { Database } from '@quorumlite/client'
-import { endsClient } from '../http-error.ts'
+import { NO_RESULT } from '@quorumlite/client'
+import { endsClient, type SqlError } from '../http-error.ts'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { joined } from '../respond.ts'
-import { NO_RESULT, type RequestScope, type SqlResult } from '../sql/request-scope.ts'
-import { ROW_OPTIONS, type SqlError, type SqlSession } from '../sql/sql-session.ts'
+import type { GatewaySession } from '../sql/gateway-session.ts'
+import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import { isProbe, type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.ts'
 
@@ -28,14 +28,14 @@ const LINE_SYNTAX: RowSyntax = {
  */
 export class Cursor {
   readonly #steps: readonly Step[]
-  readonly #session: SqlSession
+  readonly #session: GatewaySession
   readonly #scope: RequestScope
   readonly #runner: StepRunner
   /** The error that has ended the batch early. */
   #error: SqlError | undefined
   #failure: Outcome
 
-  constructor(steps: readonly Step[], session: SqlSession, scope: RequestScope) {
+  constructor(steps: readonly Step[], session: GatewaySession, scope: RequestScope) {
     this.#steps = steps
     this.#session = session
     this.#scope = scope
@@ -69,12 +69,11 @@ export class Cursor {
     const { exchange } = this.#scope
     yield* joined(encodeOutcomes(outcomes))
     if (this.#error) return yield `{"type":"error","error":${encodeError(this.#error)}}\n`
-    const database = await this.#session.openDatabase()
     for (let index = outcomes.length; index < this.#steps.length; index++) {
       if (exchange.isDue) await exchange.turn()
       const step = this.#steps[index]!
       if (!this.#runner.holds(step.condition)) outcomes.push(undefined)
-      else if (!isProbe(step)) outcomes.push(yield* this.#stream(database, step, index))
+      else if (!isProbe(step)) outcomes.push(yield* this.#stream(step, index))
       else {
         outcomes.push({ result: { ...NO_RESULT, columns: ['1'] } })
         yield* encodeOutcome(index, outcomes[index])
@@ -83,7 +82,7 @@ export class Cursor {
     yield END
   }
 
-  async *#stream(database: Database, step: Step, index: number): AsyncGenerator<string, Outcome> {
+  async *#stream(step: Step, index: number): AsyncGenerator<string, Outcome> {
     const { exchange, signal } = this.#scope
     let heldBytes = 0
     const holdOnly = (bytes: number): void => {
@@ -95,8 +94,8 @@ export class Cursor {
     }
     try {
       holdOnly(0)
-      const options = { ...ROW_OPTIONS, signal, window: CHUNKS_AHEAD }
-      await using rows = database.stream(step.parsed.sql, step.params, options)
+      const options = { signal, window: CHUNKS_AHEAD }
+      await using rows = await this.#session.stream(step.parsed.sql, step.params, options)
       yield encodeBegin(index, await rows.head())
       for await (const batch of rows.batches()) {
         holdOnly(measureRows(batch).memoryBytes)

@@ -3,11 +3,11 @@
 
 import type { ColumnTypes } from '@quorumlite/client'
 import { type SqlValue, toBuffer } from '@quorumlite/wire'
+import type { SqlError } from '../http-error.ts'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
-import type { SqlError } from '../sql/sql-session.ts'
 
 /** The names of the result codes that statements can cause: https://sqlite.org/rescode.html */
 const SQLITE_CODES: Readonly<Record<number, string>> = {

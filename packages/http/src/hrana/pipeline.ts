@@ -1,10 +1,9 @@
+import type { ParsedSql } from '@quorumlite/client'
 import { firstWord } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange.ts'
-import { badRequest, endsClient, HttpError } from '../http-error.ts'
+import { badRequest, endsClient, HttpError, type SqlError } from '../http-error.ts'
 import type { Pieces } from '../json/encode-rows.ts'
-import type { ParsedSql } from '../sql/parse-sql.ts'
 import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
-import type { SqlError } from '../sql/sql-session.ts'
 import {
   type Outcome,
   refuseUnusedOff,
@@ -166,7 +165,7 @@ export class Pipeline {
       .finally(() => scope.exchange.release(parsed.sql.length))
     const names = columns.map(({ name }) => name)
     const columnTypes = columns.map(({ type }) => type)
-    scope.keep({ columns: names, columnTypes, rows: [parameters] })
+    scope.keep({ columns: names, columnTypes, rows: [[...parameters]] })
     const cols = encodeColumns(names, columnTypes)
     const params = JSON.stringify(parameters.map((name) => ({ name })))
     const isExplain = firstWord(parsed.sql) === 'explain'

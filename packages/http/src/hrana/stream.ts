@@ -1,11 +1,11 @@
+import type { ParsedSql } from '@quorumlite/client'
 import { PARAMETERS_MAX } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
 import { HttpError } from '../http-error.ts'
 import { keyBytes } from '../json/parse-json.ts'
+import type { GatewaySession } from '../sql/gateway-session.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
-import type { ParsedSql } from '../sql/parse-sql.ts'
 import type { RequestScope } from '../sql/request-scope.ts'
-import type { SqlSession } from '../sql/sql-session.ts'
 import { type Condition, type Step, toScriptSteps } from '../sql/step-runner.ts'
 import type { Batch, SqlReference, Stmt } from './messages.ts'
 
@@ -18,7 +18,7 @@ const TEXT_BYTES = 128
  * throw HttpError.
  */
 export class Stream {
-  readonly session: SqlSession
+  readonly session: GatewaySession
   readonly #stored = new Map<number, ParsedSql>()
   /**
    * Set if this stream replaces one that was lost together with its stored texts. Statements then
@@ -28,10 +28,11 @@ export class Stream {
   #storedBytes = 0
   #savepointBytes = 0
 
-  constructor(session: SqlSession, loss?: HttpError) {
+  constructor(session: GatewaySession, loss?: HttpError) {
     this.session = session
     this.#loss = loss
-    if (loss) session.fail(loss)
+    // The lost stream may have been committed by a request whose response did not arrive.
+    if (loss) session.fail(loss, 'rollback', true)
   }
 
   get hasStoredSql(): boolean {

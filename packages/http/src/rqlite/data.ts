@@ -1,19 +1,25 @@
 // rqlite's endpoints for SQL: `/db/execute`, `/db/query` and `/db/request`. Each HTTP request runs
 // in an SQL session of its own.
 
-import type { AttachOptions, ReadOptions } from '@quorumlite/client'
+import {
+  type AttachOptions,
+  mayBeCommitted,
+  type ParsedSql,
+  parseSql,
+  type ReadOptions,
+  type SessionStatement,
+} from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import { authorizedDatabase, type GatewayContext, type RequestContext } from '../context.ts'
 import type { Steps } from '../exchange.ts'
-import { badRequest, describeError, endsClient, mayBeCommitted } from '../http-error.ts'
+import { badRequest, describeError, endsClient, type SqlError } from '../http-error.ts'
 import type { Pieces } from '../json/encode-rows.ts'
 import { joined, respondPieces } from '../respond.ts'
 import { codeOf } from '../sql/error-text.ts'
+import { GatewaySession } from '../sql/gateway-session.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
-import { type ParsedSql, parseSql } from '../sql/parse-sql.ts'
 import { RequestScope } from '../sql/request-scope.ts'
-import { type SqlError, SqlSession, type Statement } from '../sql/sql-session.ts'
 import {
   type Outcome,
   refuseUnusedOff,
@@ -58,7 +64,7 @@ export async function answerStatements(
   const database = await authorizedDatabase(c, context, endpoint === 'execute' ? 'write' : 'read')
   const scope = new RequestScope(c.env.exchange, context.limits, reads)
   const steps = await scope.exchange.run(toSteps(await readStatements(c, scope), endpoint, scope))
-  const session = new SqlSession(c.var.client, database)
+  const session = new GatewaySession(c.var.client, database)
   const { outcomes, error } = await ('transaction' in flags
     ? runTransaction(steps, session, scope, endpoint === 'query')
     : runSteps(steps, session, scope))
@@ -80,7 +86,7 @@ export async function answerStatements(
 }
 
 function* toSteps(
-  statements: readonly Statement[],
+  statements: readonly SessionStatement[],
   endpoint: Endpoint,
   scope: RequestScope,
 ): Steps<Step[]> {
@@ -123,7 +129,7 @@ function* encodeResponse(
  */
 export async function runSteps(
   steps: readonly Step[],
-  session: SqlSession,
+  session: GatewaySession,
   scope: RequestScope,
 ): Promise<RunOutcome> {
   await scope.exchange.run(refuseUnusedOff(steps, scope))
@@ -156,7 +162,7 @@ export function throwIfNothingRan(error: SqlError | undefined, scope: RequestSco
 
 async function runTransaction(
   statements: readonly Step[],
-  session: SqlSession,
+  session: GatewaySession,
   scope: RequestScope,
   isQuery: boolean,
 ): Promise<RunOutcome> {
@@ -203,7 +209,7 @@ function failLast(outcomes: readonly Outcome[], error: SqlError): RunOutcome {
   return { outcomes: [...outcomes.slice(0, -1), { error }], error }
 }
 
-async function readStatements(c: RequestContext, scope: RequestScope): Promise<Statement[]> {
+async function readStatements(c: RequestContext, scope: RequestScope): Promise<SessionStatement[]> {
   if (c.req.method !== 'POST') {
     const sql = c.req.query('q')
     if (!sql) throw badRequest('the parameter q is missing', 'Send /db/query?q=SELECT+1.')

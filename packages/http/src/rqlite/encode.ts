@@ -2,11 +2,11 @@
 // their digits. Empty fields are left out.
 
 import type { SqlValue } from '@quorumlite/wire'
+import type { SqlError } from '../http-error.ts'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'
 import type { SqlResult } from '../sql/request-scope.ts'
-import type { SqlError } from '../sql/sql-session.ts'
 
 export interface ResultFormat {
   /** Whether rows are objects instead of arrays. */

@@ -1,15 +1,16 @@
 // rqlite's `/db/backup` and `/db/load`. Database files are streamed, and may have any size.
 
+import { mayBeCommitted } from '@quorumlite/client'
 import {
   authorizedDatabase,
   databaseOf,
   type GatewayContext,
   type RequestContext,
 } from '../context.ts'
-import { badRequest, mayBeCommitted } from '../http-error.ts'
+import { badRequest } from '../http-error.ts'
 import { respondJson, toBodyStream } from '../respond.ts'
+import { GatewaySession } from '../sql/gateway-session.ts'
 import { RequestScope } from '../sql/request-scope.ts'
-import { SqlSession } from '../sql/sql-session.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
 import { runSteps, throwIfNothingRan } from './data.ts'
 import { errorText } from './encode.ts'
@@ -66,7 +67,7 @@ export async function answerLoad(c: RequestContext, context: GatewayContext): Pr
   const scope = new RequestScope(exchange, context.limits)
   const steps = await exchange.run(toScriptSteps(await body.textOf(whole()), scope))
   if (steps.length === 0) throw badRequest('the body is neither an SQLite file nor SQL')
-  const ran = await runSteps(steps, new SqlSession(client, database), scope)
+  const ran = await runSteps(steps, new GatewaySession(client, database), scope)
   const error = ran.error ?? ran.outcomes.find((outcome) => outcome?.error)?.error
   throwIfNothingRan(error, scope)
   if (error && mayBeCommitted(error)) throw error

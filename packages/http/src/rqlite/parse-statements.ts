@@ -1,6 +1,7 @@
 // Parses the statements and parameters in a request body of rqlite: https://rqlite.io/docs/api/api/
 
 import { isNumberObject } from 'node:util/types'
+import type { SessionStatement } from '@quorumlite/client'
 import {
   DECODED_BYTES,
   PARAMETERS_MAX,
@@ -14,14 +15,13 @@ import { badRequest } from '../http-error.ts'
 import { keyBytes, parseJson } from '../json/parse-json.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import type { RequestScope } from '../sql/request-scope.ts'
-import type { Statement } from '../sql/sql-session.ts'
 
 const SHAPE = 'Send an array like ["SQL", ["SQL", 1, "a"], ["SQL", {"name": 1}]].'
 const HEX_BLOB = /^[xX]'([\da-fA-F]*)'$/
 const INTEGER = /^-?\d{1,19}$/
 
 /** @throws HttpError 400, and the errors of `Exchange.hold` */
-export function* parseStatements(text: string, scope: RequestScope): Steps<Statement[]> {
+export function* parseStatements(text: string, scope: RequestScope): Steps<SessionStatement[]> {
   const body = yield* parseJson(text, scope.exchange, toNumber)
   if (!Array.isArray(body) || body.length === 0)
     throw badRequest('the body has no statements', SHAPE)
@@ -32,10 +32,10 @@ export function* parseStatements(text: string, scope: RequestScope): Steps<State
     if (typeof sql !== 'string') throw badRequest(`statement ${index} has no SQL text`, SHAPE)
     const params = toParameters(values, scope.exchange)
     // The statement replaces its item of the body, so the memory charged for the item covers it.
-    body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies Statement
+    body[index] = { parsed: yield* parseSqlInSteps(sql), params } satisfies SessionStatement
     yield
   }
-  return body as Statement[]
+  return body as SessionStatement[]
 }
 
 function toParameters(values: readonly unknown[], exchange: Exchange): SqlParameters {

@@ -1,8 +1,8 @@
 // Chooses the code and the message with which both protocols report the error of a statement.
 
+import { mayBeCommitted } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import { mayBeCommitted } from '../http-error.ts'
-import type { SqlError } from './sql-session.ts'
+import type { SqlError } from '../http-error.ts'
 
 const SQLITE_AUTH = 23
 

@@ -1,10 +1,16 @@
-// Parses SQL as parse-sql.ts does, but in steps between which the thread can serve other requests.
-// This matters for texts that are too long to parse in one turn.
+// Parses SQL as `parseSql` and `parseScript` of the driver do, but in steps between which the thread
+// can serve other requests. This matters for texts that are too long to parse in one turn.
 
-import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
+import {
+  parseCommon,
+  type ParsedSql,
+  parseSql,
+  parseStatement,
+  type SplitStatement,
+  StatementSplitter,
+} from '@quorumlite/client'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
-import { type ParsedSql, parseCommon, parseSql, parseStatement } from './parse-sql.ts'
 
 /**
  * One step parses this many characters. They have at most as many tokens, which take about a

@@ -1,27 +1,19 @@
-import type { AttachOptions, ColumnTypes, ReadOptions } from '@quorumlite/client'
+import type {
+  AttachOptions,
+  ParsedSql,
+  ReadOptions,
+  RunResult,
+  SessionCall,
+} from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange.ts'
 import type { HttpError } from '../http-error.ts'
 import { measureRows } from '../json/encode-rows.ts'
 import type { GatewayLimits } from '../options.ts'
 import { parseScriptInSteps } from './parse-in-steps.ts'
-import type { ParsedSql } from './parse-sql.ts'
 
 /** The result of one statement. Integers are bigints, so that they can be told from reals. */
-export interface SqlResult {
-  readonly columns: readonly string[]
-  readonly columnTypes?: ColumnTypes
-  readonly rows: readonly (readonly SqlValue[])[]
-  readonly changes: number
-  readonly lastInsertRowid: number | bigint | undefined
-}
-
-export const NO_RESULT: SqlResult = {
-  columns: [],
-  rows: [],
-  changes: 0,
-  lastInsertRowid: undefined,
-}
+export type SqlResult = RunResult<SqlValue[]>
 
 /**
  * The memory that is charged for each statement and each result. Even a statement of two bytes
@@ -34,7 +26,7 @@ const COLUMN_BYTES = 32
  * The state that all statements of one HTTP request share: options, and the accounting of their
  * memory and of the response size.
  */
-export class RequestScope {
+export class RequestScope implements SessionCall {
   readonly exchange: Exchange
   /** Aborted when the client has gone. */
   readonly signal: AbortSignal
@@ -57,6 +49,10 @@ export class RequestScope {
     this.signal = exchange.signal
     this.readOptions = readOptions
     this.#limits = limits
+  }
+
+  onWrite(): void {
+    this.hasWritten = true
   }
 
   /**

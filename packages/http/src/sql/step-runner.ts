@@ -2,14 +2,19 @@
 // (steps), each of which may depend on the outcome of earlier ones. The model is Hrana's batch; a
 // script and a request of rqlite are special cases of it.
 
+import {
+  mayBeCommitted,
+  NO_RESULT,
+  type ParsedSql,
+  type SessionStatement,
+} from '@quorumlite/client'
 import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange.ts'
-import { endsClient, HttpError, mayBeCommitted } from '../http-error.ts'
+import { endsClient, HttpError, type SqlError } from '../http-error.ts'
 import { ResultRefusal } from '../token-client.ts'
+import type { GatewaySession } from './gateway-session.ts'
 import { STEP_CHARS } from './parse-in-steps.ts'
-import type { ParsedSql } from './parse-sql.ts'
-import { NO_RESULT, type RequestScope, type SqlResult } from './request-scope.ts'
-import type { SqlError, SqlSession, Statement } from './sql-session.ts'
+import type { RequestScope, SqlResult } from './request-scope.ts'
 
 export type Condition =
   | { readonly type: 'ok' | 'error'; readonly step: number }
@@ -17,7 +22,7 @@ export type Condition =
   | { readonly type: 'and' | 'or'; readonly conds: readonly Condition[] }
   | { readonly type: 'is_autocommit' }
 
-export interface Step extends Statement {
+export interface Step extends SessionStatement {
   /** The step runs only if this condition holds. A step without a condition always runs. */
   readonly condition?: Condition | null | undefined
   readonly wantsRows: boolean
@@ -80,10 +85,10 @@ export class StepRunner {
   /** The outcomes of the steps that have run so far, by the index of the step. */
   readonly outcomes: Outcome[] = []
   readonly #steps: readonly Step[]
-  readonly #session: SqlSession
+  readonly #session: GatewaySession
   readonly #scope: RequestScope
 
-  constructor(steps: readonly Step[], session: SqlSession, scope: RequestScope) {
+  constructor(steps: readonly Step[], session: GatewaySession, scope: RequestScope) {
     this.#steps = steps
     this.#session = session
     this.#scope = scope

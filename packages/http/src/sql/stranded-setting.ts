@@ -2,10 +2,9 @@
 // such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and DROP TABLE on the
 // next. With foreign keys still on, that would delete the rows of child tables.
 
-import { type Client, sharedClientOf } from '@quorumlite/client'
+import { type Client, type ParsedSql, parseScript, sharedClientOf } from '@quorumlite/client'
 import { systemClock } from '@quorumlite/runtime'
 import { firstWords, QuorumliteError } from '@quorumlite/wire'
-import { type ParsedSql, parseScript } from './parse-sql.ts'
 
 const WINDOW_MS = 60_000
 
@@ -19,7 +18,6 @@ export interface SessionState {
   readonly client: Client
   readonly database: string
   readonly hasForeignKeys: boolean
-  readonly isAutocommit: boolean
 }
 
 /**
@@ -28,11 +26,15 @@ export interface SessionState {
  *
  * @throws QuorumliteError STATEMENT_REFUSED
  */
-export function checkStrandedSetting(parsed: ParsedSql, session: SessionState): void {
+export function checkStrandedSetting(
+  parsed: ParsedSql,
+  session: SessionState,
+  isAutocommit: boolean,
+): void {
   const { database } = session
   const client = sharedClientOf(session.client)
   const isSetting = parsed.kind === 'setting' && parsed.name === 'foreign_keys'
-  if (isSetting && !parsed.on && session.isAutocommit)
+  if (isSetting && !parsed.on && isAutocommit)
     return void unused.set(client, { database, atMs: systemClock.nowMs() })
   const last = unused.get(client)
   if (last?.database !== database) return
@@ -41,7 +43,7 @@ export function checkStrandedSetting(parsed: ParsedSql, session: SessionState): 
   else if (parsed.kind === 'write' && firstWords(parsed.sql, 2) === 'drop table') throw stranded()
   else if (parsed.kind === 'script')
     for (const each of parseScript(parsed.sql))
-      if (each.kind !== 'script') checkStrandedSetting(each, { ...session, isAutocommit: false })
+      if (each.kind !== 'script') checkStrandedSetting(each, session, false)
 }
 
 function stranded(): QuorumliteError {

@@ -223,10 +223,8 @@ async function query(
   sql: string,
   params: readonly SqlValue[],
 ): Promise<readonly SqlValue[][]> {
-  const { transaction, consistency } = session
-  if (transaction) return transaction.query(sql, params, { values: true })
-  const db = await session.db(signal)
-  return db.query(sql, params, { values: true, consistency, signal })
+  const call = { signal, readOptions: { consistency: session.consistency } }
+  return (await session.sql.run({ parsed: { sql, kind: 'read' }, params }, call)).rows
 }
 
 async function show(

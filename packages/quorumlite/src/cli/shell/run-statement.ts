@@ -1,6 +1,6 @@
-import { type OpenTransaction, parseSettingChange, type SplitStatement } from '@quorumlite/client'
-import { firstWords, QuorumliteError, type SqlValue } from '@quorumlite/wire'
-import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
+import type { ParsedSql, RunResult } from '@quorumlite/client'
+import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { createRowWriter } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -20,101 +20,67 @@ interface Summary {
 }
 
 /** Executes a statement and prints its result. @throws QuorumliteError */
-export async function runStatement(statement: SplitStatement, options: RunOptions): Promise<void> {
+export async function runStatement(parsed: ParsedSql, options: RunOptions): Promise<void> {
   const { session, output, printsSummary } = options
   const startedMs = performance.now()
-  const { effect, source } = await run(statement, options)
+  const { effect, source } = await run(parsed, options)
   const time = session.timer ? `${Math.round(performance.now() - startedMs)} ms` : ''
   const parts = printsSummary ? [effect, time, source] : [time]
   const summary = parts.filter((part) => part !== '').join(', ')
   if (summary !== '') await output.line(`-- ${summary}`)
 }
 
-/** The first words of statements that usually only read. */
-export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
-const ROLLBACK_TO = /^rollback (transaction )?to\b/
-
-/** False for ROLLBACK TO. */
-export function isRollback({ text, verb }: SplitStatement): boolean {
-  return verb === 'rollback' && !ROLLBACK_TO.test(firstWords(text, 3))
-}
-
-function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
-  const { text, verb } = statement
-  switch (verb) {
-    case 'begin':
-      return begin(firstWords(text, 4) === 'begin read only', options)
-    case 'commit':
-    case 'end':
-      return commit(options)
+async function run(parsed: ParsedSql, options: RunOptions): Promise<Summary> {
+  const { session, output } = options
+  const { sql } = session
+  if (parsed.kind === 'read' && session.transactionState === 'none')
+    return read(parsed.sql, options)
+  const wasOpen = sql.transaction !== undefined
+  const result = await runInSession(parsed, options)
+  if (result.columns.length > 0) {
+    const writer = createRowWriter(session.mode, result.columns, output.width)
+    if (result.rows.length > 0) await output.write(writer.batch(result.rows))
+    await output.write(writer.end())
   }
-  if (isRollback(statement)) return rollback(options)
-  const { transaction } = options.session
-  const setting = parseSettingChange(text)
-  if (setting) return runSetting(text, setting, options)
-  if (transaction) return runInTransaction(statement, transaction, options)
-  if (verb === 'pragma') return runPragma(text, options)
-  if (READING_VERBS.has(verb)) return read(text, options)
-  return write(text, options, verb === 'drop' && options.session.hadForeignKeysOff)
+  if (parsed.kind === 'rollback') return { effect: 'ROLLBACK', source: '' }
+  if (wasOpen && sql.transaction)
+    return { effect: describeEffect(parsed, result), source: 'in the transaction' }
+  if (wasOpen) return { effect: 'COMMIT', source: '' }
+  if (sql.transaction) return { effect: `BEGIN: ${describeBegin(parsed, session)}`, source: '' }
+  if (parsed.kind === 'setting') return { effect: `${parsed.name} set`, source: 'in this shell' }
+  const node = session.leaderId === undefined ? '' : `node ${session.leaderId} `
+  const source = result.position ? `${node}at index ${result.position.index}` : ''
+  return { effect: describeEffect(parsed, result), source }
 }
 
-async function runSetting(
-  text: string,
-  setting: { readonly name: string; readonly on: boolean },
-  options: RunOptions,
-): Promise<Summary> {
-  const { session, signal } = options
-  const { transaction } = session
-  const { name } = setting
-  if (transaction) {
-    const summary = await runInTransaction({ text, verb: 'pragma' }, transaction, options)
-    // In SQLite, the settings of foreign keys are the same after a transaction as before.
-    if (!name.endsWith('foreign_keys')) await session.remember(text, setting, signal)
-    return summary
-  }
-  await session.remember(text, setting, signal)
-  return { effect: `${name} set`, source: 'in this shell' }
-}
-
-async function begin(readOnly: boolean, { session, signal }: RunOptions): Promise<Summary> {
-  await session.begin(readOnly, signal)
-  const effect = readOnly
-    ? 'BEGIN: reads from one snapshot until COMMIT or ROLLBACK'
-    : 'BEGIN: other writers wait until COMMIT or ROLLBACK'
-  return { effect, source: '' }
-}
-
-async function commit({ session }: RunOptions): Promise<Summary> {
-  await session.commit()
-  return { effect: 'COMMIT', source: '' }
-}
-
-async function rollback({ session }: RunOptions): Promise<Summary> {
-  await session.rollback()
-  return { effect: 'ROLLBACK', source: '' }
-}
-
-/** Only the node knows whether a pragma writes. It rejects a query that does. */
-async function runPragma(text: string, options: RunOptions): Promise<Summary> {
+/**
+ * A person sees each error before the next statement, and a script ends at its first one. So BEGIN
+ * and COMMIT end a lost transaction here, where a program would have to send ROLLBACK.
+ */
+async function runInSession(
+  parsed: ParsedSql,
+  { session, signal }: RunOptions,
+): Promise<RunResult<SqlValue[]>> {
+  const { sql, consistency, attach } = session
+  if (sql.failure && parsed.kind === 'begin') sql.close()
+  const { failure } = sql
   try {
-    return await read(text, options)
+    return await sql.run({ parsed }, { signal, readOptions: { consistency, attach } })
   } catch (error) {
-    const isRefused = error instanceof QuorumliteError && error.code === 'STATEMENT_REFUSED'
-    if (!isRefused) throw error
-    return write(text, options)
+    if (sql.failure && parsed.kind === 'commit') sql.close()
+    if (error !== failure || !sql.failure || !(error instanceof QuorumliteError)) throw error
+    throw new QuorumliteError(error.code, `the statement was not executed: ${error.message}`, {
+      cause: error,
+      hint: 'Enter ROLLBACK to continue without the transaction, or BEGIN to start another one.',
+    })
   }
 }
 
+/** Prints the rows of a read outside a transaction while they arrive. */
 async function read(text: string, options: RunOptions): Promise<Summary> {
   const { session, output, signal } = options
   const { consistency, attach } = session
-  const db = await session.db(signal)
-  await using stream = db.stream<SqlValue[]>(text, [], {
-    values: true,
-    consistency,
-    attach,
-    signal,
-  })
+  await using stream = await session.sql.stream(text, [], { consistency, attach, signal })
   const { columns, nodeId, position } = await stream.head()
   const writer = createRowWriter(session.mode, columns, output.width)
   let count = 0
@@ -134,61 +100,18 @@ async function read(text: string, options: RunOptions): Promise<Summary> {
   }
 }
 
-async function write(
-  text: string,
-  options: RunOptions,
-  foreignKeysOff: boolean = false,
-): Promise<Summary> {
-  const { session, signal } = options
-  const db = await session.db(signal)
-  const result = await db.execute(text, [], { values: true, signal, foreignKeysOff })
-  await show(result.columns, result.rows, options)
-  const { leaderId } = session
-  const node = leaderId === undefined ? '' : `node ${leaderId} `
-  return { effect: describeEffect(result), source: `${node}at index ${result.position.index}` }
+function describeBegin(parsed: ParsedSql, { sql }: Session): string {
+  if (!sql.holdsWriter) return 'reads from one snapshot until COMMIT or ROLLBACK'
+  if (parsed.kind !== 'begin') return 'other writers wait until RELEASE, COMMIT or ROLLBACK'
+  if (parsed.mode === 'concurrent') return 'other writers continue, and may cause a conflict'
+  return 'other writers wait until COMMIT or ROLLBACK'
 }
 
-async function runInTransaction(
-  { text, verb }: SplitStatement,
-  transaction: OpenTransaction,
-  options: RunOptions,
-): Promise<Summary> {
-  const source = 'in the transaction'
-  try {
-    if (READING_VERBS.has(verb)) {
-      const rows = await transaction.query<SqlValue[]>(text, [], { values: true })
-      await show(rows.columns, rows, options)
-      return { effect: counted(rows.length, 'row'), source }
-    }
-    const result = await transaction.execute<SqlValue[]>(text, [], { values: true })
-    await show(result.columns, result.rows, options)
-    return { effect: describeEffect(result), source }
-  } catch (error) {
-    options.session.noteFailure()
-    throw error
-  }
-}
-
-async function show(
-  columns: readonly string[],
-  rows: readonly SqlValue[][],
-  { session, output }: RunOptions,
-): Promise<void> {
-  if (columns.length === 0) return
-  const writer: RowWriter = createRowWriter(session.mode, columns, output.width)
-  if (rows.length > 0) await output.write(writer.batch(rows))
-  await output.write(writer.end())
-}
-
-function describeEffect({
-  changes,
-  columns,
-  rows,
-}: {
-  readonly changes: number
-  readonly columns: readonly string[]
-  readonly rows: readonly unknown[]
-}): string {
+function describeEffect(
+  { kind }: ParsedSql,
+  { changes, columns, rows }: RunResult<unknown>,
+): string {
+  if (kind === 'read') return counted(rows.length, 'row')
   const changed = `${counted(changes, 'row')} changed`
   return columns.length > 0 ? `${counted(rows.length, 'row')}, ${changed}` : changed
 }

@@ -1,11 +1,10 @@
-import type {
-  AttachOptions,
-  Client,
-  ConsistencyLevel,
-  Database,
-  OpenTransaction,
+import {
+  type AttachOptions,
+  type Client,
+  type ConsistencyLevel,
+  SqlSession,
 } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import type { SqlValue } from '@quorumlite/wire'
 import type { OutputMode } from './rendering/output-modes.ts'
 
 export interface SessionOptions extends AttachOptions {
@@ -23,33 +22,19 @@ export interface Connecting {
   readonly abort: AbortController
 }
 
-/** `lost`: statements are rejected until COMMIT, ROLLBACK or BEGIN. They were meant to be part of the transaction. */
-export type TransactionState =
-  | { readonly kind: 'none' }
-  | {
-      readonly kind: 'open'
-      readonly transaction: OpenTransaction
-      readonly abort: AbortController
-    }
-  | { readonly kind: 'lost'; readonly error: QuorumliteError }
-
-/** The settings, the client and the open transaction of a shell. */
+/** The state of a shell: its options, its client, and the SQL session in its current database. */
 export class Session {
   /** For reads outside transactions that can write. */
   readonly attach: AttachOptions['attach']
   consistency: ConsistencyLevel
   mode: OutputMode
   timer: boolean
-  /** DROP TABLE then leaves child rows alone, also after an ON: see "Foreign keys" in docs/pragmas.md. */
-  hadForeignKeysOff = false
   #database: string
-  /** It remembers the pragmas of this shell. */
-  #handle: Database | undefined
+  #sql: SqlSession<SqlValue[]> | undefined
   readonly #connect: (signal: AbortSignal) => Promise<Client>
   readonly #timeoutMs: number | undefined
   #connecting: Connecting | undefined
   #client: Client | undefined
-  #transaction: TransactionState = { kind: 'none' }
 
   constructor({ connect, database, attach, consistency, mode, timer, timeoutMs }: SessionOptions) {
     this.attach = attach
@@ -62,14 +47,14 @@ export class Session {
   }
 
   /** Waits for the connection. `signal` ends the attempt. */
-  async client(signal: AbortSignal): Promise<Client> {
+  async client(signal: AbortSignal | undefined): Promise<Client> {
     const { client, abort } = this.startConnecting()
-    const onAbort = (): void => abort.abort(signal.reason)
-    signal.addEventListener('abort', onAbort, { once: true })
+    const onAbort = (): void => abort.abort(signal?.reason)
+    signal?.addEventListener('abort', onAbort, { once: true })
     try {
       return await client
     } finally {
-      signal.removeEventListener('abort', onAbort)
+      signal?.removeEventListener('abort', onAbort)
     }
   }
 
@@ -85,19 +70,16 @@ export class Session {
     return (this.#connecting = { client, abort })
   }
 
-  async db(signal: AbortSignal): Promise<Database> {
-    this.#handle ??= (await this.client(signal)).database(this.#database)
-    return this.#handle
-  }
-
-  /** Applies the PRAGMA `text` to later statements, except those of the open transaction. */
-  async remember(
-    text: string,
-    { name, on }: { readonly name: string; readonly on: boolean },
-    signal: AbortSignal,
-  ): Promise<void> {
-    await (await this.db(signal)).execute(text, [], { signal })
-    if (name === 'foreign_keys' && !on) this.hadForeignKeysOff = true
+  /** The SQL session. It connects when a statement first needs a node. */
+  get sql(): SqlSession<SqlValue[]> {
+    const timeoutMs = this.#timeoutMs
+    return (this.#sql ??= new SqlSession({
+      database: async (signal) => (await this.client(signal)).database(this.#database),
+      statementOptions: { values: true },
+      // The duration is unlimited, because a person types the statements.
+      beginOptions: { durationMs: Infinity, ...(timeoutMs && { timeoutMs }) },
+      foreignKeyRules: 'script',
+    }))
   }
 
   get database(): string {
@@ -107,108 +89,25 @@ export class Session {
   /** Continues in another database, with the initial pragmas. */
   use(database: string): void {
     this.#database = database
-    this.#handle = undefined
-    this.hadForeignKeysOff = false
+    this.#sql = undefined
   }
 
-  get transactionState(): TransactionState['kind'] {
-    return this.#transaction.kind
+  /** After a transaction is `lost`, statements are rejected until COMMIT, ROLLBACK or BEGIN. */
+  get transactionState(): 'none' | 'open' | 'lost' {
+    return this.sql.failure ? 'lost' : this.sql.transaction ? 'open' : 'none'
   }
 
   get leaderId(): number | undefined {
     return this.#client?.leaderId
   }
 
-  /**
-   * The open transaction, if there is one.
-   *
-   * @throws QuorumliteError if it was lost
-   */
-  get transaction(): OpenTransaction | undefined {
-    const state = this.#transaction
-    if (state.kind === 'none') return undefined
-    if (state.kind === 'open') return state.transaction
-    const { code, message } = state.error
-    throw new QuorumliteError(code, `the statement was not executed: ${message}`, {
-      cause: state.error,
-      hint: 'Enter ROLLBACK to continue without the transaction, or BEGIN to start another one.',
-    })
-  }
-
-  async begin(readOnly: boolean, signal: AbortSignal): Promise<void> {
-    if (this.#transaction.kind === 'open') {
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a transaction is already open')
-    }
-    const abort = new AbortController()
-    const onAbort = (): void => abort.abort(signal.reason)
-    signal.addEventListener('abort', onAbort, { once: true })
-    try {
-      const { consistency, attach } = this
-      // A person types the statements.
-      const time = { durationMs: Infinity, signal: abort.signal }
-      const timeoutMs = this.#timeoutMs
-      const options = {
-        readOnly,
-        ...time,
-        ...(timeoutMs && { timeoutMs }),
-        ...(readOnly && { consistency, attach }),
-      }
-      const transaction = await (await this.db(signal)).begin(options)
-      if (this.hadForeignKeysOff) {
-        const [[isOn] = []] = await transaction.query('PRAGMA foreign_keys', [], { values: true })
-        if (isOn) await transaction.execute('PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON')
-      }
-      this.#transaction = { kind: 'open', transaction, abort }
-    } catch (error) {
-      abort.abort(error)
-      // The next statements of a pasted text were meant to be part of the transaction.
-      if (error instanceof QuorumliteError) this.#transaction = { kind: 'lost', error }
-      throw error
-    } finally {
-      signal.removeEventListener('abort', onAbort)
-    }
-  }
-
-  async commit(): Promise<void> {
-    const state = this.#end('COMMIT')
-    if (state.kind === 'lost') throw state.error
-    await state.transaction.commit()
-  }
-
-  async rollback(): Promise<void> {
-    const state = this.#end('ROLLBACK')
-    if (state.kind === 'open') await state.transaction.rollback()
-  }
-
-  /** To be called after a failed statement, which may have ended the transaction. */
-  noteFailure(): void {
-    const state = this.#transaction
-    if (state.kind !== 'open' || !state.transaction.ended) return
-    this.#transaction = { kind: 'lost', error: state.transaction.ended }
-  }
-
-  /** Aborts the open transaction. A single statement of it cannot be aborted. */
-  interrupt(reason: Error): void {
-    if (this.#transaction.kind === 'open') this.#transaction.abort.abort(reason)
-  }
-
   /** Returns whether an open transaction was rolled back. */
   async close(): Promise<boolean> {
-    const state = this.#transaction
-    this.#transaction = { kind: 'none' }
+    const wasOpen = this.transactionState === 'open'
     this.#connecting?.abort.abort()
     await this.#connecting?.client.catch(() => undefined)
     // The node rolls back the transactions of a closed connection.
     await this.#client?.close()
-    return state.kind === 'open'
-  }
-
-  #end(statement: string): Exclude<TransactionState, { kind: 'none' }> {
-    const state = this.#transaction
-    if (state.kind === 'none') {
-      throw new QuorumliteError('INVALID_ARGUMENT', `there is no transaction to ${statement}`)
-    }
-    this.#transaction = { kind: 'none' }
-    return state
+    return wasOpen
   }
 }

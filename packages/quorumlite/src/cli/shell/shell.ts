@@ -1,11 +1,11 @@
-import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
+import { parseStatement, type SplitStatement, StatementSplitter } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
 import { describeError } from './describe-error.ts'
 import { runDotCommand } from './dot-commands.ts'
 import { History } from './history.ts'
+import { runScriptStatement } from './run-script-statement.ts'
 import { runStatement } from './run-statement.ts'
-import { ScriptRunner } from './script-runner.ts'
 import { Session, type SessionOptions } from './session.ts'
 import { ScriptInput, type ShellInput, TerminalInput } from './shell-input.ts'
 import { ShellOutput } from './shell-output.ts'
@@ -41,7 +41,6 @@ const CONTINUATION_PROMPT = '   ...> '
 class Shell {
   readonly #options: ShellOptions
   readonly #session: Session
-  readonly #script: ScriptRunner
   readonly #output: ShellOutput
   readonly #input: ShellInput
   readonly #history: History
@@ -55,7 +54,6 @@ class Shell {
     const { streams, signal } = options
     this.#options = options
     this.#session = new Session(options)
-    this.#script = new ScriptRunner(this.#session)
     this.#output = new ShellOutput(streams.output)
     this.#history = new History(options.historyFile)
     this.#input = streams.input.isTTY
@@ -83,7 +81,7 @@ class Shell {
           return (await this.#runEnd()) ? 0 : 1
       }
     }
-    return this.#options.signal.aborted || !(await this.#attempt(() => this.#script.end())) ? 1 : 0
+    return this.#options.signal.aborted || !(await this.#commitHeld()) ? 1 : 0
   }
 
   async close(): Promise<void> {
@@ -145,21 +143,20 @@ class Shell {
       return false
     }
     if (last && !(await this.#runStatement(last))) return false
-    if (!(await this.#attempt(() => this.#script.end()))) return false
+    if (!(await this.#commitHeld())) return false
     return this.#session.transactionState === 'none'
   }
 
-  #runStatement(statement: SplitStatement): Promise<boolean> {
-    const { isInteractive } = this.#input
-    return this.#attempt((signal) => {
-      const options = {
-        session: this.#session,
-        output: this.#output,
-        signal,
-        printsSummary: isInteractive,
-      }
-      return isInteractive ? runStatement(statement, options) : this.#script.run(statement, options)
-    }, statement.text)
+  #runStatement({ text, verb }: SplitStatement): Promise<boolean> {
+    const printsSummary = this.#input.isInteractive
+    const run = printsSummary ? runStatement : runScriptStatement
+    const options = { session: this.#session, output: this.#output, printsSummary }
+    return this.#attempt((signal) => run(parseStatement(text, verb), { ...options, signal }), text)
+  }
+
+  /** Commits the transaction that is held for the temporary objects of a script. */
+  #commitHeld(): Promise<boolean> {
+    return this.#attempt(() => this.#session.sql.commitHeld())
   }
 
   /** Runs a statement or dot command, which Ctrl-C can abort, and prints its error. */
@@ -185,9 +182,7 @@ class Shell {
   #interrupt(): boolean {
     const running = this.#running
     if (!running) return false
-    const reason = new QuorumliteError('ABORTED', 'interrupted')
-    running.abort(reason)
-    this.#session.interrupt(reason)
+    running.abort(new QuorumliteError('ABORTED', 'interrupted'))
     return true
   }
 

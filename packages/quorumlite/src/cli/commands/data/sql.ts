@@ -3,7 +3,7 @@ import {
   type AttachOptions,
   connect,
   type ConnectOptions,
-  splitStatements,
+  parseSql,
   type ConsistencyLevel,
 } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
@@ -21,7 +21,6 @@ import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { historyFile } from '../../shell/history.ts'
 import { OUTPUT_MODES, type OutputMode } from '../../shell/rendering/output-modes.ts'
-import { READING_VERBS } from '../../shell/run-statement.ts'
 import { runShell } from '../../shell/shell.ts'
 
 interface SqlFlags extends ConnectFlags {
@@ -109,8 +108,8 @@ function attachOf({ attach }: SqlFlags): AttachOptions['attach'] {
  * transaction.
  */
 function isQuery(sql: string): boolean {
-  const [only, ...others] = splitStatements(sql)
-  return only !== undefined && others.length === 0 && READING_VERBS.has(only.verb)
+  const { kind, verb } = parseSql(sql)
+  return kind === 'read' || verb === 'pragma'
 }
 
 /** Only the node knows whether a pragma writes. It refuses a query that does. */

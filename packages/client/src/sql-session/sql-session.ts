@@ -1,0 +1,499 @@
+// The driver has methods for transactions, but the shell, the HTTP gateway and migrations get BEGIN,
+// COMMIT, savepoints and pragmas as text. This file is the one place that turns such text into
+// calls of the driver. docs/pragmas.md#sql-sessions lists how the result differs from SQLite.
+
+import { onAbort } from '@quorumlite/runtime'
+import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import type { BeginOptions, QueryOptions, StreamOptions } from '../api/options.ts'
+import type { Row, StatementDescription } from '../api/result.ts'
+import type { StatementInput } from '../api/statement.ts'
+import type { RowStream } from '../api/streams.ts'
+import type { OpenTransaction } from '../api/transaction.ts'
+import { mayBeCommitted } from '../api/write-error.ts'
+import {
+  HANDLE_SETTINGS,
+  HandleSettings,
+  keepingForeignKeys,
+  settingsAfterScript,
+  settingsIn,
+  toPragmas,
+} from '../sql-text/handle-settings.ts'
+import {
+  type BeginMode,
+  type ParsedSql,
+  parseScript,
+  type SettingChange,
+} from '../sql-text/parse-sql.ts'
+import {
+  NO_RESULT,
+  type RunResult,
+  type SessionCall,
+  type SessionStatement,
+  type SqlSessionOptions,
+} from './session-options.ts'
+
+/** A transaction of the driver. */
+interface Open {
+  readonly kind: 'open'
+  readonly tx: OpenTransaction
+  readonly controller?: AbortController
+  readonly isReadOnly?: boolean
+  /** Whether it outlasts the COMMIT of its block. */
+  isHeld?: boolean
+  /** Only a held transaction can be without a block. */
+  block?: Block | undefined
+}
+
+/** A transaction as the SQL text sees it, from its BEGIN or first SAVEPOINT to its end. */
+interface Block {
+  /** Whether it has begun within a held transaction, where a savepoint stands for it. */
+  readonly isNested: boolean
+  readonly isReadOnly: boolean
+  /** If SAVEPOINT has begun it, the names of its savepoints: releasing the first one commits. */
+  readonly savepoints: string[] | undefined
+}
+
+/** A transaction has ended, and the sender of the statements may not know. */
+interface Failed {
+  readonly kind: 'failed'
+  readonly error: CodedError
+  /**
+   * What ends this state. ROLLBACK always does. After a failed COMMIT, a `begin` does too. After a
+   * failed BEGIN, so do another BEGIN and the end of the `request`.
+   */
+  readonly until: 'rollback' | 'begin' | 'request'
+  /** ROLLBACK must not report success, because a COMMIT may have taken effect. */
+  readonly isInDoubt: boolean
+}
+
+type CodedError = Error & { readonly code: string }
+
+const BLOCK_SAVEPOINT = 'quorumlite_block'
+
+/**
+ * What a connection of SQLite is to its user, on top of the driver: settings, and at most one
+ * transaction. `T` is the type of a row. Calls must not overlap, and the host has to `close` the
+ * session, since an open transaction blocks other writers.
+ *
+ * A transaction can end early, for example with its leader. As in PostgreSQL, each statement then
+ * fails until ROLLBACK, so that none of them is committed by itself.
+ *
+ * All methods that return a promise reject with the errors of the driver, with SQLite's errors for
+ * misplaced statements, and with the error that was given to `fail`.
+ *
+ * @example
+ * const session = new SqlSession({ database: () => db })
+ * for (const parsed of parseScript('savepoint a; delete from cart; release a'))
+ *   await session.run({ parsed })
+ * session.close()
+ */
+export class SqlSession<T = Row> {
+  readonly #options: SqlSessionOptions
+  readonly #settings = new HandleSettings()
+  #transaction: Open | Failed | undefined
+  /** Whether DROP TABLE leaves child rows alone although foreign keys are on. */
+  #keepsChildRows = false
+
+  constructor(options: SqlSessionOptions) {
+    const { statementOptions, settings = [], within } = options
+    this.#options = options
+    for (const change of [...(settingsIn(statementOptions)?.changed ?? []), ...settings])
+      this.#remember(change)
+    this.#transaction = within && { kind: 'open', tx: within, isHeld: true }
+  }
+
+  /** The settings that differ from SQLite's defaults. Outside a transaction, they are all the state. */
+  get settings(): readonly SettingChange[] {
+    return this.#settings.changed
+  }
+
+  get hasForeignKeys(): boolean {
+    return !this.settings.some(({ name }) => name === 'foreign_keys')
+  }
+
+  /** As `sqlite3_get_autocommit`. False after a failure, too: some clients skip COMMIT otherwise. */
+  get isAutocommit(): boolean {
+    return !this.failure && !this.#open?.block
+  }
+
+  /** The open transaction of the driver, also if it is only held. */
+  get transaction(): OpenTransaction | undefined {
+    return this.#open?.tx
+  }
+
+  /** Whether a transaction is open that can write. */
+  get holdsWriter(): boolean {
+    return this.#open !== undefined && !this.#open.isReadOnly
+  }
+
+  /** The error with which statements fail until ROLLBACK, if the transaction has ended early. */
+  get failure(): CodedError | undefined {
+    return this.#transaction?.kind === 'failed' ? this.#transaction.error : undefined
+  }
+
+  /** The options with which a transaction of the driver begins with the settings of this session. */
+  get beginOptions(): BeginOptions {
+    return this.#withSettings({ ...this.#options.beginOptions })
+  }
+
+  /** Runs one statement, or a script that ends all transactions that it begins. */
+  async run(statement: SessionStatement, call: SessionCall = {}): Promise<RunResult<T>> {
+    const { parsed } = statement
+    if (parsed.kind === 'begin') await this.begin(parsed.mode, call)
+    else if (parsed.kind === 'commit') await this.commit(call)
+    else if (parsed.kind === 'rollback') await this.rollback(call)
+    else if (this.failure) throw this.failure
+    else if (parsed.kind === 'savepoint' && this.isAutocommit)
+      await this.#begin('deferred', call, parsed)
+    else if ((parsed.kind === 'release' || parsed.kind === 'rollbackTo') && this.isAutocommit)
+      throw sqliteError(`no such savepoint: ${parsed.name}`)
+    else if (parsed.kind === 'release' && this.#savepoints?.lastIndexOf(parsed.name) === 0)
+      await this.commit(call)
+    else return this.#open ? this.#runWithin(statement, call) : this.#runAlone(statement, call)
+    return NO_RESULT
+  }
+
+  /** Streams the rows of a read. It does not see the open transaction, if there is one. */
+  async stream(
+    sql: string,
+    params?: SqlParameters,
+    options?: StreamOptions,
+  ): Promise<RowStream<T>> {
+    const database = await this.#options.database(options?.signal)
+    return database.stream<T>(sql, params, { ...this.#statementOptions({}), ...options })
+  }
+
+  /**
+   * Runs the statements between a BEGIN and its COMMIT in one round trip, which survives a change
+   * of the leader. Only without a transaction. With `end: 'rollback'`, it only returns their results.
+   *
+   * @throws QuorumliteError with `details.statementIndex` if one of them fails
+   */
+  async runBlock(
+    statements: readonly SessionStatement[],
+    end: 'commit' | 'rollback',
+    call: SessionCall = {},
+  ): Promise<RunResult<T>[]> {
+    const texts = statements.map(({ parsed, params = [] }) => ({
+      sql: this.#textInTransaction(parsed),
+      params,
+    }))
+    const options = this.#statementOptions(call)
+    const database = await this.#options.database(call.signal)
+    const run = (batch: StatementInput[]) =>
+      database.batch(batch, options) as Promise<RunResult<T>[]>
+    if (end === 'rollback') return (await run(['BEGIN', ...texts, 'ROLLBACK'])).slice(1, -1)
+    const results = await reportingWrite(run(texts), call)
+    for (const { parsed } of statements) this.#rememberInBlock(parsed)
+    this.#settings.endTransaction()
+    return results
+  }
+
+  /** Compiles a statement without running it, within the open transaction if there is one. */
+  async describe({ sql, kind }: ParsedSql, call: SessionCall = {}): Promise<StatementDescription> {
+    // These may have a syntax that SQLite lacks, and ROLLBACK is needed when no node answers.
+    if (['begin', 'commit', 'rollback', 'alterColumn'].includes(kind))
+      return { columns: [], parameters: [], readOnly: kind !== 'alterColumn' }
+    if (this.#transaction) return this.useTransaction(call, (tx) => tx.describe(sql))
+    const { signal } = call
+    return (await this.#options.database(signal)).describe(sql, signal && { signal })
+  }
+
+  /**
+   * As BEGIN. `long` runs the transaction in a write thread. `deferred` becomes `readOnly` for a
+   * token that may not write.
+   */
+  begin(mode: BeginMode | 'long', call: SessionCall = {}): Promise<void> {
+    return this.#begin(mode, call)
+  }
+
+  /** As COMMIT. If that fails, statements fail until ROLLBACK or BEGIN. */
+  async commit(call: SessionCall = {}): Promise<void> {
+    const current = this.#transaction
+    if (current?.kind === 'failed') {
+      if (current.until === 'rollback') this.#transaction = { ...current, until: 'begin' }
+      throw current.error
+    }
+    if (!current?.block) throw sqliteError('cannot commit - no transaction is active')
+    if (current.isHeld) return this.#endHeldBlock(current, `RELEASE ${BLOCK_SAVEPOINT}`, call)
+    await this.#commit(current, call)
+  }
+
+  /** As ROLLBACK. It ends a failed transaction, too, but rejects if that may have been committed. */
+  async rollback(call: SessionCall = {}): Promise<void> {
+    if (this.isAutocommit) throw sqliteError('cannot rollback - no transaction is active')
+    const current = this.#transaction!
+    if (current.kind === 'open' && current.block!.isNested) {
+      const undo = `ROLLBACK TO ${BLOCK_SAVEPOINT}; RELEASE ${BLOCK_SAVEPOINT}`
+      return this.#endHeldBlock(current, undo, call)
+    }
+    this.#forgetTransaction()
+    if (current.kind === 'open') await current.tx.rollback()
+    else if (current.isInDoubt) throw current.error
+  }
+
+  /**
+   * Keeps all later statements in one transaction of the driver until `commitHeld`: in the open one,
+   * or else in a new one. The SQL text does not notice it, because a savepoint stands for each of its
+   * own transactions. A read-only transaction is not held.
+   */
+  async hold(call: SessionCall = {}): Promise<void> {
+    if (this.failure) throw this.failure
+    const open = this.#open ?? (this.#transaction = await this.#openTransaction('immediate', call))
+    open.isHeld = !open.isReadOnly
+  }
+
+  /** Commits the held transaction, unless there is none or the SQL text has one of its own open. */
+  async commitHeld(call: SessionCall = {}): Promise<void> {
+    if (this.#open && this.isAutocommit) await this.#commit(this.#open, call)
+  }
+
+  /** Lets the host run statements of its own in the open transaction, which has to exist. */
+  async useTransaction<R>(
+    call: SessionCall,
+    work: (tx: OpenTransaction) => Promise<R>,
+  ): Promise<R> {
+    if (this.failure) throw this.failure
+    const { tx, controller, isHeld } = this.#open!
+    try {
+      return await abortingWith(call.signal, controller, () => work(tx))
+    } catch (error) {
+      // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
+      // of a block would let later statements run outside of it.
+      if (tx.ended && !isHeld) this.fail(tx.ended)
+      throw error
+    }
+  }
+
+  /** Rolls an open transaction back. Statements fail because of `cause` from now on. */
+  fail(
+    cause: CodedError,
+    until: Failed['until'] = 'rollback',
+    isInDoubt: boolean = mayBeCommitted(cause),
+  ): void {
+    this.close()
+    const error = isInDoubt ? cause : endedBy(cause)
+    this.#transaction = { kind: 'failed', error, until, isInDoubt }
+  }
+
+  /** Says that the sender knows all errors so far, so a failed BEGIN stops no later statement. */
+  endRequest(): void {
+    if (this.#transaction?.kind === 'failed' && this.#transaction.until === 'request') this.close()
+  }
+
+  /** Ends an open or failed transaction, without waiting for its rollback. The session stays usable. */
+  close(): void {
+    // Unlike an abort, a rollback lets the writes of the client that wait for it continue.
+    this.#open?.tx.rollback().catch(() => undefined)
+    if (this.#transaction) this.#forgetTransaction()
+  }
+
+  get #open(): Open | undefined {
+    return this.#transaction?.kind === 'open' ? this.#transaction : undefined
+  }
+
+  get #savepoints(): string[] | undefined {
+    return this.#open?.block?.savepoints
+  }
+
+  async #runAlone({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
+    const { sql, kind, verb } = parsed
+    if (kind === 'setting') {
+      this.#remember(parsed)
+      return NO_RESULT
+    }
+    const database = await this.#options.database(call.signal)
+    const options = this.#statementOptions(call)
+    const read = async (): Promise<RunResult<T>> => {
+      const rows = await database.query<T>(sql, params, { ...options, ...call.readOptions })
+      const { columns, columnTypes } = rows
+      return { ...NO_RESULT, rows, columns, ...(columnTypes && { columnTypes }) }
+    }
+    if (kind === 'read') return read()
+    if (verb !== 'pragma') this.#settings.endTransaction()
+    const write: Promise<RunResult<T>> =
+      this.#keepsChildRows && this.hasForeignKeys && hasDrop(parsed)
+        ? database
+            .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
+            .then((results) => results[1] as RunResult<T>)
+        : database.execute<T>(sql, params, options)
+    const result = await reportingWrite(write, call).catch((error: unknown) => {
+      // Many pragmas with a value change nothing, so a token that may only read can run them.
+      if (verb !== 'pragma' || !isDenied(error)) throw error
+      return read().catch(() => Promise.reject(error as Error))
+    })
+    if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#remember(change)
+    return result
+  }
+
+  async #runWithin({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
+    const { block } = this.#open!
+    // The node does not know that a block in a held transaction is read-only.
+    if (block?.isNested && block.isReadOnly && ['write', 'script'].includes(parsed.kind))
+      throw new QuorumliteError('STATEMENT_REFUSED', 'the transaction is read-only')
+    call.bytesLeft?.()
+    const result = await this.useTransaction(call, (tx) =>
+      tx.execute<T>(this.#textInTransaction(parsed), params, this.#options.statementOptions),
+    )
+    if (block) this.#rememberInBlock(parsed)
+    else if (parsed.kind === 'setting') this.#remember(parsed)
+    const savepoints = this.#savepoints
+    if (parsed.kind === 'savepoint') savepoints?.push(parsed.name)
+    else if (parsed.kind === 'release' || parsed.kind === 'rollbackTo') {
+      // A savepoint that a script has made is not in the list.
+      const index = savepoints?.lastIndexOf(parsed.name) ?? -1
+      if (index >= 0) savepoints!.length = parsed.kind === 'release' ? index : index + 1
+    }
+    return result
+  }
+
+  /** Begins a block: with BEGIN, or with the statement `savepoint`. */
+  async #begin(mode: BeginMode | 'long', call: SessionCall, savepoint?: ParsedSql): Promise<void> {
+    const current = this.#transaction
+    if (current?.kind === 'failed' && current.until === 'rollback') throw current.error
+    const held = this.#open
+    if (held?.block) throw sqliteError('cannot start a transaction within a transaction')
+    try {
+      const open = held ?? (this.#transaction = await this.#openTransaction(mode, call))
+      if (held) await this.useTransaction(call, (tx) => tx.execute(`SAVEPOINT ${BLOCK_SAVEPOINT}`))
+      const isReadOnly = mode === 'readOnly'
+      open.block = { isNested: held !== undefined, isReadOnly, savepoints: savepoint && [] }
+      if (savepoint) await this.#runWithin({ parsed: savepoint }, call)
+    } catch (error) {
+      // The sender may have sent the next statements of the transaction before it knew.
+      if (!held) this.fail(error as CodedError, 'request')
+      throw error
+    }
+  }
+
+  async #openTransaction(mode: BeginMode | 'long', call: SessionCall): Promise<Open> {
+    const controller = new AbortController()
+    const isReadOnly = mode === 'readOnly'
+    const options: BeginOptions = {
+      ...this.beginOptions,
+      ...(isReadOnly && call.readOptions),
+      ...(mode === 'long' && { long: true }),
+      readOnly: isReadOnly,
+      concurrent: mode === 'concurrent',
+      signal: controller.signal,
+    }
+    const database = await this.#options.database(call.signal)
+    try {
+      return await abortingWith(call.signal, controller, async () => {
+        const tx = await database.begin(options)
+        if (this.#keepsChildRows && this.hasForeignKeys) await tx.execute(KEEP_CHILD_ROWS)
+        return { kind: 'open', tx, controller, isReadOnly }
+      })
+    } catch (error) {
+      controller.abort(error)
+      if (mode === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
+      throw error
+    }
+  }
+
+  async #commit({ tx, isReadOnly }: Open, call: SessionCall): Promise<void> {
+    await this.#options.beforeCommit?.(tx)
+    try {
+      await (isReadOnly ? tx.commit() : reportingWrite(tx.commit(), call))
+    } catch (error) {
+      // SQLite would keep the transaction open, and the sender may send more of it.
+      this.fail(error as CodedError, 'begin')
+      throw error
+    }
+    this.#forgetTransaction()
+  }
+
+  /** `sql` ends the savepoint that stands for a nested block. */
+  async #endHeldBlock(held: Open, sql: string, call: SessionCall): Promise<void> {
+    if (held.block!.isNested) await this.useTransaction(call, (tx) => tx.execute(sql))
+    held.block = undefined
+  }
+
+  #forgetTransaction(): void {
+    this.#transaction = undefined
+    this.#settings.endTransaction()
+  }
+
+  #remember(change: SettingChange): void {
+    this.#settings.remember([change])
+    if (this.#options.foreignKeyRules === 'script' && !this.hasForeignKeys)
+      this.#keepsChildRows = true
+  }
+
+  /** As in SQLite, `foreign_keys` is the same after a transaction as before it. */
+  #rememberInBlock(parsed: ParsedSql): void {
+    if (parsed.kind === 'setting' && parsed.name !== 'foreign_keys') this.#remember(parsed)
+  }
+
+  #textInTransaction({ sql, kind }: ParsedSql): string {
+    const mayIgnore = kind === 'setting' && this.#options.foreignKeyRules !== 'script'
+    return mayIgnore ? keepingForeignKeys(sql, toPragmas(this.settings)) : sql
+  }
+
+  #statementOptions(call: SessionCall): QueryOptions {
+    return this.#withSettings({
+      ...this.#options.statementOptions,
+      ...(call.signal && { signal: call.signal }),
+      ...(call.bytesLeft && { rowsBytesMax: call.bytesLeft() }),
+    })
+  }
+
+  /** The driver gets a copy of the settings, so that only the session decides how long they last. */
+  #withSettings<O extends object>(options: O): O {
+    const copy = new HandleSettings()
+    copy.remember(this.settings)
+    return Object.assign(options, { [HANDLE_SETTINGS]: copy })
+  }
+}
+
+/** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
+const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
+
+function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
+  return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof QuorumliteError && error.code === 'PERMISSION_DENIED'
+}
+
+async function reportingWrite<R>(write: Promise<R>, call: SessionCall): Promise<R> {
+  try {
+    const result = await write
+    call.onWrite?.()
+    return result
+  } catch (error) {
+    if (mayBeCommitted(error)) call.onWrite?.()
+    throw error
+  }
+}
+
+/** A transaction outlasts its calls, so the signal of each can abort it only while that call runs. */
+async function abortingWith<R>(
+  signal: AbortSignal | undefined,
+  controller: AbortController | undefined,
+  work: () => Promise<R>,
+): Promise<R> {
+  using _listener = onAbort(signal, () => controller?.abort(signal?.reason))
+  return await work()
+}
+
+/** Returns the error for the statements that follow the early end of their transaction. */
+function endedBy(cause: CodedError): QuorumliteError {
+  const hint = 'Nothing of it was committed. Send ROLLBACK, and then run it again.'
+  const { code, message } = cause
+  if (
+    code === 'TRANSACTION_LOST' ||
+    code === 'TRANSACTION_TIMEOUT' ||
+    code === 'TRANSACTION_CONFLICT' ||
+    code === 'TRANSACTION_ROLLED_BACK'
+  )
+    return new QuorumliteError(code, message, { cause, hint })
+  const why = `the transaction has ended with an earlier error: ${message}`
+  return new QuorumliteError('TRANSACTION_ROLLED_BACK', why, { cause, hint })
+}
+
+/** Returns an error with the code that SQLite has for a misplaced statement. */
+function sqliteError(message: string): QuorumliteError {
+  return new QuorumliteError('SQL_ERROR', message, { details: { sqliteCode: 1 } })
+}
