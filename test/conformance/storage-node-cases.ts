@@ -39,7 +39,6 @@ export const nodeCases: readonly StorageContractCase[] = [
         assert.equal(group.lastIndex(), 0)
         assert.equal(group.term(0), 0)
         assert.equal(group.checkpoint, undefined)
-        assert.equal(group.interruptedCheckpoint, undefined)
         return storage.storageId
       })
       assert.match(first, /^[0-9a-f]{32}$/)
@@ -69,10 +68,10 @@ export const nodeCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         await storage.writeIdentity(IDENTITY)
         void storage.updateIdentity({ keyGeneration: 7 })
-        void storage.updateIdentity({ clusterVersion: 2 })
+        void storage.updateIdentity({ foundingVersion: 3 })
       })
       await session(fixture, async (storage) => {
-        assert.deepEqual(storage.identity, { ...IDENTITY, keyGeneration: 7, clusterVersion: 2 })
+        assert.deepEqual(storage.identity, { ...IDENTITY, keyGeneration: 7, foundingVersion: 3 })
       })
     },
   },

@@ -101,7 +101,12 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       row[4] = format
       await rows.put(key, seal(key, row))
     })
-    expectNamed(refusals, new RegExp(`has format ${format}; this version reads format 3$`))
+    expectNamed(
+      refusals,
+      new RegExp(
+        `has format ${format}; this version reads format ${kind === 'directory' ? 5 : 3}$`,
+      ),
+    )
     expect(refusals[0]!.message).toContain(kind)
   })
 

@@ -33,7 +33,7 @@ export class RawRelayClient {
       RELAY_PROTOCOL,
     )
     await this.#handshake(channel, cluster.key)
-    await requestRelay(channel, { nodeId, clientPeer: 'forged' }, cluster.clock)
+    await requestRelay(channel, { nodeId, clientPeer: 'forged', clientAddress: '' }, cluster.clock)
     const relayed = createRelayedChannel(channel, peerId)
     await this.#handshake(relayed, key)
     return relayed

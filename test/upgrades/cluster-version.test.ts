@@ -1,11 +1,11 @@
 import { clusterOf } from '@quorumlite/cluster'
-import { CLUSTER_VERSION } from '@quorumlite/wire'
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
 import { wait } from '../integration/limits/scene-steps.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { ListedCluster } from '../support/listed-cluster.ts'
 
-const HELD = { limits: { clusterVersionMax: 1 } }
+const HELD = { limits: { clusterVersionMax: CLUSTER_VERSION_MIN } }
 const FREE = { limits: {} }
 /** Longer than a leader waits before it raises the version. */
 const LONG_MS = 15_000
@@ -30,16 +30,16 @@ async function expectHeldBy(i: number, reason: string): Promise<void> {
   const { clusterVersion, problems } = await cluster.run(
     clusterOf(await cluster.connect()).status(),
   )
-  expect(clusterVersion).toBe(1)
+  expect(clusterVersion).toBe(CLUSTER_VERSION_MIN)
   expect(problems.filter((problem) => problem.includes('cluster version'))).toEqual([
-    `node ${i + 1} holds the cluster version at 1: ${reason}`,
+    `node ${i + 1} holds the cluster version at ${CLUSTER_VERSION_MIN}: ${reason}`,
   ])
 }
 
 test('the version rises only while all members are connected and accept it, and never falls', async () => {
   cluster = await InlineCluster.start({ seed: 1, node: HELD })
   for (const i of [0, 1]) await restart(i, FREE)
-  await expectHeldBy(2, 'its limit clusterVersionMax is 1')
+  await expectHeldBy(2, `its limit clusterVersionMax is ${CLUSTER_VERSION_MIN}`)
 
   await restart(2, FREE)
   await wait({ cluster }, 2_000)
@@ -48,13 +48,13 @@ test('the version rises only while all members are connected and accept it, and 
 
   await cluster.startNode(2, FREE)
   await cluster.startNode(cluster.addMachine(), HELD)
-  await expectHeldBy(3, 'its limit clusterVersionMax is 1')
+  await expectHeldBy(3, `its limit clusterVersionMax is ${CLUSTER_VERSION_MIN}`)
 
   await restart(3, FREE)
-  await wait({ cluster }, (CLUSTER_VERSION - 1) * LONG_MS)
+  await wait({ cluster }, (CLUSTER_VERSION - CLUSTER_VERSION_MIN) * LONG_MS)
   expect(versions()).toEqual(Array(4).fill(CLUSTER_VERSION))
   expect(cluster.events.filter(({ event }) => event.kind === 'clusterVersionRaised')).toHaveLength(
-    CLUSTER_VERSION - 1,
+    CLUSTER_VERSION - CLUSTER_VERSION_MIN,
   )
 
   await cluster.run(cluster.node(1).server.replica.checkpoint())
@@ -63,12 +63,14 @@ test('the version rises only while all members are connected and accept it, and 
 })
 
 test.each([0, 1, 2, undefined])(
-  'founders agree on the first version if node %s accepts only 1',
+  'founders agree on the first version if node %s accepts only the lowest',
   async (held) => {
     const listed = new ListedCluster({ seed: 1 })
     cluster = listed.inline
     if (held !== undefined) await listed.start(listed.servers[held]!, HELD)
     await listed.startAll()
-    expect(versions()).toEqual(Array(3).fill(held === undefined ? CLUSTER_VERSION : 1))
+    expect(versions()).toEqual(
+      Array(3).fill(held === undefined ? CLUSTER_VERSION : CLUSTER_VERSION_MIN),
+    )
   },
 )

@@ -1,128 +1,122 @@
 // Opens the data directories that make-directory.mjs has recorded with each release.
+//
+// Three more stand for a cluster that is older than cluster version 3. `release-0.2` is as that release
+// has left it. Release 0.3.0 was started on it until the version had risen, and was then killed
+// (`risen-in-the-log`) or stopped gracefully (`risen`).
 
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { brotliDecompressSync, crc32 } from 'node:zlib'
 import type { DatabaseInfo, WriteHandle } from '@quorumlite/client'
 import { verifyDirectory } from '@quorumlite/node'
 import { openStorage } from '@quorumlite/storage'
-import { CLUSTER_VERSION } from '@quorumlite/wire'
-import { ClassicLevel } from 'classic-level'
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import { changes, open, recover } from 'quorumlite'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { findInFiles } from '../support/find-markers.ts'
-import { type Rows, Scratch, withRows } from '../support/node-directory.ts'
+import { type Rows, Scratch, seal, withBlocks, withRows } from '../support/node-directory.ts'
 
 interface RecordedDirectory {
   readonly databases: DatabaseInfo[]
   readonly writes: WriteHandle[]
-  /** Of the change feed, before both writes. From cluster version 3 on. */
+  /** Of the change feed, before both writes. The older directories have none. */
   readonly cursor?: string
   /** By path: compressed with Brotli, in lines of base64. */
   readonly files: Record<string, string[]>
 }
 
-const VERSIONS = Array.from({ length: CLUSTER_VERSION }, (_, i) => i + 1)
+const TOO_OLD = {
+  code: 'FORMAT_VERSION',
+  hint: expect.stringContaining('once with release 0.3') as unknown,
+}
 
-test.each(VERSIONS)(
-  'a directory of cluster version %i has all its data and sessions',
-  async (version) => {
+const VERSIONS = Array.from(
+  { length: CLUSTER_VERSION - CLUSTER_VERSION_MIN + 1 },
+  (_, i) => CLUSTER_VERSION_MIN + i,
+)
+
+test.each<[string, number]>([
+  ...VERSIONS.map((version): [string, number] => [`cluster-version-${version}`, version]),
+  ['risen', 3],
+])('the directory %s has all its data and sessions', async (name, version) => {
+  await using scratch = await Scratch.create('upgrades')
+  const { databases, writes, cursor } = unpack(name, scratch.path)
+  expect((await verifyDirectory(scratch.path)).findings).toEqual([])
+
+  await using opened = await open({
+    dataDir: scratch.path,
+    threads: 'inline',
+    limits: { clusterVersionMax: version },
+    client: { timeoutMs: 120_000 },
+  })
+  const { client, node } = opened
+  expect(await client.databases()).toMatchObject(databases)
+  expect((await client.status(node.nodeId)).clusterVersion.current).toBe(version)
+  expect(await client.database('copy').query('select text from notes')).toEqual([
+    { text: 'in the checkpoint' },
+    { text: 'in the log' },
+  ])
+  expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject([
+    { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
+    { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
+  ])
+  expect(await opened.cluster.access.tokens()).toMatchObject([{ principal: 'shop' }])
+  if (cursor) {
+    const fed = []
+    for await (const batch of changes(client, { after: cursor, follow: false }))
+      fed.push(...batch.changes)
+    expect(fed).toMatchObject([
+      { op: 'insert', table: 'notes', after: { id: 1, text: 'in the checkpoint' } },
+      { op: 'insert', table: 'notes', after: { id: 2, text: 'in the log' } },
+    ])
+  }
+  await client.execute('delete from filler')
+  expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+})
+
+test.each<[string, string, ((dataDir: string) => Promise<void>)?]>([
+  ['has the format of release 0.2', 'release-0.2'],
+  ['has its last checkpoint from before the rise', 'risen-in-the-log'],
+  ['still has a page row of release 0.2', 'risen', addPageRow],
+])(
+  'a directory that %s is refused with the way out, and keeps its content',
+  async (_, name, change) => {
     await using scratch = await Scratch.create('upgrades')
-    const { databases, writes, cursor } = unpack(version, scratch.path)
-    expect((await verifyDirectory(scratch.path)).findings).toEqual([])
-
-    await using opened = await open({
-      dataDir: scratch.path,
-      threads: 'inline',
-      limits: { clusterVersionMax: version },
-      client: { timeoutMs: 120_000 },
-    })
-    const { client, node } = opened
-    expect(await client.databases()).toMatchObject(databases)
-    expect((await client.status(node.nodeId)).clusterVersion.current).toBe(version)
-    expect(await client.database('copy').query('select text from notes')).toEqual([
-      { text: 'in the checkpoint' },
-      { text: 'in the log' },
-    ])
-    expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject([
-      { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
-      { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
-    ])
-    expect(await opened.cluster.access.tokens()).toMatchObject(
-      version > 1 ? [{ principal: 'shop' }] : [],
+    const dataDir = scratch.path
+    unpack(name, dataDir)
+    await change?.(dataDir)
+    const before = await readContent(dataDir)
+    // The higher generation of the key would be the first thing that a start writes.
+    await expect(open({ dataDir, threads: 'inline', keyGeneration: 2 })).rejects.toMatchObject(
+      TOO_OLD,
     )
-    if (version > 2) {
-      const fed = []
-      for await (const batch of changes(client, { after: cursor!, follow: false }))
-        fed.push(...batch.changes)
-      expect(fed).toMatchObject([
-        { op: 'insert', table: 'notes', after: { id: 1, text: 'in the checkpoint' } },
-        { op: 'insert', table: 'notes', after: { id: 2, text: 'in the log' } },
-      ])
-    }
-    await client.execute('delete from filler')
-    expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
+    await expect(recover([dataDir], { confirm: () => true })).rejects.toMatchObject(TOO_OLD)
+    expect((await verifyDirectory(dataDir)).findings).toMatchObject([TOO_OLD])
+    expect(await readContent(dataDir)).toEqual(before)
   },
 )
 
-test('verify, and recover without a confirmation, do not convert a directory of release 0.2', async () => {
+test('a founder of a cluster below version 3 does not write its first checkpoint', async () => {
   await using scratch = await Scratch.create('upgrades')
-  unpack(2, scratch.path)
-  const before = await readStorage(scratch.path)
-  expect(await verifyDirectory(scratch.path)).toMatchObject({
-    sound: true,
-    databases: [{ content: 'matches' }, { content: 'matches' }],
-  })
-  expect((await recover([scratch.path], { confirm: () => false })).recovered).toBeUndefined()
-  expect(await readStorage(scratch.path)).toEqual(before)
-})
-
-test('a purge erases the rows in which release 0.2 had the pages', async () => {
-  await using scratch = await Scratch.create('upgrades')
-  unpack(2, scratch.path)
-  const location = join(scratch.path, 'storage')
-  const findInRows = (): string[] =>
-    findInFiles(location, ['in the checkpoint']).filter((name) => dirname(name) === '.')
-  expect(findInRows()).not.toEqual([])
+  const dataDir = scratch.path
   {
-    await using storage = await openStorage({ location })
-    await storage.convert()
-    for await (const _ of storage.group(1).beginPurge().eraseGarbage());
-    expect(findInRows()).toEqual([])
+    await using storage = await openStorage({ location: join(dataDir, 'storage') })
+    const identity = { nodeId: 1, clusterId: '00', peerId: 'peer', members: [] }
+    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 2 })
   }
-  expect((await verifyDirectory(scratch.path)).findings).toEqual([])
+  const before = await readContent(dataDir)
+  await expect(open({ dataDir, threads: 'inline' })).rejects.toMatchObject(TOO_OLD)
+  expect(await readContent(dataDir)).toEqual(before)
 })
 
-test('a conversion that fills the disk changes no row and leaves no blocks', async () => {
-  await using scratch = await Scratch.create('upgrades')
-  const { databases } = unpack(2, scratch.path)
-  const before = await readStorage(scratch.path)
-  const { batch: begin } = ClassicLevel.prototype as {
-    batch: (this: Rows) => ReturnType<Rows['batch']>
-  }
-  const full = vi.spyOn(ClassicLevel.prototype, 'batch').mockImplementation(function (this: Rows) {
-    const batch = begin.call(this)
-    if (!this.location.endsWith('blocks')) return batch
-    const write = batch.write.bind(batch)
-    const error = new Error('IO error: 000003.log: No space left on device')
-    return Object.assign(batch, { write: () => write().then(() => Promise.reject(error)) })
-  })
-  const options = {
-    dataDir: scratch.path,
-    threads: 'inline',
-    client: { timeoutMs: 120_000 },
-  } as const
-  await expect(open(options).finally(() => full.mockRestore())).rejects.toMatchObject({
-    code: 'DISK_FULL',
-  })
-  expect(await readStorage(scratch.path)).toEqual(before)
-  await using opened = await open(options)
-  expect(await opened.client.databases()).toMatchObject(databases)
-})
+/** Release 0.3 leaves such rows if it is stopped before it has deleted all of them. */
+function addPageRow(dataDir: string): Promise<void> {
+  const key = Uint8Array.of(0x10, 0, 0, 0, 1, 3, ...new Uint8Array(16))
+  return withRows(dataDir, (rows) => rows.put(key, seal(key, new Uint8Array(32).fill(3, 4, 5))))
+}
 
-function unpack(version: number, dataDir: string): RecordedDirectory {
-  const text = read(`test/upgrades/directories/cluster-version-${version}.json`)
+function unpack(recording: string, dataDir: string): RecordedDirectory {
+  const text = read(`test/upgrades/directories/${recording}.json`)
   const recorded = JSON.parse(text) as RecordedDirectory
   for (const [name, lines] of Object.entries(recorded.files)) {
     const path = join(dataDir, name)
@@ -134,10 +128,18 @@ function unpack(version: number, dataDir: string): RecordedDirectory {
   return recorded
 }
 
-async function readStorage(dataDir: string): Promise<{ rows: string[]; hasBlocks: boolean }> {
-  const rows: string[] = []
-  await withRows(dataDir, async (level) => {
-    for await (const [key, value] of level.iterator()) rows.push(`${key.join()}: ${crc32(value)}`)
-  })
-  return { rows, hasBlocks: existsSync(join(dataDir, 'storage', 'blocks')) }
+/** LevelDB rearranges its files whenever it is opened, so its rows are compared instead of them. */
+async function readContent(dataDir: string): Promise<string[]> {
+  const content: string[] = []
+  const addRows = async (rows: Rows): Promise<void> => {
+    for await (const [key, value] of rows.iterator()) content.push(`${key.join()}: ${crc32(value)}`)
+  }
+  await withRows(dataDir, addRows)
+  if (existsSync(join(dataDir, 'storage', 'blocks'))) await withBlocks(dataDir, addRows)
+  for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).toSorted()) {
+    if (/(\.ldb|\.log|CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|OPEN)$/.test(name)) continue
+    const path = join(dataDir, name)
+    content.push(statSync(path).isFile() ? `${name}: ${crc32(readFileSync(path))}` : name)
+  }
+  return content
 }

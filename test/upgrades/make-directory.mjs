@@ -36,14 +36,11 @@ async function leaveResult(text) {
 
 await client.batch(['create table notes (id integer primary key, text)', 'create table filler (v)'])
 await client.createDatabase('dropped')
-// From cluster version 2 on.
-await quorumlite.cluster.access?.grant('shop', 'write', 'main')
-// From cluster version 3 on. The feed has only the notes, since the filler decides when a checkpoint is due.
+await quorumlite.cluster.access.grant('shop', 'write', 'main')
+// The feed has only the notes, since the filler decides when a checkpoint is due.
 let cursor
-if (enableChanges) {
-  await enableChanges(client, { tables: ['notes'] })
-  for await (const batch of changes(client, { follow: false })) cursor = batch.cursor
-}
+await enableChanges(client, { tables: ['notes'] })
+for await (const batch of changes(client, { follow: false })) cursor = batch.cursor
 const writes = [await leaveResult('in the checkpoint')]
 await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
 while ((await status()).storage.checkpoints === 0) await pause(10)
@@ -54,7 +51,7 @@ await Promise.all([1, 2, 3].map((v) => client.execute('insert into filler values
 await client.copyDatabase('main', 'copy')
 await client.createDatabase('empty')
 await client.dropDatabase('dropped')
-await quorumlite.cluster.access?.createToken('shop')
+await quorumlite.cluster.access.createToken('shop')
 await client.setSizeLimit(8 << 20)
 
 const { checkpointIndex, clusterVersion } = await status()
@@ -69,10 +66,7 @@ for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).t
     .toString('base64')
     .match(/.{1,88}/g)
 }
-const file = join(
-  import.meta.dirname,
-  `directories/cluster-version-${clusterVersion?.current ?? 1}.json`,
-)
+const file = join(import.meta.dirname, `directories/cluster-version-${clusterVersion.current}.json`)
 writeFileSync(file, `${JSON.stringify({ databases, writes, cursor, files }, null, 2)}\n`)
 
 await Promise.all(clients.map((each) => each.close()))

@@ -1,12 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll } from 'vitest'
 import { ROOT } from '../architecture/sources.ts'
 
-/** Release 0.2.0. Each later release is a commit that changes the version. */
-const BASE_RELEASE = '8ffb6b0637a45a9ac1585ec655c10e8c620d4031'
+/** Release 0.3.0. Each later release is a commit that changes the version. */
+const BASE_RELEASE = '9a61d980b39ca940422b7bd166d36a862cfa1ddc'
 
 const run = (cwd: string, command: string, ...args: string[]): string =>
   execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()
@@ -25,6 +25,12 @@ export function buildPreviousRelease(): string | undefined {
   const archive = join(directory, 'release.tar')
   git('archive', '--output', archive, findPreviousRelease())
   run(directory, 'tar', '-xf', archive)
+  // The types of a release were checked when it was made.
+  const config = join(directory, 'tsconfig.base.json')
+  writeFileSync(
+    config,
+    readFileSync(config, 'utf8').replace('"strict":', '"noCheck": true, "strict":'),
+  )
   run(directory, 'npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund')
   run(directory, 'npm', 'run', '--silent', 'build', '--', '--filter=quorumlite...')
   return directory

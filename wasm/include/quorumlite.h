@@ -237,9 +237,9 @@ int QL_EXPORT(ql_remote_open)(const char *name, uintptr_t address, uint32_t id, 
 **    scratch_open() -> handle; scratch_read(handle, out, bytes, f64 offset); scratch_write(...); scratch_close(handle)
 ** The first three return 0 if they fail. After that, the overlay must be discarded. */
 
-/* Makes a new connection to a reader's store write to an overlay. Growth beyond `pages_max`, or more than `written_max` written
-** pages, is SQLITE_FULL for good. Call ql_overlay_discard also if it fails. */
-int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, uint32_t written_max, int has_journal);
+/* Makes a new connection to a reader's store write to an overlay. Growth beyond `pages_max` is SQLITE_FULL for good.
+** Call ql_overlay_discard also if it fails. */
+int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, int has_journal);
 
 /* Right after ql_overlay_attach: the first scratch file is a whole database file, which replaces the content. It is only read.
 ** Without the pin, it cannot be encoded, and the store may change meanwhile. */
@@ -268,11 +268,10 @@ int QL_EXPORT(ql_overlay_encode)(int on_blank, uint32_t pages_max, uint8_t *entr
 **       0 u16 offset    2 u16 length (not 0)    4 bytes
 ** Pages above the page count after are gone without a record. A page that was written but did not change has
 ** no record.
-** Flags: bit 0 = an import by release 0.2.0. Bit 1 = fragmented: the commit exceeds the maximum size of an entry. Its
+** Flags: bit 0 is reserved. Bit 1 = fragmented: the commit exceeds the maximum size of an entry. Its
 ** records precede the entry in fragments of whole records. The entry is only a header, which counts the records and the bytes of
 ** all fragments. */
 #define QL_ENTRY_HEADER 32
-#define QL_ENTRY_IMPORT 1
 #define QL_ENTRY_PARTED 2
 
 /* Encodes speculative version `version`, or the oldest one not yet encoded (0). `flags`: bit 0 = no
@@ -290,11 +289,9 @@ int QL_EXPORT(ql_encode)(ql_store *store, double version, uint32_t flags, uint32
 ** the version was published or aborted, QL_OUT_OF_RANGE if it has no such page. */
 int QL_EXPORT(ql_encode_part)(ql_store *store, double version, uint32_t from, uint32_t flags, uint32_t max_bytes, uint8_t *out);
 
-/* Applies an entry to the committed version and publishes the result. Open read transactions keep their versions. `flags`:
-** QL_APPLY_UNVERIFIED = skip both checksums (replay over pages that may be newer: overwriting is idempotent);
-** the store's checksum is then computed from the resulting pages. QL_MALFORMED, QL_CHECKSUM_BEFORE,
+/* Applies an entry to the committed version and publishes the result. Open read transactions keep their versions.
+** Both checksums are verified. QL_MALFORMED, QL_CHECKSUM_BEFORE,
 ** QL_CHECKSUM_AFTER, QL_SPECULATIVE, SQLITE_BUSY (a write transaction is open), SQLITE_NOMEM. */
-#define QL_APPLY_UNVERIFIED 1
 #define QL_APPLY_SPECULATIVE 2 /* the result is not published */
 int QL_EXPORT(ql_apply)(ql_store *store, const uint8_t *entry, uint32_t length, uint32_t flags);
 

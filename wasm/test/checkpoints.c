@@ -22,12 +22,12 @@ static void image_free(image *disk) {
   memset(disk, 0, sizeof *disk);
 }
 
-/* Writes the changes since the last checkpoint. Stops after `batches`, like a crash. Returns whether all were written. */
-static int checkpoint(ql_store *store, image *disk, int batches) {
+/* Writes the changes since the last checkpoint. */
+static void checkpoint(ql_store *store, image *disk) {
   ql_pin *pin = ql_pin_take(store, 0);
   uint32_t from = 1, records = 1 + random_below(50);
   uint8_t *out = malloc(8 + 16 * records);
-  while (from && batches-- != 0) {
+  while (from) {
     CHECK_EQUAL(ql_pin_changes(pin, disk->version, from, 1 + random_below(3000), records, out), SQLITE_OK);
     from = ql_get_u32(out);
     for (uint32_t i = 0; i < ql_get_u32(out + 4); i++) {
@@ -47,13 +47,10 @@ static int checkpoint(ql_store *store, image *disk, int batches) {
     }
   }
   free(out);
-  if (!from) {
-    disk->version = (double)pin->mark.version;
-    disk->page_count = pin->mark.page_count;
-    disk->checksum = pin->mark.checksum;
-  }
+  disk->version = (double)pin->mark.version;
+  disk->page_count = pin->mark.page_count;
+  disk->checksum = pin->mark.checksum;
   ql_pin_release(pin);
-  return !from;
 }
 
 /* After a complete checkpoint, the disk has exactly the pages of the store. */
@@ -106,7 +103,7 @@ static void change(sqlite3 *conn, int i) {
 static void recover(const image *disk, const entry_copy *log, uint32_t entries, const ql_store *live) {
   ql_store *store = restore(disk, "recovered");
   for (uint32_t i = 0; i < entries; i++) {
-    CHECK_EQUAL(ql_apply(store, log[i].bytes, log[i].length, QL_APPLY_UNVERIFIED), SQLITE_OK);
+    CHECK_EQUAL(ql_apply(store, log[i].bytes, log[i].length, 0), SQLITE_OK);
   }
   CHECK_EQUAL(store->committed.page_count, live->committed.page_count);
   CHECK(store->committed.checksum == live->committed.checksum);
@@ -118,31 +115,27 @@ static void recover(const image *disk, const entry_copy *log, uint32_t entries, 
   ql_store_drop(store);
 }
 
-/* Pages on disk may be newer than the log position of the checkpoint. A replay of the log must produce the right content. */
-static void recovery_over_pages_that_run_ahead(int auto_vacuum) {
-  enum { LOG = 400, ROUNDS_MIN = 600, ROUNDS_MAX = 6000, CRASHES_MIN = 6 };
+/* The pages of the last checkpoint, and a replay of the log after it, must produce the content of the store. */
+static void recovery_replays_the_log(int auto_vacuum) {
+  enum { LOG = 400, ROUNDS = 600 };
   static image disk;
   static entry_copy log[LOG];
-  uint32_t entries = 0, crashes = 0;
+  uint32_t entries = 0;
   ql_store *store = store_new_blank("live");
   sqlite3 *conn = conn_open(store, WRITER);
   SQL(conn, "PRAGMA auto_vacuum = %d; VACUUM; CREATE TABLE t(a INTEGER PRIMARY KEY, b)", auto_vacuum);
   ship(store, 0);
-  CHECK(checkpoint(store, &disk, -1));
-  for (int i = 0; i < ROUNDS_MIN || (crashes < CRASHES_MIN && i < ROUNDS_MAX); i++) {
+  checkpoint(store, &disk);
+  for (int i = 0; i < ROUNDS; i++) {
     change(conn, i);
     while (entries < LOG && (log[entries] = entry_take(store, 0)).length) {
       ql_publish(store, 1);
       entries++;
     }
     if (random_below(12) && entries < LOG - 10) continue;
-    if (random_below(2)) {
-      recover(&disk, log, entries, store);
-      crashes += !checkpoint(store, &disk, 1 + (int)random_below(4));
-      recover(&disk, log, entries, store);
-    }
+    if (random_below(2)) recover(&disk, log, entries, store);
     if (entries > LOG / 2 || random_below(3) == 0) {
-      CHECK(checkpoint(store, &disk, -1));
+      checkpoint(store, &disk);
       check_image(store, &disk);
       for (uint32_t k = 0; k < entries; k++) free(log[k].bytes);
       entries = 0;
@@ -153,7 +146,6 @@ static void recovery_over_pages_that_run_ahead(int auto_vacuum) {
       check_structure(store);
     }
   }
-  CHECK(crashes >= CRASHES_MIN);
   for (uint32_t k = 0; k < entries; k++) free(log[k].bytes);
   image_free(&disk);
   conn_close(conn);
@@ -183,6 +175,6 @@ static void restore_is_for_empty_stores(void) {
 
 void test_checkpoints(void) {
   restore_is_for_empty_stores();
-  recovery_over_pages_that_run_ahead(0);
-  recovery_over_pages_that_run_ahead(2);
+  recovery_replays_the_log(0);
+  recovery_replays_the_log(2);
 }

@@ -57,7 +57,7 @@ static void wrong_entries_change_nothing(void) {
   CHECK(committed_checksum(follower) == committed_checksum(leader));
   sqlite3 *writer = conn_open(follower, WRITER);
   SQL(writer, "BEGIN IMMEDIATE");
-  CHECK_EQUAL(ql_apply(follower, third.bytes, third.length, QL_APPLY_UNVERIFIED), SQLITE_BUSY);
+  CHECK_EQUAL(ql_apply(follower, third.bytes, third.length, 0), SQLITE_BUSY);
   SQL(writer, "COMMIT");
   conn_close(writer);
   conn_close(conn);
@@ -104,7 +104,7 @@ static void malformed_bytes_are_refused(void) {
   SQL(conn, "UPDATE t SET b = randomblob(300) WHERE a %% 9 = 0");
   entry_copy entry = entry_take(leader, 0);
   uint64_t checksum = committed_checksum(follower);
-  uint32_t pages = ql_pages_used(), applied = 0;
+  uint32_t pages = ql_pages_used();
   for (int round = 0; round < 40000; round++) {
     uint32_t length = random_below(4) ? entry.length : random_below(entry.length + 64);
     uint8_t *bytes = malloc(length + !length);
@@ -114,29 +114,18 @@ static void malformed_bytes_are_refused(void) {
       uint32_t at = random_below(random_below(2) ? length : length < 200 ? length : 200);
       bytes[at] = (uint8_t)(random_below(2) ? random_below(256) : bytes[at] ^ 1u << random_below(8));
     }
-    /* The import flag does not change the content. */
-    if (length > 1) bytes[1] = entry.bytes[1];
-    int unverified = random_below(50) == 0;
     int same = length == entry.length && memcmp(bytes, entry.bytes, length) == 0;
-    if (!same && !unverified) {
+    if (!same) {
       int code = ql_apply(follower, bytes, length, 0);
       if (code != QL_MALFORMED && code != QL_CHECKSUM_BEFORE && code != QL_CHECKSUM_AFTER) {
         fail(__FILE__, __LINE__, "round %d: code %d", round, code);
       }
       CHECK(committed_checksum(follower) == checksum);
       CHECK_EQUAL(ql_pages_used(), pages);
-    } else if (unverified) {
-      /* A replay does not verify checksums, but the format is always checked. */
-      ql_store *scratch = store_new_blank("scratch");
-      applied += ql_apply(scratch, bytes, length, QL_APPLY_UNVERIFIED) == SQLITE_OK;
-      check_hashes(scratch);
-      check_structure(scratch);
-      ql_store_drop(scratch);
     }
     free(bytes);
     if (round == 20000) CHECK_EQUAL(ql_entry_check(entry.bytes, entry.length), SQLITE_OK);
   }
-  CHECK(applied > 0);
   free(entry.bytes);
   conn_close(conn);
   ql_store_drop(leader);

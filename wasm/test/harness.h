@@ -113,7 +113,6 @@ void test_snapshots(void);
 void test_checkpoints(void);
 void test_fork(void);
 void test_entries(void);
-void test_imports(void);
 void test_faults(void);
 void test_sharing(void);
 void test_misses(void);

@@ -213,7 +213,7 @@ async function openRelayedStreams(target: Target): Promise<void> {
     const { nodeId, peerId } = members[Math.floor(caller / addresses.length) % members.length]!
     try {
       await logIn(transport, channel, token)
-      await requestRelay(channel, { nodeId, clientPeer: '' }, systemClock)
+      await requestRelay(channel, { nodeId, clientPeer: '', clientAddress: '' }, systemClock)
       await logIn(transport, createRelayedChannel(channel, peerId), token)
       for (let i = 0; i < 10_000; i++) channel.send(Uint8Array.of(0))
       channel.flush()

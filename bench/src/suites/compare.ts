@@ -13,10 +13,7 @@ const LOADS = [
 
 /** The module of the other build that this suite uses. */
 interface Build {
-  /** Builds up to 0.2 need a list of peers. */
-  readonly measureInserts: (
-    ...args: [...Parameters<typeof measureInserts>, peers: []]
-  ) => Promise<Result[]>
+  readonly measureInserts: typeof measureInserts
 }
 
 /**
@@ -38,7 +35,7 @@ export const compare: Suite = {
       const quietly = { ...each, progress: () => undefined }
       const [ours, theirs] = await Promise.all([
         measureInserts(each, [load]),
-        base.measureInserts(quietly, [load], []),
+        base.measureInserts(quietly, [load]),
       ])
       results.push(...besideBase(ours[0]!, theirs[0]!))
     }

@@ -43,12 +43,6 @@ export const peers: Suite = {
       comparisons.push(...(await compare(load, contestants, { ...options, isCold, progress })))
     }
 
-    if (loads.some((load) => 'concurrent' in load)) {
-      for (const name of ['quorumlite', 'base'] as const) {
-        if (contestants.get(name)?.concurrent !== false) continue
-        options.remark(`${name} does not know 'concurrent', and ran default transactions.`)
-      }
-    }
     const systems = [...versions].map((each) => each.join(' ')).join(', ')
     const verdicts = comparisons.map(meetsBar).filter((each) => each !== undefined)
     options.remark(`${verdicts.filter(Boolean).length} of ${verdicts.length} bars met. ${systems}.`)
@@ -86,8 +80,7 @@ async function startContestants(
     progress(`starting ${name}`)
     const service = owner.use(new Service())
     const servers = await start()
-    const concurrent = (await servers.hasConcurrentTransactions?.()) ?? true
-    contestants.set(name, { name, servers, service, concurrent })
+    contestants.set(name, { name, servers, service, concurrent: true })
   }
   if (postgres) await add('PostgreSQL', () => startPostgres(postgres, owner, addVersion))
   if (etcd) await add('etcd', () => startEtcd(etcd, owner, addVersion))

@@ -80,8 +80,7 @@ export interface CreateTokenOptions extends OperationOptions {
 /**
  * Manages principals, which are the named identities of clients, with their roles and tokens.
  * Changes are executed exactly once, like writes. All methods throw PERMISSION_DENIED unless the
- * caller has the cluster secret or the role `admin` for all databases. Changes throw
- * UPGRADE_REQUIRED before cluster version 2.
+ * caller has the cluster secret or the role `admin` for all databases.
  *
  * @example
  * await cluster.access.grant('shop-api', 'write', 'shop')

@@ -56,7 +56,7 @@ export interface ClusterActivity {
   readonly activities: readonly Activity[]
   /** The number of activities that are not listed, because each node lists at most 1,000. */
   readonly omitted: number
-  /** Members whose activity is missing. One that runs release 0.2 has UPGRADE_REQUIRED. */
+  /** Members whose activity is missing. */
   readonly unanswered: readonly {
     readonly nodeId: number
     readonly name: string

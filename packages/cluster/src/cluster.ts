@@ -99,8 +99,7 @@ export interface Cluster {
    * caller with a token can cancel the activities of its own principal, and those in databases for
    * which it has the role `admin`.
    *
-   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED,
-   *   UPGRADE_REQUIRED
+   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED
    * @example
    * const { activities } = await cluster.activity()
    * for (const { id, kind, ageMs } of activities) {
@@ -130,7 +129,7 @@ export interface Cluster {
    * Changes the given settings of the role policy. Surplus voters are demoted at once, and all
    * other roles change in the background.
    *
-   * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED; LOWER_AVAILABILITY if fewer voters
+   * @throws QuorumliteError INVALID_ARGUMENT; LOWER_AVAILABILITY if fewer voters
    *   are up than the new policy keeps
    * @example
    * await cluster.setPolicy({ voters: 5, standbys: 2 })
@@ -145,8 +144,7 @@ export interface Cluster {
    * - `voter` does the same as `auto`, and also adds the node to the voters once it has caught up.
    *   From the fifth voter on, the policy maintains five voters.
    *
-   * @throws QuorumliteError the errors of {@link Cluster.removeNode}; INVALID_ARGUMENT,
-   *   UPGRADE_REQUIRED
+   * @throws QuorumliteError the errors of {@link Cluster.removeNode}; INVALID_ARGUMENT
    * @example
    * await cluster.setRole('db-4', 'standby')
    */

@@ -59,7 +59,7 @@ export function toFigures(
     return {
       nodeId,
       name,
-      state: error && error.code !== 'UPGRADE_REQUIRED' ? 'no answer' : stateOf(own),
+      state: error ? 'no answer' : stateOf(own),
       error: error?.message,
       term: own.value('raft_term'),
       elections: own.value('elections_total'),

@@ -25,13 +25,11 @@ export interface RolePolicy {
   readonly replaceAfterMs: number
 }
 
-/** Nodes of the previous release report none. */
-const DEFAULT_SETTINGS = { standbys: MEMBERS_MAX, replaceAfterMs: 10_000 }
 const UINT32 = rule.integer(0, 2 ** 32 - 1)
 const POLICY_RULE = rule.object({ voters: UINT32, standbys: UINT32, replaceAfterMs: UINT32 })
 
-export function policyOf({ voterTarget, roleSettings = DEFAULT_SETTINGS }: NodeStatus): RolePolicy {
-  const { standbys, replaceAfterMs } = roleSettings
+export function policyOf({ voterTarget, roleSettings }: NodeStatus): RolePolicy {
+  const { standbys, replaceAfterMs } = roleSettings!
   return {
     voters: voterTarget,
     standbys: standbys < MEMBERS_MAX ? standbys : 'all',

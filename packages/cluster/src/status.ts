@@ -11,7 +11,7 @@ import {
   type FixedRole,
   type Role,
   type RoleChange,
-  FIRST_CLUSTER_VERSION,
+  CLUSTER_VERSION_MIN,
 } from '@quorumlite/wire'
 import { archiveProblems, archiveStatusOf } from './archive-status.ts'
 import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
@@ -234,9 +234,8 @@ function outOfService(statuses: readonly NodeStatus[]): string[] {
 }
 
 function differentSecrets(statuses: readonly NodeStatus[]): string[] {
-  const reporting = statuses.filter(({ secretFingerprints }) => secretFingerprints.length > 0)
-  const all = new Set(reporting.flatMap(({ secretFingerprints }) => secretFingerprints))
-  return reporting.flatMap(({ nodeId, secretFingerprints }) =>
+  const all = new Set(statuses.flatMap(({ secretFingerprints }) => secretFingerprints))
+  return statuses.flatMap(({ nodeId, secretFingerprints }) =>
     [...all]
       .filter((each) => !secretFingerprints.includes(each))
       .map(
@@ -365,7 +364,7 @@ function whyHeldBack(
 
 function highest(nodes: readonly Node[], which: 'current' | 'supported'): number {
   return Math.max(
-    FIRST_CLUSTER_VERSION,
+    CLUSTER_VERSION_MIN,
     ...nodes.map(({ status }) => status?.clusterVersion[which] ?? 0),
   )
 }

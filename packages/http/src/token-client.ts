@@ -188,9 +188,8 @@ export class TokenClient {
     const status = await anyStatus(this.#client!, signal)
     if (status.appliedIndex < this.#grantsIndex) return
     this.#grantsIndex = status.appliedIndex
-    // An older node may not name the principal. `authorize` then asks the cluster once for each
-    // right.
-    const { caller = { name: '(unnamed)', grants: [] } } = status
+    // A node names the principal in each full status that a token has asked for.
+    const caller = status.caller!
     this.principal = caller.name
     this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
     this.#budget.assign(this.#results, caller.name, RESULTS)

@@ -33,7 +33,6 @@ export {
   type NodeOptions,
   type RaftTiming,
   type ResolvedNodeOptions,
-  type StartProgress,
 } from './api/options.ts'
 export { PRODUCT_VERSION } from './api/version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'

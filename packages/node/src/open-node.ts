@@ -132,7 +132,7 @@ async function startNode(
   onEvent: NodeEventListener,
   beforeFounding: BeforeFounding | undefined,
 ): Promise<Node> {
-  const { onProgress, signal } = options
+  const { signal } = options
   const onHealth = (health: NodeHealth): void => {
     monitor.update(health)
     log.onHealth(monitor.health)
@@ -150,7 +150,7 @@ async function startNode(
     })
     if (fillDirectory) throw new QuorumliteError('ABORTED', 'the directory is filled first')
   }
-  const listeners = { signal, ...(onProgress && { onProgress }), onHealth, onEvent, assertMayFound }
+  const listeners = { signal, onHealth, onEvent, assertMayFound }
   const start = (): Promise<Node> =>
     options.threads === 'inline'
       ? openInlineNode(resolved, undefined, listeners)

@@ -52,8 +52,7 @@ export function toParameter(
  */
 export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]>): SqlResultSet {
   const types = columns.map((_, i) => {
-    if (!columnTypes) return typeWithoutDeclaration(rows.map((row) => row[i]!))
-    const declared = DECLARED_TYPES.get(columnTypes[i]?.toUpperCase())
+    const declared = DECLARED_TYPES.get(columnTypes?.[i]?.toUpperCase())
     return declared ?? typeOfValue(rows.find((row) => row[i] !== null)?.[i])
   })
   return {
@@ -91,19 +90,6 @@ function typeOfValue(value: SqlValue | undefined): ColumnType {
   if (typeof value === 'bigint') return ColumnTypeEnum.Int64
   if (typeof value === 'number') return ColumnTypeEnum.UnknownNumber
   return isUint8Array(value) ? ColumnTypeEnum.Bytes : ColumnTypeEnum.Int32
-}
-
-/**
- * A node of release 0.2 sends no declared types. A column of integers may then be an Int, or a
- * Decimal with fractions in other rows, so its values stay as they are stored.
- */
-function typeWithoutDeclaration(column: readonly SqlValue[]): ColumnType {
-  const values = column.filter((value) => value !== null)
-  if (values.every((value) => typeof value === 'string')) return ColumnTypeEnum.Text
-  if (values.every(isUint8Array)) return ColumnTypeEnum.Bytes
-  const areIntegers = values.every((value) => typeof value === 'bigint')
-  const hasLarge = areIntegers && values.some((value) => !Number.isSafeInteger(Number(value)))
-  return hasLarge ? ColumnTypeEnum.Int64 : ColumnTypeEnum.UnknownNumber
 }
 
 function toResultValue(value: SqlValue, type: ColumnType): unknown {

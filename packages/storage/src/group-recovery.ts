@@ -1,14 +1,17 @@
 // Reads the rows of a group when a node starts, and checks that they fit together. Rows that do not
 // fit mean that LevelDB lost a write or restored an old one: the node refuses to start.
 
-import { readOldCheckpoint } from './conversion/old-rows.ts'
+import { formatTooOld } from '@quorumlite/wire'
+
 import { corrupted } from './errors.ts'
 import { LogIndex } from './log/log-index.ts'
 import type { LogReplay } from './log/log-replay.ts'
+import { verifyRow } from './rows/checksummed-row.ts'
 import {
   checkpointKey,
   describeKey,
   GROUP_ROWS,
+  obsoleteRows,
   parseKey,
   stagingKey,
   superblockKey,
@@ -76,10 +79,11 @@ export async function recoverGroup(
   level: StorageLevel,
   id: number,
   replay: LogReplay,
-  { logCacheBytes, isConverted }: { readonly logCacheBytes: number; readonly isConverted: boolean },
+  logCacheBytes: number,
 ): Promise<RecoveredGroup> {
+  await assertNoObsoleteRows(level, id)
   const { superblock, log, hardStateSegment } = replay.finish(logCacheBytes)
-  const checkpoint = await readCheckpoint(level, id, superblock, isConverted)
+  const checkpoint = await readCheckpoint(level, id, superblock)
   const { compactedIndex } = superblock
   if (compactedIndex > (checkpoint?.checkpoint.index ?? 0)) {
     const why = `its log begins after ${compactedIndex}, which is after its checkpoint`
@@ -90,17 +94,26 @@ export async function recoverGroup(
   return { id, superblock, checkpoint, log, hardStateSegment, staging }
 }
 
+/**
+ * Release 0.3 deletes the page rows of earlier releases in the background. This release does not, so
+ * a purge would leave their content on disk if release 0.3 was stopped before it had finished.
+ */
+async function assertNoObsoleteRows(level: StorageLevel, group: number): Promise<void> {
+  const key = await firstKey(level, obsoleteRows(group))
+  if (key === undefined) return
+  // A corrupt key can fall into the range, too.
+  verifyRow(key, await getRequiredRow(level, key), 0)
+  throw formatTooOld('the directory still has rows from before release 0.3')
+}
+
 async function readCheckpoint(
   level: StorageLevel,
   group: number,
   { checkpointWrite }: Superblock,
-  isConverted: boolean,
 ): Promise<CheckpointRow | undefined> {
   if (checkpointWrite === 0) return undefined
   const key = checkpointKey(group)
-  const { writeNumber, ...row } = isConverted
-    ? decodeCheckpoint(group, await getRequiredRow(level, key))
-    : await readOldCheckpoint(level, group)
+  const { writeNumber, ...row } = decodeCheckpoint(group, await getRequiredRow(level, key))
   if (writeNumber !== checkpointWrite) {
     const why = `it is from write ${writeNumber}, but write ${checkpointWrite} replaced it`
     throw corrupted(describeKey(key), why)

@@ -57,14 +57,12 @@ const NO_CONF_STATE: ConfState = {
 export interface SharedStorage extends PurgedParts {
   readonly level: RowStore
   readonly sequencer: WriteSequencer
-  /** False while the directory has the format of release 0.2. */
-  readonly isConverted: () => boolean
   readonly logCacheBytes: number
 }
 
 export class LevelGroupStorage implements GroupStorage {
   readonly id: number
-  readonly writer: GroupWriter
+  readonly #writer: GroupWriter
   readonly #shared: SharedStorage
   readonly #onLogShortened: () => Promise<void>
   readonly #installs: SnapshotInstalls
@@ -85,10 +83,10 @@ export class LevelGroupStorage implements GroupStorage {
     this.id = recovered.id
     this.#shared = shared
     this.#onLogShortened = onLogShortened
-    this.writer = new GroupWriter(shared, recovered)
+    this.#writer = new GroupWriter(shared, recovered)
     this.#installs = new SnapshotInstalls(
       shared.blocks,
-      this.writer,
+      this.#writer,
       recovered.staging,
       (...staged) => this.#switchTo(...staged),
     )
@@ -96,7 +94,7 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   get hasDurableState(): boolean {
-    const { writeNumber, journalRecord } = this.writer.superblock
+    const { writeNumber, journalRecord } = this.#writer.superblock
     return writeNumber > 0 || journalRecord > 0
   }
 
@@ -107,16 +105,16 @@ export class LevelGroupStorage implements GroupStorage {
 
   /** The first journal segment that this group needs; Infinity if it needs none. */
   get firstSegment(): number {
-    const [log, hardState] = [this.#log.firstSegment, this.writer.hardStateSegment]
+    const [log, hardState] = [this.#log.firstSegment, this.#writer.hardStateSegment]
     return Math.min(log ?? Infinity, hardState ?? Infinity, this.#appendSegment)
   }
 
   releaseSegmentsBefore(segment: number): Promise<void> {
-    return this.writer.releaseSegmentsBefore(segment)
+    return this.#writer.releaseSegmentsBefore(segment)
   }
 
   initialState(): { hardState: HardState; confState: ConfState } {
-    const { term, vote, commit } = this.writer.superblock.hardState
+    const { term, vote, commit } = this.#writer.superblock.hardState
     const { checkpoint } = this
     // The commit index on disk may be old, but everything in a checkpoint is committed.
     const hardState = { term, vote, commit: Math.max(commit, checkpoint?.index ?? 0) }
@@ -146,27 +144,22 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   get checkpoint(): Checkpoint | undefined {
-    return this.writer.checkpoint?.checkpoint
-  }
-
-  get interruptedCheckpoint(): Index | undefined {
-    return this.writer.checkpoint?.interruptedIndex || undefined
+    return this.#writer.checkpoint?.checkpoint
   }
 
   get #roots(): Roots {
-    assert(this.#shared.isConverted(), 'pages are used after the conversion')
-    return this.writer.checkpoint?.roots ?? new Map()
+    return this.#writer.checkpoint?.roots ?? new Map()
   }
 
   async append({ hardState, entries = [], mustSync = false }: AppendWrite): Promise<void> {
     assert(!this.#appending, 'one append runs at a time')
-    const { superblock } = this.writer
+    const { superblock } = this.#writer
     assertAppend(superblock, { hardState, entries })
     const { term, vote } = superblock.hardState
     const onlyCommit =
       hardState === undefined || (hardState.term === term && hardState.vote === vote)
     if (entries.length === 0 && onlyCommit && !mustSync) {
-      this.writer.deferHardState(hardState ?? superblock.hardState)
+      this.#writer.deferHardState(hardState ?? superblock.hardState)
       return
     }
     this.#appending = true
@@ -182,21 +175,21 @@ export class LevelGroupStorage implements GroupStorage {
 
   async #append(hardState: HardState, entries: readonly Entry[]): Promise<void> {
     const { journal } = this.#shared
-    const { logGeneration: generation, lastIndex } = this.writer.superblock
+    const { logGeneration: generation, lastIndex } = this.#writer.superblock
     this.#appendSegment = journal.lastSegment
     const end = { group: this.id, generation, lastIndex }
     const appended = await appendToJournal(journal, end, hardState, entries)
-    this.writer.applyAppend(hardState, appended)
+    this.#writer.applyAppend(hardState, appended)
     if (appended.records.length > 0) this.#log.replace(appended.records)
   }
 
   beginCheckpoint(index: Index): CheckpointWriter {
     assert(index > 0 && index <= this.lastIndex(), 'the log contains the checkpoint')
     assert(index >= (this.checkpoint?.index ?? 0), 'checkpoints move forward')
-    const base = this.writer.checkpoint
+    const base = this.#writer.checkpoint
     const writer = new RootWriter(this.#shared.blocks, this.#roots, index)
     const assertBase = (): void => {
-      if (this.writer.checkpoint !== base) throw checkpointSuperseded()
+      if (this.#writer.checkpoint !== base) throw checkpointSuperseded()
     }
     return {
       write: async (changes) => {
@@ -211,7 +204,7 @@ export class LevelGroupStorage implements GroupStorage {
       finish: async (checkpoint) => {
         assert(checkpoint.index === index, 'the checkpoint is at its index')
         const roots = await writer.persist()
-        await this.writer.writeCheckpoint('background', { checkpoint, roots }, () => {
+        await this.#writer.writeCheckpoint('background', { checkpoint, roots }, () => {
           assertBase()
           assert(this.term(index) === checkpoint.term, 'log and checkpoint have the same term')
           return {}
@@ -249,8 +242,8 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   pinCheckpoint(): PinnedCheckpoint | undefined {
-    const row = this.writer.checkpoint
-    return row && pinCheckpoint(this.#shared.blocks, { ...row, roots: this.#roots })
+    const row = this.#writer.checkpoint
+    return row && pinCheckpoint(this.#shared.blocks, row)
   }
 
   retainRoots(encodedRoots: readonly Uint8Array[]): Disposable {
@@ -263,7 +256,7 @@ export class LevelGroupStorage implements GroupStorage {
 
   async compact(throughIndex: Index): Promise<void> {
     assert(throughIndex <= (this.checkpoint?.index ?? 0), 'a checkpoint contains deleted entries')
-    await this.writer.write(
+    await this.#writer.write(
       'background',
       () => {
         if (throughIndex < this.firstIndex()) return {}
@@ -277,8 +270,7 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   async collectGarbage(): Promise<boolean> {
-    const { collector, tasks, isConverted } = this.#shared
-    assert(isConverted(), 'garbage is collected after the conversion')
+    const { collector, tasks } = this.#shared
     if (collector.mayHaveWork) {
       await tasks.run(async () => {
         do await collector.step()
@@ -293,7 +285,7 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   beginPurge(): StoragePurge {
-    return new LevelStoragePurge(this.#shared, this.writer, this.#installs)
+    return new LevelStoragePurge(this.#shared, this.#writer, this.#installs)
   }
 
   beginInstall(options: { readonly merge?: boolean } = {}): Promise<SnapshotStaging> {
@@ -305,7 +297,7 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   async #switchTo(roots: Roots, checkpoint: Checkpoint, hardState?: HardState): Promise<void> {
-    const { superblock: replaced } = this.writer
+    const { superblock: replaced } = this.#writer
     const before = this.#roots
     const replacesLog = hardState !== undefined
     assert(!replacesLog || !this.#appending, 'no append runs while a snapshot is installed')
@@ -326,7 +318,7 @@ export class LevelGroupStorage implements GroupStorage {
     }
     if (replacesLog) this.#appending = true
     try {
-      await this.writer.writeCheckpoint(
+      await this.#writer.writeCheckpoint(
         'urgent',
         { checkpoint, roots },
         (batch) => {
@@ -354,6 +346,6 @@ export class LevelGroupStorage implements GroupStorage {
 
   /** Writes the commit index if it is not durable yet. */
   flush(): Promise<void> {
-    return this.writer.flush()
+    return this.#writer.flush()
   }
 }

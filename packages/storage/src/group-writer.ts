@@ -23,7 +23,6 @@ export class GroupWriter {
   readonly id: number
   readonly #sequencer: WriteSequencer
   readonly #blocks: BlockStore
-  readonly #isConverted: () => boolean
   #superblock: Superblock
   #checkpoint: CheckpointRow | undefined
   #retained: Disposable | undefined
@@ -35,7 +34,6 @@ export class GroupWriter {
     shared: {
       readonly sequencer: WriteSequencer
       readonly blocks: BlockStore
-      readonly isConverted: () => boolean
     },
     recovered: {
       readonly id: number
@@ -47,9 +45,8 @@ export class GroupWriter {
     this.id = recovered.id
     this.#sequencer = shared.sequencer
     this.#blocks = shared.blocks
-    this.#isConverted = shared.isConverted
     this.#superblock = recovered.superblock
-    if (recovered.checkpoint) this.adoptCheckpoint(recovered.checkpoint)
+    if (recovered.checkpoint) this.#adoptCheckpoint(recovered.checkpoint)
     this.#durableCommit = recovered.superblock.hardState.commit
     this.#hardStateSegment = recovered.hardStateSegment
   }
@@ -74,7 +71,7 @@ export class GroupWriter {
    * Makes `row`, which is durable, the current checkpoint. Only now may the blocks of the previous
    * checkpoint be deleted.
    */
-  adoptCheckpoint(row: CheckpointRow): void {
+  #adoptCheckpoint(row: CheckpointRow): void {
     using _replaced = this.#retained
     this.#retained = this.#blocks.retain(row.roots.values())
     this.#checkpoint = row
@@ -106,7 +103,6 @@ export class GroupWriter {
    * begins.
    */
   write(priority: WritePriority, fill: FillBatch, applied: () => void = doNothing): Promise<void> {
-    assert(this.#isConverted(), 'a superblock of release 0.2 is replaced after the conversion')
     let change: SuperblockChange = {}
     let written = this.#superblock
     return this.#sequencer.write({
@@ -144,7 +140,7 @@ export class GroupWriter {
     applied: () => void = doNothing,
   ): Promise<void> {
     const checkpoint = { index, term, confState, state: new Uint8Array(state) }
-    const row = { checkpoint, roots, nextBlock: this.#blocks.nextBlock, interruptedIndex: 0 }
+    const row = { checkpoint, roots, nextBlock: this.#blocks.nextBlock }
     return this.write(
       priority,
       (batch) => {
@@ -152,7 +148,7 @@ export class GroupWriter {
         return { ...fill(batch), checkpointWrite: batch.number }
       },
       () => {
-        this.adoptCheckpoint(row)
+        this.#adoptCheckpoint(row)
         applied()
       },
     )

@@ -5,7 +5,6 @@ import assert from 'node:assert/strict'
 import { BlockStore, GarbageCollector } from '@quorumlite/pages'
 
 import { BackgroundTasks } from './background-tasks.ts'
-import { type Conversion, copyOldPages, deleteOldRows } from './conversion/conversion.ts'
 import { DiskQueue } from './disk-queue.ts'
 import { readFailed } from './errors.ts'
 import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
@@ -28,7 +27,7 @@ import type {
   StorageCounters,
   StorageLevel,
 } from './storage.ts'
-import { WriteSequencer } from './write-sequencer.ts'
+import { type NumberedBatch, WriteSequencer } from './write-sequencer.ts'
 
 /** Opens and cleans up the LevelDB that holds the blocks (pages and page maps). */
 export interface BlockLocation {
@@ -37,8 +36,8 @@ export interface BlockLocation {
    * deleted.
    */
   open(isInUse: boolean): Promise<StorageLevel>
-  /** Called after the database was closed. If `isInUse` is false, the blocks are deleted. */
-  onClosed(isInUse: boolean): Promise<void>
+  /** Called after the database was closed. */
+  onClosed(): Promise<void>
 }
 
 /** The directories of a storage on disk. */
@@ -61,13 +60,13 @@ interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'block
   readonly files: JournalFiles
   readonly blockRows: RowStore
   readonly directories: StorageDirectories | undefined
-  readonly closeBlocks: (isInUse: boolean) => Promise<void>
+  readonly closeBlocks: () => Promise<void>
 }
 
 export class LevelNodeStorage implements NodeStorage {
   readonly disk: DiskQueue
   readonly #shared: SharedStorage
-  readonly #closeBlocks: (isInUse: boolean) => Promise<void>
+  readonly #closeBlocks: () => Promise<void>
   readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
   /**
@@ -102,7 +101,6 @@ export class LevelNodeStorage implements NodeStorage {
       journal,
       blocks,
       collector: new GarbageCollector(blocks),
-      isConverted: () => this.#owner.fanOut !== undefined,
       tasks: new BackgroundTasks(sequencer),
       logCacheBytes,
       levels: [
@@ -128,19 +126,19 @@ export class LevelNodeStorage implements NodeStorage {
     const disk = new DiskQueue()
     const level = queuedRowStore(parts.level, disk)
     const sequencer = new WriteSequencer(level, lastWrite)
-    const blockLevel = await parts.blocks.open(lastWrite > 0 && owner.fanOut !== undefined)
+    const blockLevel = await parts.blocks.open(lastWrite > 0)
     try {
       const rows = groups.flatMap(({ checkpoint, staging }) => [checkpoint, staging])
       const blockRows = toBlockLevel(queuedRowStore(blockLevel, disk), sequencer)
       const blocks = await BlockStore.open(blockRows, {
-        fanOut: owner.fanOut ?? options.fanOut,
+        fanOut: owner.fanOut,
         nextBlock: Math.max(1, ...rows.map((row) => row?.nextBlock ?? 0)),
         onWriteFailed: (cause) => sequencer.fail(cause),
       })
-      const closeBlocks = async (isInUse: boolean): Promise<void> => {
+      const closeBlocks = async (): Promise<void> => {
         await blocks.close()
         await blockLevel.close()
-        await parts.blocks.onClosed(isInUse)
+        await parts.blocks.onClosed()
       }
       const opened = { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }
       const storage = new LevelNodeStorage(opened, recovered, options)
@@ -151,17 +149,6 @@ export class LevelNodeStorage implements NodeStorage {
       await blockLevel.close().catch(() => {})
       throw error
     }
-  }
-
-  async convert(onProgress?: (pages: number) => void): Promise<void> {
-    const { level, blocks, tasks, isConverted } = this.#shared
-    const groups = [...this.#groups.values()].map(({ writer }) => writer)
-    if (!isConverted()) {
-      const conversion = await copyOldPages(level, blocks, groups, onProgress)
-      this.#latestOwner = { ...this.#latestOwner, fanOut: blocks.fanOut }
-      await this.#writeDirectory(conversion)
-    }
-    for (const group of groups) void tasks.run(() => deleteOldRows(level, group, tasks))
   }
 
   get storageId(): string {
@@ -247,9 +234,8 @@ export class LevelNodeStorage implements NodeStorage {
       }
     } finally {
       await sequencer.close()
-      // The blocks of a conversion that has failed would fill the disk of the previous release. The
-      // lock of the directory is held until they are removed.
-      await this.#closeBlocks(this.#latestOwner.fanOut !== undefined).finally(() => level.close())
+      // The lock of the directory is held until the blocks are closed.
+      await this.#closeBlocks().finally(() => level.close())
     }
   }
 
@@ -275,22 +261,20 @@ export class LevelNodeStorage implements NodeStorage {
    */
   #touchRows(keys: readonly Uint8Array[]): Promise<void> {
     const others = keys.filter((key) => Buffer.compare(key, directoryKey()) !== 0)
-    return this.#writeDirectory({
-      putInto: (batch) => {
-        for (const key of others) {
-          const value = this.#shared.level.getSync(key, {})
-          if (value) batch.put(key, value)
-          else batch.del(key)
-        }
-      },
+    return this.#writeDirectory((batch) => {
+      for (const key of others) {
+        const value = this.#shared.level.getSync(key, {})
+        if (value) batch.put(key, value)
+        else batch.del(key)
+      }
     })
   }
 
   /**
-   * Writes the directory row, which has the node's identity and the range of the journal. `more`
-   * adds other rows to the same batch.
+   * Writes the directory row, which has the node's identity and the range of the journal.
+   * `putOthers` adds other rows to the same batch.
    */
-  #writeDirectory(more?: Partial<Conversion>): Promise<void> {
+  #writeDirectory(putOthers?: (batch: NumberedBatch) => void): Promise<void> {
     const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
     return sequencer.write({
@@ -299,11 +283,10 @@ export class LevelNodeStorage implements NodeStorage {
       fill: (batch) => {
         const row = { ...owner, journal: { ...journal.range, lastRecord: journal.lastRecord } }
         batch.put(directoryKey(), encodeDirectory(row, batch.number))
-        more?.putInto?.(batch)
+        putOthers?.(batch)
       },
       applied: () => {
         this.#owner = owner
-        more?.adopt?.()
       },
     })
   }

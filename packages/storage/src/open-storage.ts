@@ -38,7 +38,7 @@ const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count)
  *
  * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory,
  * STORAGE_DAMAGED if acknowledged data is missing or altered, DISK_FULL, INVALID_ARGUMENT if this
- * user cannot use the directory.
+ * user cannot use the directory, FORMAT_VERSION if it has the format of another release.
  *
  * @example
  * await using storage = await openStorage({ location: '/var/lib/app/quorumlite' })
@@ -112,7 +112,7 @@ export function blockDirectory(
   const marker = join(location, OPEN_MARKER)
   const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
   return {
-    onClosed: (isInUse) => remove(isInUse ? marker : location),
+    onClosed: () => remove(marker),
     open: async (isInUse) => {
       if (isInUse) {
         await assertBlocksExist(location)

@@ -64,8 +64,7 @@ const ROWS_PER_REPORT = 4_096
 /**
  * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt
  * tables and rows, but only the first error of the recovery. Needs disk space for a copy of
- * LevelDB's logs, a few MiB. A directory of release 0.2 is converted in the copy, which needs space
- * for all of its pages.
+ * LevelDB's logs, a few MiB.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if
  * it contains no storage or cannot be read.
@@ -225,9 +224,8 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
       return void decodeSuperblock(name.group, bytes)
     case 'checkpoint':
       return void decodeCheckpoint(name.group, bytes)
-    case 'oldCheckpoint':
-    case 'oldPage':
-    case 'oldStaging':
+    // The recovery refuses these rows, with one finding for all of them.
+    case 'obsolete':
       return void verifyRow(key, bytes, 0)
     case 'staging':
       return void decodeStaging(name.group, bytes)
@@ -253,7 +251,6 @@ async function inspectContent(
       random: NO_RANDOM,
     }
     await using storage = await LevelNodeStorage.recover({ level, blocks, files }, options)
-    await storage.convert()
     await inspect?.(storage, report)
   } catch (error) {
     report(error)

@@ -93,9 +93,8 @@ export async function recoverStorage(
     throw corrupted(describeKey(key), `it is missing, but write ${number} wrote it`)
   }
   const groups: RecoveredGroup[] = []
-  const isConverted = owner.fanOut !== undefined
   for (const [id, replay] of replays) {
-    groups.push(await recoverGroup(level, id, replay, { ...options, isConverted }))
+    groups.push(await recoverGroup(level, id, replay, options.logCacheBytes))
   }
   return { lastWrite, owner, journal, groups }
 }

@@ -80,15 +80,10 @@ export interface NodeIdentity {
   readonly keyGeneration?: number
   /** The key rotations that have led to the current key, the oldest first. */
   readonly keySuccessions?: readonly KeySuccession[]
-  /** The highest cluster version that this node has applied, if that is above the founding one. */
-  readonly clusterVersion?: number
   readonly members: readonly KnownMember[]
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]
-  /**
-   * The cluster version of the first checkpoint, which is set together with `founders`. If absent,
-   * it is 1.
-   */
+  /** The cluster version of the first checkpoint, which is set together with `founders`. */
   readonly foundingVersion?: number
   /** The recoveries that have led to `timeline`, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
@@ -187,14 +182,6 @@ export interface NodeStorage extends AsyncDisposable {
    * of writes that are still in progress and that `identity` does not show yet.
    */
   updateIdentity(changes: Partial<NodeIdentity>): Promise<void>
-  /**
-   * Converts a directory of release 0.2, which that release refuses afterwards. Until then, only
-   * identity, log and the checkpoint without its pages can be used. After an error or a crash, the
-   * directory is the old one or the converted one. Returns at once if it is converted.
-   *
-   * The old rows are deleted in the background, so it needs disk space for a copy of the pages.
-   */
-  convert(onProgress?: (pages: number) => void): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
   /** Reads a block from disk, for `BlockPages`. It blocks the calling thread. */
@@ -239,12 +226,6 @@ export interface GroupStorage extends RaftStorage {
 
   /** The last completed checkpoint. */
   readonly checkpoint: Checkpoint | undefined
-  /**
-   * Set after the conversion of a directory in which release 0.2 had not finished a checkpoint at
-   * this index. Pages may be newer than `checkpoint` until the log is replayed to it, and the next
-   * checkpoint is written.
-   */
-  readonly interruptedCheckpoint: Index | undefined
 
   /**
    * Begins a checkpoint at `index`, which is at most `lastIndex()`. The writer starts with the

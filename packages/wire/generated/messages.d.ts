@@ -204,7 +204,7 @@ export interface CancelOutcome {
 
 export declare const CancelOutcome: MessageCodec<CancelOutcome>
 
-/** A request. From protocol 4 on. */
+/** A request. */
 export interface ArchiveReport {
   /** The archiver sends its status to all members, about once a second. */
   readonly status?: ArchiveStatus | undefined
@@ -310,19 +310,19 @@ export declare const Parameters: MessageCodec<Parameters>
 export interface Statement {
   readonly sql: string
   readonly parameters: Parameters
-  /** Asks for `columnTypes` in the result. Nodes ignore it before protocol 4. */
+  /** Asks for `columnTypes` in the result. */
   readonly columnTypes?: boolean | undefined
   /**
    * In a QueryRequest, asks to compile the statement without running it. The result is one blob, an
-   * encoded StatementDescription. From protocol 4 on.
+   * encoded StatementDescription.
    */
   readonly describe?: boolean | undefined
   /** With `describe`, asks for `tables` in the description. */
   readonly describeTables?: boolean | undefined
   /**
    * The maximum size of the cells of all results of the request, which fails if they take more. It
-   * is set in a step of a transaction, and in the first statement of a write. 0 means that the
-   * driver accepts only a result that fits into one frame. Nodes ignore it before protocol 4.
+   * is set in a step of a transaction, and in the first statement of a write. With 0, only the
+   * node's own limit applies.
    */
   readonly rowsBytesMax?: number | undefined
 }
@@ -387,7 +387,6 @@ export interface ClientRequestAlternatives {
   readonly importChunk: ImportChunk
   readonly waitFor: WaitForRequest
   readonly export: ExportRequest
-  readonly backup: BackupRequest
   readonly commits: CommitsRequest
   readonly pages: PagesRequest
   readonly reportArchive: ArchiveReport
@@ -462,19 +461,17 @@ export interface ExecuteBatch {
   readonly foreignKeysOff: boolean
   /**
    * Runs the batch as a migration: it gets the time limit of maintenance statements, begins with
-   * foreign keys off, and checks them before the commit. Before protocol 4, this needs
-   * `foreignKeysOff` as well.
+   * foreign keys off, and checks them before the commit.
    */
   readonly migration?: boolean | undefined
   /**
    * The PRAGMA settings that the caller's database handle has turned on, such as
-   * `recursiveTriggers`. From protocol 4 on.
+   * `recursiveTriggers`.
    */
   readonly settingsOn?: readonly string[] | undefined
   /**
    * Says that the driver remembers the PRAGMA settings at the end of the batch for later requests.
-   * Without this, and before protocol 4, such settings are refused, because they would have no
-   * effect.
+   * Without this, such settings are refused, because they would have no effect.
    */
   readonly remembersSettings?: boolean | undefined
 }
@@ -530,17 +527,14 @@ export interface ImportChunk {
   readonly data: Uint8Array
   /**
    * If set, the upload is an SQLite file for this database. It is stored on disk and may have any
-   * size. Nodes ignore this before protocol 4.
+   * size.
    */
   readonly database?: string | undefined
 }
 
 export declare const ImportChunk: MessageCodec<ImportChunk>
 
-/**
- * Reports the progress of an import before its result. It is sent only if the chunks of the upload
- * named their database.
- */
+/** Reports the progress of an import before its result. */
 export interface ImportProgress {
   /** True while the file is being replicated, false while it is being checked. */
   readonly isReplicating: boolean
@@ -564,7 +558,7 @@ export interface QueryRequest {
    * does not delay other requests of the stream. 0: no limit.
    */
   readonly window: number
-  /** Other databases that the query may read. From protocol 4 on. */
+  /** Other databases that the query may read. */
   readonly attach?: readonly Attachment[] | undefined
 }
 
@@ -591,15 +585,7 @@ export interface ExportRequest {
 
 export declare const ExportRequest: MessageCodec<ExportRequest>
 
-/** Release 0.2 has sent this for a backup. It is refused. */
-export interface BackupRequest {}
-
-export declare const BackupRequest: MessageCodec<BackupRequest>
-
-/**
- * Opens an endless stream of what applied log entries have changed. From protocol 4 on, like
- * PagesRequest.
- */
+/** Opens an endless stream of what applied log entries have changed. */
 export interface CommitsRequest {
   /**
    * The stream begins after this position. If it is absent, the stream begins after the position
@@ -671,12 +657,9 @@ export interface BeginRequest {
   readonly long?: boolean | undefined
   /** The caller has raised the timeout, so the transaction runs in a write thread if one is free. */
   readonly hasRaisedTimeout?: boolean | undefined
-  /**
-   * The transaction releases the writer between its statements. Ignored with `long`, and before
-   * protocol 4.
-   */
+  /** The transaction releases the writer between its statements. Ignored with `long`. */
   readonly concurrent?: boolean | undefined
-  /** Other databases that the transaction may read. Only with `readOnly`. From protocol 4 on. */
+  /** Other databases that the transaction may read. Only with `readOnly`. */
   readonly attach?: readonly Attachment[] | undefined
 }
 
@@ -690,7 +673,7 @@ export interface StepRequest {
   readonly upload: number
   /**
    * Instead of `transaction`: the request id of the transaction's BeginRequest, which need not be
-   * answered yet. From protocol 4 on.
+   * answered yet.
    */
   readonly beginRequest?: number | undefined
 }
@@ -709,7 +692,7 @@ export interface RollbackRequest {
   /**
    * Asks the leader to confirm the reads of a write transaction. It answers once everything that
    * the transaction has read is committed and known to have been current, or fails with
-   * TRANSACTION_LOST. From protocol 4 on.
+   * TRANSACTION_LOST.
    */
   readonly confirms?: boolean | undefined
 }
@@ -861,7 +844,7 @@ export interface ClientResponseAlternatives {
   readonly stepResult: Uint8Array
   /**
    * The next bytes of a large result. After the last part follows a `writeResult` or
-   * `stepResult` whose own result is empty. From protocol 4 on.
+   * `stepResult` whose own result is empty.
    */
   readonly resultPart: Uint8Array
   readonly databases: DatabaseList
@@ -1063,10 +1046,7 @@ export declare const Joined: MessageCodec<Joined>
 export interface NodeStatus {
   readonly nodeId: number
   readonly peerId: string
-  /**
-   * The fingerprints of the cluster secrets that the node accepts, the oldest first. Empty for a
-   * node of protocol version 2.
-   */
+  /** The fingerprints of the cluster secrets that the node accepts, the oldest first. */
   readonly secretFingerprints: readonly string[]
   readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
@@ -1124,8 +1104,8 @@ export interface NodeStatus {
   readonly archive?: ArchiveStatus | undefined
   readonly archiveCheck?: ArchiveCheck | undefined
   /**
-   * The principal of the token that has asked. Absent for the cluster secret, with
-   * `withoutDatabases`, and in release 0.2.
+   * The principal of the token that has asked. Absent for the cluster secret, and with
+   * `withoutDatabases`.
    */
   readonly caller?: PrincipalState | undefined
 }
@@ -1152,10 +1132,7 @@ export interface MemoryStatus {
   readonly residentBytes?: number | undefined
   /** JavaScript heap of the replica. */
   readonly heapBytes?: number | undefined
-  /**
-   * When `pageBytes` exceeds this, pages are evicted. 0 in release 0.2, like the next three
-   * fields.
-   */
+  /** When `pageBytes` exceeds this, pages are evicted. */
   readonly pageLimitBytes: number
   /** Part of `pageBytes` that no checkpoint contains. */
   readonly dirtyBytes: number
@@ -1244,7 +1221,7 @@ export interface LimitUsage {
 
 export declare const LimitUsage: MessageCodec<LimitUsage>
 
-/** The cluster versions of a node. On the wire, 0 stands for version 1. */
+/** The cluster versions of a node. */
 export interface ClusterVersions {
   /** The version of the cluster at the node's applied index. */
   readonly current: number
@@ -1285,12 +1262,12 @@ export interface NodeDescription {
   readonly founders: readonly Member[]
   /**
    * For a founding member, the cluster version of the first checkpoint. For a node that is not a
-   * member yet, the highest cluster version that it accepts. 0 stands for version 1.
+   * member yet, the highest cluster version that it accepts. Other members may send any value.
    */
   readonly foundingVersion: number
   /** The recoveries that have led to the node's timeline, the oldest first. */
   readonly forks?: readonly TimelineFork[] | undefined
-  /** The state of the node's timeline. Absent until the node is a member, and before protocol 4. */
+  /** The state of the node's timeline. Absent until the node is a member. */
   readonly state?: TimelineState | undefined
 }
 
@@ -1383,10 +1360,7 @@ export interface Identity {
   readonly clusterId: Uint8Array
   /** The sender's node id; 0 for a client. */
   readonly nodeId: number
-  /**
-   * The highest cluster version that the node accepts. Absent for a client, and a node that knows
-   * only version 1.
-   */
+  /** The highest cluster version that the node accepts. Absent for a client. */
   readonly clusterVersionMax?: number | undefined
   readonly storageId: string
   /** The id of the timeline in hexadecimal; absent on the first timeline of a cluster. */
@@ -1421,7 +1395,7 @@ export interface RelayRequest {
   /** Set by the relay: the peer id of its client. */
   readonly clientPeer: string
   /** Set by the relay: where its client has connected from. */
-  readonly clientAddress?: string | undefined
+  readonly clientAddress: string
 }
 
 export declare const RelayRequest: MessageCodec<RelayRequest>
@@ -1706,7 +1680,7 @@ export interface SnapshotRequest {
   readonly codecs: readonly number[]
   /** Damaged pages, which are to be sent regardless of their index. */
   readonly corrupt: readonly CorruptPages[]
-  /** The receiver understands `SnapshotPages.shared`. */
+  /** Always set. A sender of release 0.3 uses `SnapshotPages.shared` only then. */
   readonly sharesRanges: boolean
 }
 
@@ -1793,7 +1767,7 @@ export interface EntryPayload {
    * clock.
    */
   readonly logClockMs: number
-  /** Milliseconds since 1970, by the clock of the leader. From cluster version 3 on. */
+  /** Milliseconds since 1970, by the clock of the leader. */
   readonly timeMs?: number | undefined
   readonly body: OneOf<EntryPayloadAlternatives> | undefined
 }
@@ -1865,7 +1839,7 @@ export interface Commit {
   readonly count: number
   /**
    * The tables whose rows the commit may have changed, each name followed by a NUL. Absent if it
-   * may have changed anything, including the schema. From cluster version 3 on.
+   * may have changed anything, including the schema.
    */
   readonly tables?: string | undefined
 }
@@ -1912,8 +1886,7 @@ export declare const Fragment: MessageCodec<Fragment>
 
 /**
  * Creates a draft: a database without a name, in which a commit of any size is built. Commit
- * entries of session 0 fill it. The first entry of a later term drops it. From cluster version 3
- * on.
+ * entries of session 0 fill it. The first entry of a later term drops it.
  */
 export interface BeginDraft {
   /** The id of the database that will adopt the draft. */
@@ -2017,7 +1990,7 @@ export interface CreateDatabase {
   readonly request: RequestKey
   /** If a database of that name exists, the request succeeds and changes nothing. */
   readonly ifNotExists: boolean
-  /** Creates a provisional database (see DatabaseState). From cluster version 3 on. */
+  /** Creates a provisional database (see DatabaseState). */
   readonly provisional?: boolean | undefined
 }
 

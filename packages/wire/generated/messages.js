@@ -2332,8 +2332,6 @@ export const ClientRequest = {
       ListAccessRequest.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'setPolicy')
       SetPolicyRequest.encode(m.body.value, w.uint32(562).fork(), q + 1).ldelim()
-    if (m.body.kind === 'backup')
-      BackupRequest.encode(m.body.value, w.uint32(642).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       MetricsRequest.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
     if (m.body.kind === 'activity')
@@ -2665,18 +2663,6 @@ export const ClientRequest = {
             m.body?.kind === 'export' ? m.body.value : undefined,
           )
           m.body = { kind: 'export', value }
-          continue
-        }
-        case 80: {
-          if (u !== 2) break
-          const value = BackupRequest.decode(
-            r,
-            r.size(),
-            undefined,
-            q + 1,
-            m.body?.kind === 'backup' ? m.body.value : undefined,
-          )
-          m.body = { kind: 'backup', value }
           continue
         }
         case 340: {
@@ -4003,50 +3989,6 @@ export const ExportRequest = {
         }
       }
       r.skipType(u, q, t)
-      if (!r.discardUnknown) {
-        util.makeProp(m, '$unknowns', false)
-        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
-      }
-    }
-    if (l !== undefined) {
-      if (r.pos !== c) throw RangeError('index out of range')
-      r.len = l
-    }
-    if (z !== undefined) throw Error('missing end group')
-    return m
-  },
-}
-
-export const BackupRequest = {
-  create: () => ({}),
-  encode: function (m, w, q) {
-    if (!w) w = Writer.create()
-    if (q === undefined) q = 0
-    if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
-    return w
-  },
-  decode: function (r, l, z, q, g) {
-    if (!(r instanceof Reader)) r = Reader.create(r)
-    if (q === undefined) q = 0
-    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
-    if (l === undefined) c = r.len
-    else {
-      c = r.pos + l
-      if (c > r.len) throw RangeError('index out of range')
-      l = r.len
-      r.len = c
-    }
-    m = g || BackupRequest.create()
-    while (r.pos < c) {
-      var s = r.pos
-      var t = r.tag()
-      if (t === z) {
-        z = undefined
-        break
-      }
-      r.skipType(t & 7, q, t)
       if (!r.discardUnknown) {
         util.makeProp(m, '$unknowns', false)
         ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
@@ -9514,7 +9456,7 @@ export const Welcome = {
 }
 
 export const RelayRequest = {
-  create: () => ({ nodeId: 0, clientPeer: '' }),
+  create: () => ({ nodeId: 0, clientPeer: '', clientAddress: '' }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -9566,7 +9508,7 @@ export const RelayRequest = {
         case 130: {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.clientAddress = v
-          else delete m.clientAddress
+          else m.clientAddress = ''
           continue
         }
       }

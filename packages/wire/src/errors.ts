@@ -297,10 +297,6 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Move the data directory away and let the node join again from its peers.',
   },
-  BACKUP_DAMAGED: {
-    retryable: false,
-    hint: 'Name the directory that contains manifest.json, copy it again, or use another backup.',
-  },
   FORMAT_VERSION: {
     retryable: false,
     hint: 'Another version of quorumlite wrote this. Run that one, or one that can read it. Nothing is corrupt.',

@@ -38,11 +38,6 @@ export const KEPT_RESULT_BYTES_MAX: number = 64 * KIB
  * of this size.
  */
 export const RESULT_PART_BYTES: number = 1 * MIB
-/**
- * The largest result of a write, or of a statement in a transaction, for a driver that cannot join
- * parts.
- */
-export const UNSPLIT_RESULT_BYTES_MAX: number = 8 * MIB
 /** The highest value of the limit `resultBytesMax`. */
 export const RESULT_BYTES_MAX: number = 1024 * MIB
 /** Longer error messages are truncated. */
@@ -141,17 +136,7 @@ export const DATABASES_MAX = 10_000
  * one frame.
  */
 export const ACCESS_RECORDS_MAX = 100_000
-/**
- * The default size limit of a database before cluster version 3. From that version on, the default
- * is `DATABASE_PAGES_MAX`.
- */
-export const DATABASE_PAGES_DEFAULT: number = (2048 * MIB) / PAGE_BYTES
-/**
- * The highest size limit before cluster version 3: older nodes have this much memory for all
- * databases.
- */
-export const DATABASE_PAGES_IN_MEMORY_MAX: number = (4096 * MIB) / PAGE_BYTES - 1
-/** The highest size limit: 1 TiB, which four levels of a page map reach. */
+/** The default and the highest size limit of a database: 1 TiB, which four levels of a page map reach. */
 export const DATABASE_PAGES_MAX: number = 2 ** 28 - 1
 /** The maximum number of members in a cluster. */
 export const MEMBERS_MAX = 64
@@ -224,9 +209,9 @@ export const LIMIT_RELATIONS: readonly { readonly holds: boolean; readonly becau
   },
   {
     holds:
-      Math.max(RECORDED_RESULT_BYTES_MAX, RESULT_PART_BYTES) <= UNSPLIT_RESULT_BYTES_MAX &&
-      UNSPLIT_RESULT_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX <= FRAME_BYTES_MAX,
-    because: 'a stored result, a part, and a result that is not split have to fit into a frame',
+      Math.max(RECORDED_RESULT_BYTES_MAX, RESULT_PART_BYTES) + MESSAGE_OVERHEAD_BYTES_MAX <=
+      FRAME_BYTES_MAX,
+    because: 'a stored result and a part of a result have to fit into a frame',
   },
   {
     holds:
@@ -248,10 +233,6 @@ export const LIMIT_RELATIONS: readonly { readonly holds: boolean; readonly becau
       DATABASES_MAX * (DATABASE_NAME_CHARS_MAX + 64) + MESSAGE_OVERHEAD_BYTES_MAX <=
         FRAME_BYTES_MAX && DATABASES_MAX * 8 < FRAME_FIELDS_MAX,
     because: 'a full list of databases has to fit into a frame and be decodable',
-  },
-  {
-    holds: DATABASE_PAGES_DEFAULT <= DATABASE_PAGES_MAX,
-    because: 'the default has to be a valid limit',
   },
   {
     holds: MEMBERS_MAX * MESSAGE_OVERHEAD_BYTES_MAX <= FRAME_BYTES_MAX,

@@ -1,13 +1,10 @@
-import * as pb from '../generated/messages.js'
-import { decodeMessage } from './codecs/protobuf.ts'
 import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
-import { DATABASE_PAGES_IN_MEMORY_MAX } from './limits.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
 /** The highest protocol version of this code. */
 export const PROTOCOL_VERSION = 5
 /** The lowest one that it accepts from a peer. */
-export const PROTOCOL_VERSION_MIN = 2
+export const PROTOCOL_VERSION_MIN = 4
 
 /** The formats that all members of a cluster have to understand. */
 export interface ClusterFormats {
@@ -17,39 +14,23 @@ export interface ClusterFormats {
   readonly stateFormat: number
 }
 
-/** One row for each cluster version, beginning with version 1. Released rows never change. */
+/** The lowest cluster version of this code. */
+export const CLUSTER_VERSION_MIN = 3
+
+/** One row for each cluster version, beginning with the lowest. Released rows never change. */
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
-  { protocol: 2, stateFormat: 3 },
-  { protocol: 3, stateFormat: 4 },
   { protocol: 4, stateFormat: 5 },
   { protocol: 5, stateFormat: 6 },
 ]
 
 /** The highest cluster version of this code. */
-export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length
-/** The version of nodes and directories that state none. */
-export const FIRST_CLUSTER_VERSION = 1
-
-/** From this version on, only the disk limits the size of a commit and of a database. */
-export const DRAFTS_CLUSTER_VERSION = 3
-
-/** From this version on, entries have the time of their leader. */
-export const ENTRY_TIMES_CLUSTER_VERSION = 3
-
-/** From this version on, commits name the tables that they have written. */
-export const WRITTEN_TABLES_CLUSTER_VERSION = 3
-
-/** From this version on, every leader writes the change feed. */
-export const CHANGE_FEED_CLUSTER_VERSION = 3
+export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.length - 1
 
 /** From this version on, the state records where each term began. */
 export const TERM_STARTS_CLUSTER_VERSION = 4
 
 /** From this version on, an entry can erase the recorded results of sessions, which a purge needs. */
 export const PURGE_CLUSTER_VERSION = 4
-
-/** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
-export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
 
 export interface VersionRange {
   readonly version: number
@@ -82,17 +63,27 @@ export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS
 
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the version */
 export function formatsOf(clusterVersion: number): ClusterFormats {
-  const formats = CLUSTER_FORMATS[clusterVersion - FIRST_CLUSTER_VERSION]
+  const formats = CLUSTER_FORMATS[clusterVersion - CLUSTER_VERSION_MIN]
   if (formats) return formats
-  const message = `the cluster has version ${clusterVersion}; this node supports up to ${CLUSTER_VERSION}`
+  const message = `the cluster has version ${clusterVersion}; this node supports ${CLUSTER_VERSION_MIN} to ${CLUSTER_VERSION}`
   throw new QuorumliteError('FORMAT_VERSION', message)
 }
 
 /** @throws QuorumliteError FORMAT_VERSION if this code does not know the format */
 export function clusterVersionOfState(format: number): number {
   const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
-  if (known.includes(format)) return known.indexOf(format) + FIRST_CLUSTER_VERSION
+  if (known.includes(format)) return known.indexOf(format) + CLUSTER_VERSION_MIN
+  // Release 0.3 also reads these two formats.
+  if (format === 3 || format === 4)
+    throw formatTooOld(`the replicated state is from before cluster version ${CLUSTER_VERSION_MIN}`)
   throw unknownFormat('the replicated state', format, known.join(' or '))
+}
+
+/** Creates the error for data that release 0.3 has to upgrade before this release can read it. */
+export function formatTooOld(message: string): QuorumliteError {
+  return new QuorumliteError('FORMAT_VERSION', message, {
+    hint: `Start the nodes once with release 0.3, and let the cluster version rise to ${CLUSTER_VERSION_MIN}. Then stop each gracefully, which writes a checkpoint, and start it with this release. Nothing is corrupt. See docs/upgrades.md.`,
+  })
 }
 
 /**
@@ -132,92 +123,26 @@ export function refuseOutdatedNode(
 
 /**
  * Checks that a node knows a request before it is sent. A node closes the stream at an unknown
- * request, which fails all other requests on it. The kind `describe` stands for a step of a
- * transaction that sets `describe`.
+ * request, which fails all other requests on it.
  *
  * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the
  * request
  */
 export function requireKnownRequest(
-  body: ClientRequestBody | { readonly kind: 'describe' },
+  body: ClientRequestBody,
   protocol: number,
   nodeId: number,
 ): void {
-  if (protocol === PROTOCOL_VERSION) return
-  const kind = body.kind === 'describe' ? body.kind : kindOf(body)
-  const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
-  const operation = body.kind === 'write' ? body.value.operation : undefined
-  if (
-    operation?.kind === 'setSizeLimit' &&
-    operation.value.pagesMax > DATABASE_PAGES_IN_MEMORY_MAX
-  ) {
-    const message = `node ${nodeId} runs an older release, whose size limits are below 4 GiB`
-    throw new QuorumliteError('UPGRADE_REQUIRED', message)
-  }
-  if (protocol >= Math.max(FIRST_PROTOCOL_OF[kind], hasNewRole ? 3 : 0)) return
+  const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
+  if (protocol === PROTOCOL_VERSION || protocol >= (FIRST_PROTOCOL_OF[kind] ?? 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-type RequestKind =
-  | Exclude<ClientRequestBody['kind'], 'write'>
-  | WriteOperation['kind']
-  | 'describe'
-  | 'attach'
+type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind']
 
-function kindOf(body: ClientRequestBody): RequestKind {
-  if (body.kind === 'write') return body.value.operation.kind
-  // An older node would ignore these fields, and run the statement.
-  if ((body.kind === 'query' || body.kind === 'begin') && body.value.attach?.length) return 'attach'
-  const describes =
-    body.kind === 'query' && decodeMessage(pb.Statement, body.value.statement).describe
-  return describes ? 'describe' : body.kind
-}
-
-/** The protocol version that introduced each request. */
-const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
-  openSession: 2,
-  keepSessions: 2,
-  closeSession: 2,
-  query: 2,
-  describe: 4,
-  attach: 4,
-  begin: 2,
-  step: 2,
-  commit: 2,
-  rollback: 2,
-  outcome: 2,
-  cancel: 2,
-  listDatabases: 2,
-  status: 2,
-  join: 2,
-  changeRole: 2,
-  removeNode: 2,
-  transferLeadership: 2,
-  importChunk: 2,
-  waitFor: 2,
-  export: 2,
-  grantCredit: 2,
-  execute: 2,
-  createDatabase: 2,
-  dropDatabase: 2,
-  copyDatabase: 2,
-  import: 2,
-  executeUploaded: 2,
-  setSizeLimit: 2,
-  listAccess: 3,
-  changeAccess: 3,
-  metrics: 3,
-  backup: 3,
-  commits: 4,
-  pages: 4,
-  reportArchive: 4,
-  setPolicy: 3,
-  activity: 4,
-  cancelActivity: 4,
-  tokenUses: 4,
-  configureChanges: 4,
-  storeCursor: 4,
+/** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
+const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   trimChanges: 5,
   beginPurge: 5,
   purge: 5,

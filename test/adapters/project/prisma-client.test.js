@@ -134,30 +134,6 @@ await check('divides a whole Decimal without losing the fraction', async () => {
   assert.equal(String(price), '0.99')
 })
 
-await check('reads models without declared types, as from a node of release 0.2', async () => {
-  const withoutTypes = (method) => (sql, params, options) =>
-    client[method](sql, params, { ...options, columnTypes: false })
-  const older = {
-    execute: withoutTypes('execute'),
-    query: withoutTypes('query'),
-    batch: client.batch.bind(client),
-  }
-  for (const [id, timestampFormat] of ['iso8601', 'unixepoch-ms'].entries()) {
-    const data = {
-      id,
-      serial: 2n ** 60n + 1n,
-      tons: 2,
-      price: 3,
-      insured: true,
-      loadedAt: new Date(1e12),
-      seal: Uint8Array.of(1),
-      papers: 7,
-    }
-    const created = await prismaOf(older, { timestampFormat }).cargo.create({ data })
-    assert.deepEqual(created, await prisma.cargo.findUnique({ where: { id } }))
-  }
-})
-
 await check('writes and reads relations', async () => {
   const ships = { create: [{ name: 'Fram', cargo: { create: { id: 1 } } }, { name: 'Maud' }] }
   await prisma.port.create({ data: { name: 'Oslo', ships } })

@@ -82,7 +82,9 @@ test('not even the token of an administrator acts as a member', async () => {
   }
   const relay = await run(prove(cluster, keys, RELAY_PROTOCOL))
   expect(
-    await codeOf(requestRelay(relay, { nodeId: 1, clientPeer: 'peer-1' }, cluster.clock)),
+    await codeOf(
+      requestRelay(relay, { nodeId: 1, clientPeer: 'peer-1', clientAddress: '' }, cluster.clock),
+    ),
   ).toBe('NOT_A_MEMBER')
   const [value] = fc.sample(fc.record(joining), { seed: 1, numRuns: 1 })
   expect(await (await openRaw(admin)).codeOf({ kind: 'join', value: value! })).toBe(
@@ -142,12 +144,4 @@ test('mistakes have their own errors, and change nothing', async () => {
     { name: 'app', grants: [{ database: '*', role: 'read' }] },
   ])
   expect(await run(access.tokens())).toHaveLength(1)
-})
-
-test('a cluster of version 1 accepts no principals', async () => {
-  const { access, codeOf } = await startTenants({
-    nodes: 1,
-    node: { limits: { clusterVersionMax: 1 } },
-  })
-  expect(await codeOf(access.grant('app', 'read', '*'))).toBe('UPGRADE_REQUIRED')
 })

@@ -3,7 +3,6 @@ import { clusterOf } from '@quorumlite/cluster'
 import type { AccessRole } from '@quorumlite/wire'
 import { expect, test, vi } from 'vitest'
 import { InlineCluster, type InlineNodeOptions } from '../../support/inline-cluster.ts'
-import { RawClient } from '../../support/raw-client.ts'
 
 async function setUp(nodes: number, limits: InlineNodeOptions['limits'] = {}) {
   const cluster = await InlineCluster.start({ seed: 7, nodes, node: { limits } })
@@ -200,10 +199,4 @@ test('a notice unites the tables of its commits, and a description has those of 
   expect(await read('select 1 from v join other using (a) where ?')).toEqual(['t', 'Other'])
   expect([await read('select 1'), await read('delete from t')]).toEqual([[], null])
   expect(await read(`select rtreecheck('t')`)).toBeNull()
-})
-
-test('a backup of release 0.2 is told what has replaced it', async () => {
-  const { cluster } = await setUp(1)
-  const raw = await RawClient.open(cluster, 0, 'raw')
-  expect(await raw.codeOf({ kind: 'backup', value: {} })).toBe('UPGRADE_REQUIRED')
 })

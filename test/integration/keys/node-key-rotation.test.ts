@@ -185,15 +185,3 @@ test('a retired key loses its streams, opens no new one, and cannot name a succe
   }
   await expectGenerations(1, 1, 2)
 })
-
-test('a node keeps its key until the cluster version has risen to 2', async () => {
-  await found({ limits: { clusterVersionMax: 1 } })
-  await restart(1, 2)
-  await expectGenerations(1, 1, 1)
-  expect(cluster.events.filter(({ event }) => event.kind === 'keyNotRotated')).toHaveLength(1)
-  shared = {}
-  for (const i of ALL) await restart(i, 1)
-  await cluster.until(() => cluster.node(1).server.replica.state.clusterVersion === 2, 'version 2')
-  await restart(1, 2)
-  await expectGenerations(1, 2, 1)
-})

@@ -110,20 +110,6 @@ test('a demoted voter hands its vote over, and keeps its role until that is lift
   await cluster.untilRoles('voter voter standby voter')
 })
 
-test('at cluster version 1, voters are replaced and nothing new is recorded', async () => {
-  const cluster = await RoleCluster.start(inDomains('a b c'), { limits: { clusterVersionMax: 1 } })
-  const { admin, inline } = cluster
-  await cluster.join({ failureDomain: 'c' })
-  for (const call of [() => admin.setPolicy({ standbys: 0 }), () => admin.setRole(4, 'spare')]) {
-    await expect(cluster.run(call())).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
-  }
-  inline.crash(2)
-  await cluster.untilRoles('voter voter standby voter')
-  const { members, roleChanges } = cluster.replica(0).status()
-  expect(roleChanges).toEqual([])
-  expect(members.filter((member) => 'failureDomain' in member)).toEqual([])
-})
-
 test('a voter that answers the operator, but is cut off from the others, counts as lost', async () => {
   const cluster = await RoleCluster.start()
   for (const peer of ['peer-0', 'peer-1']) cluster.inline.network.partition(peer, 'peer-2')

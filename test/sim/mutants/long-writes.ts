@@ -43,8 +43,8 @@ export const LONG_WRITE_MUTANTS: readonly Mutant[] = [
     'leaves no database if its file is damaged': {
       'a failed load leaves its new database': [
         'node/src/server/import-handler.ts',
-        'database, state.databases.allowsLarge)',
-        'database, false)',
+        'createInternally(database, true)',
+        'createInternally(database, false)',
       ],
     },
     'shows none until it ends': {

@@ -32,7 +32,6 @@ let parts: number
 
 beforeEach(() => {
   beginLeading()
-  foreign({ kind: 'raiseClusterVersion', value: { version: 3 } })
   clearSent()
   first = log.length
   parts = 0
@@ -169,14 +168,11 @@ test('a part that the SQL worker refuses fails the write, which its driver may s
   expect([answers.list, entries().at(-1)]).toEqual([['UNAVAILABLE'], 'dropDraft'])
 })
 
-test.each<[string, () => unknown]>([
-  ['UPGRADE_REQUIRED', () => (state.clusterVersion = 2)],
-  ['DISK_LOW', () => Object.assign(diskSpace, { freeBytes: 60 * 4096, reserveBytes: 11 * 4096 })],
-])('no draft is begun after %s', async (code, prepare) => {
-  prepare()
+test('no draft is begun if the disk has no room for it', async () => {
+  Object.assign(diskSpace, { freeBytes: 60 * 4096, reserveBytes: 11 * 4096 })
   const answers = write()
   await run(applyAll)
-  expect([answers.list, entries()]).toEqual([[code], ['notExecuted']])
+  expect([answers.list, entries()]).toEqual([['DISK_LOW'], ['notExecuted']])
   expect(kinds()).toContain('endDraft')
 })
 

@@ -1,6 +1,4 @@
 import {
-  DATABASE_PAGES_DEFAULT,
-  DATABASE_PAGES_MAX,
   checksumFromHex,
   decodeReplicatedState,
   storedDatabases,
@@ -33,7 +31,6 @@ let session: number
 
 beforeEach(() => {
   beginLog()
-  append({ kind: 'raiseClusterVersion', value: { version: 3 } })
   target = create('a')
   session = openSession()
   commit(target, key(session, 1), 0)
@@ -188,13 +185,4 @@ describe('a provisional database', () => {
     append({ kind: 'dropDraft', value: { draft: id } })
     expect(state.databases.find('new')).toMatchObject({ id })
   })
-})
-
-test('cluster version 3 lifts the default size limit', () => {
-  beginLog()
-  const raise = (version: number): ApplyResult =>
-    append({ kind: 'raiseClusterVersion', value: { version } })
-  expect(raise(2)).toEqual({ kind: 'limited', database: 0, pagesMax: DATABASE_PAGES_DEFAULT })
-  expect(raise(3)).toEqual({ kind: 'limited', database: 0, pagesMax: DATABASE_PAGES_MAX })
-  expect(StateMachine.decode(state.encode()).databases.defaultPagesMax).toBe(DATABASE_PAGES_MAX)
 })

@@ -1,6 +1,6 @@
 import {
   DATABASES_MAX,
-  DATABASE_PAGES_DEFAULT,
+  DATABASE_PAGES_MAX,
   decodeRecordedResult,
   type EntryBody,
 } from '@quorumlite/wire'
@@ -79,7 +79,7 @@ describe('databases', () => {
       })
     const limitOf = (name: string, { databases } = state): number =>
       databases.pagesMaxOf(databases.find(name)!)
-    expect(limitOf('a')).toBe(DATABASE_PAGES_DEFAULT)
+    expect(limitOf('a')).toBe(DATABASE_PAGES_MAX)
     expect(limit('', 100)).toEqual({ kind: 'limited', database: 0, pagesMax: 100 })
     expect(limitOf('a')).toBe(100)
     expect(limit('a', 50)).toEqual({ kind: 'limited', database: source, pagesMax: 50 })
@@ -94,9 +94,9 @@ describe('databases', () => {
     expect(limitOf('a')).toBe(100)
     expect(limit('', 0)).toMatchObject({ kind: 'limited' })
     expect(['a', 'b', 'c'].map((name) => limitOf(name))).toEqual([
-      DATABASE_PAGES_DEFAULT,
+      DATABASE_PAGES_MAX,
       50,
-      DATABASE_PAGES_DEFAULT,
+      DATABASE_PAGES_MAX,
     ])
   })
 

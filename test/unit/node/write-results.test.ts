@@ -12,7 +12,6 @@ function answer(isInProcess: boolean): { published: PublishedIndex; sent: unknow
   const responder = {
     isInProcess,
     count: 1,
-    stream: { acceptsParts: true },
     sendResult: ({ result, toBody }: Parameters<Responder['sendResult']>[0]) =>
       sent.push(toBody(result).value),
   }

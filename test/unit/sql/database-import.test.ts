@@ -226,22 +226,11 @@ describe('a file that cannot be imported as it is', () => {
     },
   )
 
-  test('exceeds the size limit of the database, or without drafts that of a commit', async () => {
+  test('exceeds the size limit of the database', async () => {
     worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 20 })
     const { error } = await importFile(file)
     expect(error).toMatchObject({ code: 'DATABASE_FULL' })
     expect(error?.message).toContain('0.1 MiB (20 pages)')
     expect(error?.hint).toContain('quorumlite databases limit')
-    worker[Symbol.dispose]()
-    worker = await openLeader({ limits: { transactionPagesMax: 20 } })
-    expect((await importFile(file)).error?.code).toBe('TRANSACTION_TOO_LARGE')
-  })
-
-  test('exceeds the memory', async () => {
-    worker[Symbol.dispose]()
-    worker = await openLeader({ memoryLimitBytes: 6 << 20 })
-    const { error } = await importFile(await makeFile(60_000))
-    expect(error?.code).toBe('MEMORY_LOW')
-    expect((await worker.run('CREATE TABLE t (v)')).error).toBeUndefined()
   })
 })

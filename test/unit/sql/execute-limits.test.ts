@@ -57,20 +57,6 @@ describe('results', () => {
 })
 
 describe('sizes', () => {
-  test('without drafts, a transaction that writes too many pages is rolled back', async () => {
-    await open({ limits: { transactionPagesMax: 50 } })
-    const error = await worker.error(
-      `${numbers(200)} INSERT INTO t SELECT i, zeroblob(4000) FROM n`,
-    )
-    expect(error).toMatchObject({ code: 'UPGRADE_REQUIRED' })
-    expect(await count()).toBe(0)
-    const insert = sql(`${numbers(20)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`)
-    expect((await worker.error([insert, insert, insert])).code).toBe('UPGRADE_REQUIRED')
-    expect(await count()).toBe(0)
-    for (let i = 0; i < 3; i++) expect((await worker.run([insert])).error).toBeUndefined()
-    expect(await count()).toBe(60)
-  })
-
   test('a database does not grow beyond its limit', async () => {
     await open()
     worker.post({ kind: 'setSizeLimit', database: 0, pagesMax: 50 })
@@ -148,37 +134,22 @@ describe('sizes', () => {
     expect(outcomeOf(worker.answer(requestId, 'executed')).error).toBeUndefined()
   })
 
-  test('a transaction that rewrites more pages than fit in memory is refused; smaller ones succeed', async () => {
+  test('a transaction that rewrites more pages than fit in memory becomes a draft; smaller ones do not', async () => {
     await open({ memoryLimitBytes: 112 << 20 })
     const insert = `${numbers(200)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     while (worker.hasMemory) await worker.result(insert)
     const rewrite = 'UPDATE t SET v = randomblob(4000)'
+    const small = await worker.run(`${rewrite} WHERE id <= 50`)
+    expect([small.error, small.executed.draft]).toEqual([undefined, undefined])
     // A single transaction must not use up the last sixteenth of memory.
-    const refused = await worker.error(`${rewrite} WHERE id <= 2500`)
-    expect(refused.code).toBe('MEMORY_LOW')
-    expect(refused.message).toMatch(/one transaction can write [78]\.\d MiB/)
-    expect(await worker.error(rewrite)).toMatchObject({ code: 'MEMORY_LOW' })
-    expect((await worker.run(`${rewrite} WHERE id <= 50`)).error).toBeUndefined()
+    expect((await worker.run(`${rewrite} WHERE id <= 2500`)).executed.draft).toBeDefined()
   })
 
-  test('without drafts, VACUUM is refused if its result would be too large', async () => {
-    await open({ limits: { transactionPagesMax: 60 } })
-    const insert = `${numbers(25)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
-    for (let i = 0; i < 3; i++) expect((await worker.run(insert)).error).toBeUndefined()
-    const refused = await worker.error('VACUUM')
-    expect(refused).toMatchObject({ code: 'UPGRADE_REQUIRED' })
-    // Only pages in use count, not the size of the file.
-    await worker.run('DELETE FROM t WHERE id > 50')
-    expect((await worker.run('vacuum')).error).toBeUndefined()
-  })
-
-  test('VACUUM is refused when memory is short', async () => {
+  test('VACUUM becomes a draft when memory is short', async () => {
     await open({ memoryLimitBytes: 24 << 20 })
     const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     while (worker.hasMemory) await worker.result(insert)
-    expect(await worker.error('VACUUM')).toMatchObject({ code: 'MEMORY_LOW' })
-    worker.engine.setMemoryLimit(256 << 20)
-    expect((await worker.run('VACUUM')).error).toBeUndefined()
+    expect((await worker.run('VACUUM')).executed.draft).toBeDefined()
   })
 
   /** Outside a transaction it moves to a write thread, which has memory of its own. */

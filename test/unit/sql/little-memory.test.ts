@@ -46,6 +46,12 @@ test('commits that fill the memory are replicated in fragments', async () => {
       await leader.runPending()
       const executed = leader.of('executed').slice(seen)
       seen += executed.length
+      // A write that does not fit becomes a draft, which this test gives up.
+      for (const { draft, speculation } of executed) {
+        if (!draft) continue
+        leader.post({ kind: 'endDraft', database: MAIN, speculation })
+        return 'MEMORY_LOW'
+      }
       inFlight.push(...executed)
       return executed.map((each) => outcomeOf(each).error?.code).find((code) => code !== undefined)
     }

@@ -106,8 +106,11 @@ test('a checkpoint is aborted if a commit of another node needs the memory of it
 
 test('repeated eviction and loading leaks no memory', async () => {
   await open({ limits: { pageMemoryBytes: MIB / 8 } })
-  await worker.result(insertOf(300))
-  await disk.checkpoint(worker)
+  // One larger commit would become a draft.
+  for (let i = 0; i < 2; i++) {
+    await worker.result(insertOf(150))
+    await disk.checkpoint(worker)
+  }
   const cycles = async (count: number): Promise<object> => {
     for (let i = 0; i < count; i++) {
       expect(await worker.rows('SELECT sum(length(v)) FROM t')).toEqual([[300 * 4000]])

@@ -15,6 +15,7 @@ beforeEach(async () => {
   worker = await openLeader({
     limits: {
       contendedTransactionIdleMs: 1_000,
+      transactionSilenceMs: 1_000,
       transactionTotalMs: 5_000,
       resultBytesMax: 100_000,
     },
@@ -194,7 +195,7 @@ describe('a write transaction', () => {
 
 describe('a transaction that the client does not end', () => {
   test('is rolled back when it is silent for too long while another one waits', async () => {
-    const time = { durationMs: 5_000, silenceLimit: 'contendedTransactionIdleMs' } as const
+    const time = { durationMs: 5_000, needsKeepAlives: true }
     worker.request({
       kind: 'begin',
       transaction: 1,

@@ -416,15 +416,9 @@ describe('an outcome above the size of a commit', () => {
   const valueIn = (store: PageStore, text: string): unknown =>
     store.connect({ view: 'committed', profile: 'reader' }).cached(text).get()![0]
 
-  test('is refused until drafts are allowed', async () => {
-    await open(LIMITS)
-    expect((await run(LONG)).error?.code).toBe('UPGRADE_REQUIRED')
-  })
-
-  test('includes one above a quarter of the page memory, once drafts are allowed', async () => {
+  test('includes one above a quarter of the page memory', async () => {
     await open({ pageMemoryBytes: 8 << 20, shortWriteSteps: Infinity })
-    expect((await worker.run(fill(520, 4_000))).error).toBeUndefined()
-    worker.post({ kind: 'allowDrafts' })
+    expect((await worker.run(fill(400, 4_000))).error).toBeUndefined()
     expect(moves()).toBe(0)
     expect((await settle(write(fill(520, 4_000)))).draft).toBeDefined()
   })
@@ -432,7 +426,6 @@ describe('an outcome above the size of a commit', () => {
   test('is handed out as commits of a draft, and holds the writer until that ends', async () => {
     await open(LIMITS)
     for (let i = 0; i < 3; i++) await run(fill(500))
-    worker.post({ kind: 'allowDrafts' })
     const executed = await settle(write(LONG))
     expect(executed.draft).toMatchObject({ replaces: false })
     const later = write(SHORT)
@@ -450,7 +443,6 @@ describe('an outcome above the size of a commit', () => {
     await open({ ...LIMITS, shortWriteSteps: Infinity })
     for (let i = 0; i < 8; i++) await run(fill(500))
     await run('DELETE FROM t WHERE id <= 500')
-    worker.post({ kind: 'allowDrafts' })
     const draft = await buildDraft(await settle(write('VACUUM')))
     expect(worker.of('executed').at(-1)!.draft).toMatchObject({ replaces: true })
     expect(draft.pageCount).toBeLessThan(follower.pageCount)
@@ -470,7 +462,6 @@ describe('an outcome above the size of a commit', () => {
     await worker.runPending()
     using pin = stores[0]!.pin()
     pin.page(2)![2_000]! ^= 1
-    worker.post({ kind: 'allowDrafts' })
     const { speculation } = await settle(write(LONG, { database: 2 }))
     worker.request({ kind: 'encodeDraftPart', database: 2, speculation })
     await worker.clock.advance(0)

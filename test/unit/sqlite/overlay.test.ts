@@ -20,7 +20,7 @@ test.each([
 
   const disk = new SimulatedScratchDisk()
   using reader = engine.createLocalReader(engine.attachReader(), () => disk.create())
-  const limits = { pagesMax: Infinity, writtenMax: Infinity, hasJournal: true }
+  const limits = { pagesMax: Infinity, hasJournal: true }
   using overlay = reader.open(store.address).beginOverlay(limits)
   overlay.connection.exec("CREATE TABLE t AS SELECT printf('%0200000d', 7) AS v")
   expect(overlay.changes.pageCount).toBeGreaterThan(border + 10)

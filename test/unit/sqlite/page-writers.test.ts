@@ -10,7 +10,6 @@ import {
   createDatabase,
   openDatabase,
   openReader,
-  openWriter,
   rows,
   thrownBy,
   value,
@@ -110,18 +109,6 @@ function hasStockSqlite(): boolean {
     return false
   }
 }
-
-test('an import by release 0.2.0 is applied, and closes the connections', () => {
-  const follower = createDatabase(database.engine, 'follower')
-  const leader = createDatabase(database.engine, 'leader')
-  using writer = openWriter(leader)
-  writer.exec('CREATE TABLE sample (v)')
-  using reader = openReader(follower)
-  follower.apply(leader.takeCommit()!.bytes.fill(1, 1, 2))
-  expect(thrownBy(() => reader.exec('SELECT 1'))).toMatchObject({ reason: 'imported' })
-  using fresh = openReader(follower)
-  expect(value(fresh, 'SELECT count(*) FROM sample')).toBe(0)
-})
 
 describe('restore', () => {
   /** Copies all pages, as a checkpoint does. */

@@ -177,16 +177,6 @@ describe('apply', () => {
     }
   })
 
-  test('without verification, commits can be applied repeatedly, as in a replay after a crash', () => {
-    leader.writer.exec('CREATE TABLE t (a)')
-    const first = replicate(leader.store, follower)
-    leader.writer.exec("INSERT INTO t VALUES ('x')")
-    const second = replicate(leader.store, follower)
-    for (const bytes of [...first, ...second]) follower.apply(bytes, { verify: false })
-    expect(follower.checksum).toBe(leader.store.checksum)
-    expect(follower.verify()).toEqual([])
-  })
-
   test('a commit is refused while there are speculative versions or a write transaction', () => {
     leader.writer.exec('CREATE TABLE t (a)')
     const bytes = leader.store.takeCommit()?.bytes ?? new Uint8Array()

@@ -1,4 +1,4 @@
-// Our transport against unmodified libp2p with its own yamux, as in release 0.2, through a proxy that
+// Our transport against unmodified libp2p with its own yamux, through a proxy that
 // cuts, holds and changes the bytes of the connection.
 
 import { createHash } from 'node:crypto'

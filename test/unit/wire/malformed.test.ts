@@ -136,7 +136,7 @@ describe('very many small fields', () => {
 
   test('are accepted in a replicated state, which has all sessions of the cluster', () => {
     const state = referenceEncode('ReplicatedState', {
-      format: 3,
+      format: 5,
       confState: {},
       removedNodes: Array.from({ length: MANY }, () => 1),
     })
@@ -215,7 +215,7 @@ describe('invalid messages', () => {
       () =>
         decodeReplicatedState(
           referenceEncode('ReplicatedState', {
-            format: 3,
+            format: 5,
             confState: {},
             databases: [{ checksum: new Uint8Array(7) }],
           }),
@@ -261,8 +261,8 @@ describe('invalid messages', () => {
     ['MemberChange', { member: {}, roleChanges }, 'role'],
     ['NodeDescription', { phase: 'member' }, 'self is missing'],
     ['NodeDescription', { phase: 'x', self: {} }, 'phase'],
-    ['ReplicatedState', { format: 3 }, 'configuration'],
-    ['ReplicatedState', { format: 4, confState: {}, roleChanges }, 'role'],
+    ['ReplicatedState', { format: 5 }, 'configuration'],
+    ['ReplicatedState', { format: 5, confState: {}, roleChanges }, 'role'],
     ['SnapshotFrame', { begin: {} }, 'metadata is missing'],
   ])('%s %j is refused', (type, message, reason) => {
     const { decode } = CODECS.find(({ name }) => name === type)!

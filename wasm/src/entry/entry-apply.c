@@ -69,7 +69,7 @@ static int verify_pages(ql_store *store, const ql_page_version *list, const ql_e
 /* Makes a complete list of pages the next version, and publishes it unless QL_APPLY_SPECULATIVE is
 ** set. If the verification fails, frees the list and `version` instead. */
 static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, uint32_t flags) {
-  int code = flags & QL_APPLY_UNVERIFIED ? SQLITE_OK : verify_pages(store, pages, entry);
+  int code = verify_pages(store, pages, entry);
   if (code != SQLITE_OK) {
     ql_page_list_free(pages);
     ql_free(version);
@@ -88,19 +88,18 @@ static int publish_pages(ql_store *store, ql_version *version, ql_page_version *
 
 /* Returns SQLITE_OK if an entry from another store can be applied now, and otherwise the code that
 ** says why not. */
-static int may_apply(const ql_store *store, const ql_entry *entry, int verify) {
+static int may_apply(const ql_store *store, const ql_entry *entry) {
   if (store->version_count > 0) return QL_SPECULATIVE;
   if (store->transaction.owner) return SQLITE_BUSY;
   if (store->restoring) return QL_NOT_EMPTY;
-  return verify && entry->checksum_before != store->committed.checksum ? QL_CHECKSUM_BEFORE : SQLITE_OK;
+  return entry->checksum_before != store->committed.checksum ? QL_CHECKSUM_BEFORE : SQLITE_OK;
 }
 
 int ql_apply(ql_store *store, const uint8_t *bytes, uint32_t length, uint32_t flags) {
   if (ql_entry_check(bytes, length) != SQLITE_OK) return QL_MALFORMED;
   ql_entry entry;
   ql_entry_read(bytes, &entry);
-  int verify = !(flags & QL_APPLY_UNVERIFIED);
-  int code = may_apply(store, &entry, verify);
+  int code = may_apply(store, &entry);
   if (code != SQLITE_OK) return code;
   ql_page_version *pages = 0;
   ql_version *version = ql_version_new();
@@ -151,8 +150,7 @@ int ql_stage_apply(ql_store *store, const uint8_t *header, uint32_t length, uint
       stage->last_pgno > entry.page_count) {
     return QL_MALFORMED;
   }
-  int verify = !(flags & QL_APPLY_UNVERIFIED);
-  int code = may_apply(store, &entry, verify);
+  int code = may_apply(store, &entry);
   if (code != SQLITE_OK) return code;
   ql_page_version *rest = 0;
   ql_version *version = ql_version_new();

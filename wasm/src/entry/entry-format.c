@@ -50,7 +50,7 @@ int ql_records_check(const uint8_t *at, uint32_t length, uint32_t *previous, uin
 }
 
 int ql_header_check(const uint8_t *bytes, uint32_t length, uint32_t flags) {
-  if (length < QL_ENTRY_HEADER || bytes[0] != QL_ENTRY_FORMAT || (bytes[1] & ~QL_ENTRY_IMPORT) != flags) return QL_MALFORMED;
+  if (length < QL_ENTRY_HEADER || bytes[0] != QL_ENTRY_FORMAT || bytes[1] != flags) return QL_MALFORMED;
   uint32_t page_count = ql_get_u32(bytes + 4);
   return ql_get_u16(bytes + 2) == 0 && page_count > 0 && page_count <= QL_MAX_PAGES ? SQLITE_OK : QL_MALFORMED;
 }

@@ -38,8 +38,8 @@ const uint8_t *ql_entry_bytes(void);
 ** in fragments, even if no memory is free later. May fail with SQLITE_NOMEM. */
 int ql_entry_prepare(void);
 
-/* entry-format.c: checks the header of an entry. Apart from QL_ENTRY_IMPORT, its flags have to
-** equal `flags`. Returns 0 or QL_MALFORMED. */
+/* entry-format.c: checks the header of an entry. Its flags have to equal `flags`. Returns 0 or
+** QL_MALFORMED. */
 int ql_header_check(const uint8_t *bytes, uint32_t length, uint32_t flags);
 /* Checks that the bytes are whole records with ascending page numbers, above *previous and up to
 ** `page_count`. Updates *previous and adds the number of records to *count. Returns 0 or

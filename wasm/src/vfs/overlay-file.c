@@ -28,8 +28,7 @@ static struct {
   uint32_t written_count;
   uint32_t page_count;
   uint32_t pages_max;
-  uint32_t written_max;
-  /* The limit that was exceeded: QL_LIMIT_DATABASE, QL_LIMIT_TRANSACTION or 0. It stays set,
+  /* The limit that was exceeded: QL_LIMIT_DATABASE or 0. It stays set,
   ** because SQLite may be unable to roll back. */
   uint32_t exceeded;
   int is_attached;
@@ -81,7 +80,6 @@ static int overlay_write(sqlite3_file *base, const void *in, int bytes, sqlite3_
   if (bytes != QL_PAGE_SIZE) return SQLITE_IOERR_WRITE;
   int is_new = !is_written(pgno);
   if (pgno > overlay.pages_max) overlay.exceeded = QL_LIMIT_DATABASE;
-  else if (is_new && overlay.written_count >= overlay.written_max) overlay.exceeded = QL_LIMIT_TRANSACTION;
   if (overlay.exceeded) {
     ((ql_file *)base)->store->limit_reached = (int)overlay.exceeded;
     return SQLITE_FULL;
@@ -120,14 +118,13 @@ static int overlay_file_control(sqlite3_file *base, int op, void *arg) {
 
 sqlite3_io_methods ql_overlay_methods;
 
-int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, uint32_t written_max, int has_journal) {
+int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, int has_journal) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn || !conn->file->store->remote || overlay.is_attached) return SQLITE_MISUSE;
   int code = ql_remote_pin(conn->file->store, &overlay.pin);
   if (code != SQLITE_OK) return code;
   overlay.page_count = overlay.pin->mark.page_count;
   overlay.pages_max = pages_max > overlay.page_count ? pages_max : overlay.page_count;
-  overlay.written_max = written_max;
   ql_overlay_methods = ql_scratch_methods;
   ql_overlay_methods.xClose = ql_main_methods.xClose;
   ql_overlay_methods.xRead = overlay_read;

@@ -32,19 +32,6 @@ export class QuorumliteClient extends SqlClient {
   }
 }
 
-/** Builds up to 0.2 refuse the option. */
-export async function hasConcurrentTransactions(database: Database): Promise<boolean> {
-  try {
-    await database.transaction((tx) => tx.execute('SELECT 1'), CONCURRENT)
-    return true
-  } catch (error) {
-    // An error of another build is no instance of our class.
-    const { code, message } = error as { code?: unknown; message?: unknown }
-    if (code === 'INVALID_ARGUMENT' && String(message).includes('concurrent')) return false
-    throw error
-  }
-}
-
 function executeOn(target: Pick<Transaction, 'execute'>): Execute {
   return async <Row>(sql: string, params?: readonly Parameter[]) =>
     (await target.execute<Row>(sql, params)).rows

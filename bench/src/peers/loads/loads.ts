@@ -87,12 +87,12 @@ export const LOADS: readonly Load[] = [
   { name: 'results of 10,000 rows', bars: { PostgreSQL: 0.8 }, workload: largeResults },
   {
     name: 'default transactions, 16 callers',
-    bars: { PostgreSQL: null, base: 1.4 },
+    bars: { PostgreSQL: null, base: 1 },
     workload: transactions({ callers: 16 }),
   },
   {
     name: 'default transactions, 1 caller',
-    bars: { PostgreSQL: null, base: 1.4 },
+    bars: { PostgreSQL: null, base: 1 },
     workload: transactions({ callers: 1 }),
   },
   {

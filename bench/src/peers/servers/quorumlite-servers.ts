@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { freeAddresses, generateSecret, type Client } from 'quorumlite'
 import { importProduct } from '../../cluster/base-build.ts'
 import { NODE_FLAGS } from '../../load/load.ts'
-import { hasConcurrentTransactions } from '../clients/quorumlite-client.ts'
 import { CALL_TIMEOUT_MS, Service } from '../service.ts'
 import type { Owner } from './owner.ts'
 import { timeWhileFrozen, type Servers } from './servers.ts'
@@ -48,6 +47,5 @@ export async function startQuorumlite(checkout: string, owner: Owner): Promise<S
       withClient(async (client) =>
         timeWhileFrozen((await leaderOf(client)).pid, () => write(client)),
       ),
-    hasConcurrentTransactions: () => withClient(hasConcurrentTransactions),
   }
 }

@@ -11,8 +11,6 @@ export interface Servers {
   follower?(): Promise<Service>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
-  /** Only in quorumlite. */
-  hasConcurrentTransactions?(): Promise<boolean>
 }
 
 /** Returns the milliseconds that `write` takes while the process is stopped. */

@@ -240,7 +240,7 @@ export class LogWriter {
     this.#isFollowing = true
     if (event.position.index >= this.#read.index) this.#termStart = termStart
     if (event.position.index > this.#read.index) {
-      // Before cluster version 3, each node has its own times.
+      // Until the first entry of a new or recovered cluster, each node reports its own clock.
       const backMs = this.#read.timeMs - event.timeMs
       if (backMs > 0 && backMs <= CLOCK_STEP_MS_MIN) event = { ...event, timeMs: this.#read.timeMs }
       this.#read = momentOf(event)

@@ -100,9 +100,9 @@ export interface Client extends Database, AsyncDisposable {
    * the limit of its source.
    *
    * @param bytes rounded down to pages of 4096 bytes; null removes the limit. Without any limit a
-   * database can have 1 TiB, or 2 GiB before cluster version 3.
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, UPGRADE_REQUIRED
-   * (4 GiB or more before cluster version 3), and the errors of any write
+   * database can have 1 TiB.
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, and the errors
+   * of any write
    * @example
    * await client.setSizeLimit(64 * 2 ** 20, { database: 'tenant-17' })
    */
@@ -195,8 +195,7 @@ export interface Client extends Database, AsyncDisposable {
   /**
    * Asks one node for its metrics and its slow statements.
    *
-   * @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT; UPGRADE_REQUIRED for a node of an
-   * older release
+   * @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT
    * @example
    * for (const { nodeId } of client.members) console.log(await client.metrics(nodeId))
    */

@@ -79,8 +79,7 @@ export interface EventPosition {
   readonly position: LogPosition
   /**
    * When the leader proposed the entry, in milliseconds since 1970. It is the same on all nodes. It
-   * decreases only if a clock was wrong by more than a minute. Before cluster version 3 it is the
-   * time at which the sending node applied it.
+   * decreases only if a clock was wrong by more than a minute.
    */
   readonly timeMs: number
 }
@@ -210,8 +209,7 @@ export interface DatabaseNotice extends EventPosition {
    * For `changed`: the tables whose rows may have changed since the previous notice, including
    * changes by triggers and foreign keys. A virtual table is listed instead of its shadow tables,
    * and tables that SQLite or quorumlite maintain are left out. Null if anything may have changed:
-   * after a schema change, an import or a very large commit, before cluster version 3, and for the
-   * other kinds of notice.
+   * after a schema change, an import or a very large commit, and for the other kinds of notice.
    */
   readonly tables: readonly string[] | null
 }

@@ -144,7 +144,7 @@ export interface Database {
    * changes of open transactions.
    *
    * @throws QuorumliteError SQL_ERROR if it does not compile, STATEMENT_REFUSED, INVALID_ARGUMENT
-   * for several statements, UPGRADE_REQUIRED from a node of release 0.2, and the errors of a query
+   * for several statements, and the errors of a query
    * @example
    * const text = 'select id from account where owner = :owner'
    * const { columns, parameters, readOnly } = await db.describe(text)

@@ -138,10 +138,7 @@ export interface RowOptions {
    * the values of all columns that have the same name.
    */
   readonly values?: boolean
-  /**
-   * Adds `columnTypes` to the result: the declared type of each column. Nodes of release 0.2 do not
-   * send them.
-   */
+  /** Adds `columnTypes` to the result: the declared type of each column. */
   readonly columnTypes?: boolean
   /** How 64-bit integers are returned. Default: {@link ConnectOptions.integers}. */
   readonly integers?: IntegerMode
@@ -298,8 +295,7 @@ export interface DropDatabaseOptions extends OperationOptions {
 
 export interface ImportOptions extends OperationOptions {
   /**
-   * Whether a database that does not exist is created by a successful import. Before cluster
-   * version 3, a failed import leaves an empty database. Default: true.
+   * Whether a database that does not exist is created by a successful import. Default: true.
    */
   readonly create?: boolean
   /**

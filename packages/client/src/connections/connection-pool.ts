@@ -273,7 +273,7 @@ export class ConnectionPool {
       const [address = relay.address] = topology.target(relay.nodeId).addresses
       const channel = await this.#openChannel(address, RELAY_PROTOCOL)
       await this.#handshake(channel, relay.address)
-      await requestRelay(channel, { nodeId, clientPeer: '' }, clock)
+      await requestRelay(channel, { nodeId, clientPeer: '', clientAddress: '' }, clock)
       const relayed = createRelayedChannel(channel, member.peerId)
       return this.#add(relayed, `through node ${relay.nodeId}`, 'relayed')
     })
@@ -296,7 +296,7 @@ export class ConnectionPool {
     const connections = route === 'direct' ? this.#connections : this.#relayed
     const { remote, version: protocol } = await this.#handshake(channel, address)
     const { nodeId } = remote
-    this.#followTimeline(channel, remote, protocol)
+    this.#followTimeline(channel, remote)
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()
@@ -367,15 +367,11 @@ export class ConnectionPool {
    * Moves the client to the timeline of `remote` if a recovery has begun a later one. It aborts the
    * connections to the old timeline, whose nodes may still answer.
    */
-  #followTimeline(channel: Channel, remote: HandshakeResult['remote'], version: number): void {
+  #followTimeline(channel: Channel, remote: HandshakeResult['remote']): void {
     const { topology } = this.#options
     if (remote.timeline === topology.timeline) return
     // Another handshake may have found a later timeline during this one.
-    const conflict = findTimelineConflict(
-      { nodeId: 0, timeline: topology.timeline },
-      remote,
-      version,
-    )
+    const conflict = findTimelineConflict({ nodeId: 0, timeline: topology.timeline }, remote)
     if (conflict) {
       discard(channel)
       throw conflict

@@ -1,11 +1,9 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
-  CONCURRENT_TRANSACTIONS_PROTOCOL,
   decodeStatementResult as decodeFromWire,
   type ErrorCode,
   INLINE_PARAMETERS_BYTES_MAX,
   QuorumliteError,
-  rowsTooLarge,
   type LogPosition,
   type StatementResult,
   type StepRequest,
@@ -172,7 +170,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       throw this.ended
     }
     this.nodeTransaction = outcome
-    this.#isUnconfirmed = !readOnly && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
+    this.#isUnconfirmed = !readOnly
     const keptAlive = !readOnly && connection.keepAlive()
     if (keptAlive) this.queue.onEnd(() => keptAlive[Symbol.dispose]())
     return outcome
@@ -243,21 +241,16 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   async send(statement: Uint8Array): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    const { rowsBytesMax } = this.#context
     using deadline = this.#deadline()
     const isSmall = statement.length <= INLINE_BATCH_BYTES
     const begun = this.nodeTransaction
       ? undefined
       : await this.#begin(deadline, isSmall ? statement : undefined)
-    let result: StatementResult
     try {
-      result = decodeFromWire(await this.#step(statement, deadline, begun?.first))
+      return decodeFromWire(await this.#step(statement, deadline, begun?.first))
     } catch (error) {
       throw this.#onFailure(toQuorumliteError(error), deadline)
     }
-    // Nodes ignore the limit before protocol 4.
-    if (result.cells.length > rowsBytesMax) throw rowsTooLarge(rowsBytesMax)
-    return result
   }
 
   /**

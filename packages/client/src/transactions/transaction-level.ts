@@ -4,7 +4,6 @@ import {
   type Begun,
   type LogPosition,
   QuorumliteError,
-  requireKnownRequest,
   type SqlParameters,
   type Statement,
   type StatementResult,
@@ -165,8 +164,6 @@ export abstract class TransactionLevel implements Transaction {
     return this.enqueue(async () => {
       const { format } = this.#context
       try {
-        const { connection } = await this.begin()
-        requireKnownRequest({ kind: 'describe' }, connection.protocol, connection.nodeId)
         const result = await this.send(encodeForWire({ ...encodeStatement(sql), describe: true }))
         const { rows } = decodeStatementResult(result, this.position, { ...format, values: false })
         return toDescription(rows[0]?.['description'])

@@ -1,7 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
-  CONCURRENT_TRANSACTIONS_PROTOCOL,
   LONGEST_TRANSACTION,
   QuorumliteError,
   TRANSACTION_DEFAULT_MS,
@@ -284,8 +283,7 @@ export class TransactionRunner {
     let first: Promise<Uint8Array> | undefined
     const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
       onSent: (beginRequest) => {
-        if (!statement || isInThread || connection.protocol < CONCURRENT_TRANSACTIONS_PROTOCOL)
-          return
+        if (!statement || isInThread) return
         const step = { transaction: 0, beginRequest, statement }
         first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
         // The statement fails whenever BEGIN does, and nobody awaits it then.

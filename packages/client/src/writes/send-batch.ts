@@ -4,16 +4,12 @@ import {
   encodeWrite,
   type ExecuteBatch,
   limitExceeded,
-  QuorumliteError,
   UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import type { SettingChange } from '../sql-text/parse-sql.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
 import { toRereadable, withUpload } from './upload.ts'
-
-/** Older nodes would ignore `settingsOn`. */
-const SETTINGS_PROTOCOL = 4
 
 /**
  * Encodes a batch with the changed settings of its handle. Returns a function that sends it.
@@ -31,13 +27,7 @@ export function toSendBatch(
   // must be that one.
   const foreignKeysOff = batch.foreignKeysOff || settings.some(({ on }) => !on)
   const settingsOn = settings.filter(({ on }) => on).map(({ name }) => name)
-  const send = toSend(encodeWrite({ ...batch, foreignKeysOff, settingsOn, remembersSettings }))
-  if (settingsOn.length === 0) return send
-  return (connection, request, until, onSent) => {
-    if (connection.protocol >= SETTINGS_PROTOCOL) return send(connection, request, until, onSent)
-    const message = `node ${connection.nodeId} runs an older release, which cannot apply PRAGMA ${settingsOn[0]} of this handle`
-    return Promise.reject(new QuorumliteError('UPGRADE_REQUIRED', message))
-  }
+  return toSend(encodeWrite({ ...batch, foreignKeysOff, settingsOn, remembersSettings }))
 }
 
 function toSend(write: EncodedWrites): SendWrite {

@@ -2,7 +2,7 @@
 // in chunks. The request that follows refers to the data by the id of its upload.
 
 import { isUint8Array } from 'node:util/types'
-import { QuorumliteError, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { ImportFile, ImportSource } from '../api/client.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { UploadSlots } from '../connections/upload-slots.ts'
@@ -10,8 +10,6 @@ import { UPLOAD_CHUNK_BYTES, UPLOAD_CHUNKS_IN_FLIGHT, UPLOAD_KEPT_BYTES_MAX } fr
 import type { Deadline } from '../timing/deadline.ts'
 
 const NO_BYTES = new Uint8Array(0)
-/** Older nodes keep a file in memory. */
-const FILES_PROTOCOL = 4
 
 export interface UploadOptions {
   readonly connection: NodeConnection
@@ -63,7 +61,6 @@ async function sendChunks(
   for await (const data of splitChunks(source.open())) {
     const value = { upload: id, offset, data, database: file?.database }
     const end = (offset += data.length)
-    if (file) requireLargeFiles(connection, Math.max(end, source.size ?? 0))
     // Waits until this chunk is sent: on a congested connection a later one could otherwise be sent
     // first.
     await new Promise<void>((resolve) => {
@@ -86,12 +83,6 @@ async function sendChunks(
   }
   await Promise.all(inFlight)
   if (failure) throw failure.error
-}
-
-function requireLargeFiles({ protocol, nodeId }: NodeConnection, bytes: number): void {
-  if (protocol >= FILES_PROTOCOL || bytes <= TRANSACTION_BYTES_MAX) return
-  const message = `node ${nodeId} runs an older release, which loads no file above 256 MiB`
-  throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
 /** Bytes that can be read from the beginning any number of times, by one reader at a time. */

@@ -70,8 +70,7 @@ const ENABLE_RULE = rule.object<EnableChangesOptions>({
  * or leave the feed appear as created or dropped. With the same settings it changes nothing, so a
  * service can call it at each start. It needs the role `admin`.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist; UPGRADE_REQUIRED
- *   below cluster version 3; the errors of a write
+ * @throws QuorumliteError INVALID_ARGUMENT if one of `tables` does not exist; the errors of a write
  * @example
  * await enableChanges(db, { tables: ['orders'], keep: '7d' })
  */

@@ -1,4 +1,4 @@
-import { ACCESS_ROLES, QuorumliteError } from '@quorumlite/wire'
+import { ACCESS_ROLES } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { anyStatus } from './any-status.ts'
 import { described, Done, endpoint, Time, toDate, toTime } from './endpoint.ts'
@@ -42,9 +42,7 @@ export const ACCESS_ENDPOINTS = [
       result: Me,
     },
     async ({ client, signal, gateway }) => {
-      const { caller, nodeId } = await anyStatus(client, signal)
-      if (!caller)
-        throw new QuorumliteError('UPGRADE_REQUIRED', `node ${nodeId} does not name the principal`)
+      const caller = (await anyStatus(client, signal)).caller!
       const hasArchive = gateway.options.archive !== undefined
       return { name: caller.name, grants: [...caller.grants], hasArchive }
     },

@@ -29,7 +29,6 @@ export type NodeEvent =
   | TimelineConflictEvent
   | RoleChangedEvent
   | SecretsEvent
-  | KeyRotationEvent
   | ArchiveEvent
 
 /** The level at which each kind of event is logged. */
@@ -56,7 +55,6 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   timelineConflict: 'error',
   roleChanged: 'info',
   secretsUnreadable: 'warn',
-  keyNotRotated: 'warn',
   archiveFailed: 'error',
   archiveRecovered: 'info',
   archiveRestored: 'warn',
@@ -247,19 +245,8 @@ export interface SecretsEvent {
 }
 
 /**
- * The node was started with a higher `keyGeneration`, but cannot rotate its key while nodes of
- * cluster version 1 are members.
- */
-export interface KeyRotationEvent {
-  readonly kind: 'keyNotRotated'
-  readonly message: string
-  /** The peer id of the key that the node has now. */
-  readonly peerId: string
-}
-
-/**
  * A member has joined, was removed, or has changed its role. All nodes except spares report this
- * event, from cluster version 2 on.
+ * event.
  */
 export interface RoleChangedEvent extends RoleChange {
   readonly kind: 'roleChanged'

@@ -43,13 +43,6 @@ export const DEFAULT_TIMING: RaftTiming = {
   electionTimeoutMs: 1_000,
 }
 
-/** Progress of the conversion of a data directory of release 0.2, at its first start. */
-export interface StartProgress {
-  /** Pages that are converted so far. */
-  readonly pages: number
-  readonly pagesTotal: number
-}
-
 export interface NodeOptions extends AddressOptions {
   /** The data directory of this node. Created with mode 0700 if it does not exist. */
   readonly dataDir: string
@@ -125,8 +118,6 @@ export interface NodeOptions extends AddressOptions {
    * neither this option nor `logger` is given, the node emits a process warning after 30 s.
    */
   readonly onWaiting?: (reason: string) => void
-  /** Called repeatedly while the node converts a data directory of release 0.2. Other starts do not call it. */
-  readonly onProgress?: (progress: StartProgress) => void
   /**
    * Called for events that matter to an operator: leaders, members, snapshots, slow statements,
    * corrupt pages and others. Its exceptions become uncaught exceptions of the process.
@@ -213,7 +204,6 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   health: ADDRESS_RULE,
   signal: rule.signal,
   onWaiting: rule.callback,
-  onProgress: rule.callback,
   onEvent: rule.callback,
   logger: rule.withMethods(...LOG_LEVELS),
   metrics: rule.boolean,

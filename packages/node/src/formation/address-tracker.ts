@@ -8,7 +8,7 @@ import {
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
-import { isUpToDate, toRecordable } from '../replica/state-machine/member-table.ts'
+import { isUpToDate } from '../replica/state-machine/member-table.ts'
 import type { Discovery, FoundNode } from './discovery.ts'
 import { requestJoin } from './join.ts'
 import { describeFailures, type Caller } from './peer-call.ts'
@@ -136,8 +136,8 @@ export class AddressTracker {
     const { caller, self: side, discovery, network, replica } = this.#options
     const { leader } = replica.raft
     if (leader === 0 || (this.#surveys === 0 && !discovery.isListed)) return false
-    const { members, clusterVersion } = replica.membership.spare.view
-    const self = toRecordable(discovery.self, clusterVersion)
+    const { members } = replica.membership.spare.view
+    const { self } = discovery
     const recorded = members.get(side.nodeId)
     this.#isRecorded = recorded !== undefined && isUpToDate(recorded, self)
     if (!recorded || this.#isRecorded) return false

@@ -11,7 +11,7 @@ import {
 import {
   decodeNodeDescription,
   encodeNodeDescription,
-  FIRST_CLUSTER_VERSION,
+  CLUSTER_VERSION_MIN,
   refuseOutdatedNode,
   type FormationPhase,
   type NodeDescription,
@@ -123,7 +123,7 @@ export class Discovery {
   get foundingVersion(): number {
     const { identity } = this.#storage
     if (!identity) return this.#options.limits.clusterVersionMax
-    return identity.foundingVersion ?? FIRST_CLUSTER_VERSION
+    return identity.foundingVersion ?? 0
   }
 
   listen(): Promise<void> {
@@ -246,7 +246,8 @@ export class Discovery {
     // A node that is too old for the founding version is refused. A founder that was rolled back
     // meanwhile would otherwise write a first checkpoint of another version than the others.
     const admit = ({ version }: HandshakeResult): QuorumliteError | undefined =>
-      this.#storage.identity && refuseOutdatedNode(this.foundingVersion, version)
+      this.#storage.identity &&
+      refuseOutdatedNode(Math.max(this.foundingVersion, CLUSTER_VERSION_MIN), version)
     await acceptCall(this.#caller, channel, admit)
     channel.onFrame(() => undefined)
     channel.send(encodeNodeDescription(this.#describe()))

@@ -5,10 +5,8 @@
 import type { NodeEnd, NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, timelineNumber } from '@quorumlite/wire'
-import { toContender } from './contender.ts'
 import type { Discovery } from './discovery.ts'
 import { storeEnd, TimelineEndError } from './node-end.ts'
-import type { Caller } from './peer-call.ts'
 import {
   describeNeedlessRecovery,
   describeWrongSurvivor,
@@ -28,7 +26,6 @@ const ONE_MACHINE = `Restore or recover on one machine only. Keep the node that 
  * @throws QuorumliteError WRONG_CLUSTER or WRONG_TIMELINE if there is such a node
  */
 export async function assertNoOtherCluster(
-  caller: Caller,
   discovery: Discovery,
   storage: NodeStorage,
 ): Promise<void> {
@@ -43,10 +40,10 @@ export async function assertNoOtherCluster(
     throw new QuorumliteError('WRONG_CLUSTER', message, { hint: ONE_MACHINE })
   }
   const own = discovery.describeMember()
-  const others = await Promise.all(
-    [...listed.nodes, ...former]
-      .filter((node) => node.clusterId === clusterId && node.timeline !== own.timeline)
-      .map((node) => toContender(caller, node.address, node)),
+  const others = [...listed.nodes, ...former].flatMap(({ state, ...node }) =>
+    state && node.clusterId === clusterId && node.timeline !== own.timeline
+      ? [{ ...node, state }]
+      : [],
   )
   const working = others.find(({ state }) => state.hasLeader)
   if (working) await refuseForGood(storage, describeNeedlessRecovery(own, working))

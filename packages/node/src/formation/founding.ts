@@ -2,11 +2,11 @@
 
 import type { Random } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
-import { FIRST_CLUSTER_VERSION, type Member } from '@quorumlite/wire'
+import { CLUSTER_VERSION_MIN, formatTooOld, type Member } from '@quorumlite/wire'
 import { chooseSpread } from '../replica/membership/membership-plan.ts'
 import { voterTargetFor } from '../replica/membership/role-policy.ts'
 import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
-import { isSameNode, type Applicant, toRecordable } from '../replica/state-machine/member-table.ts'
+import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 export const CLUSTER_ID_BYTES = 16
@@ -27,23 +27,32 @@ export function createFounding(
 ): Founding {
   return {
     clusterId: Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex'),
-    founders: nodes
-      .map((node) => toRecordable(node, foundingVersion))
-      .map((node, i) => ({
-        ...node,
-        nodeId: i + 1,
-        provisional: false,
-        ...(node.staysSpare && { spare: true }),
-      })),
+    founders: nodes.map((node, i) => ({
+      ...node,
+      nodeId: i + 1,
+      provisional: false,
+      ...(node.staysSpare && { spare: true }),
+    })),
     foundingVersion,
   }
 }
 
-/** Returns the identity that a founder stores. `self` has to be one of the founders. */
+/** @throws QuorumliteError FORMAT_VERSION if this release cannot write the first checkpoint */
+export function assertFoundingVersion(version = 0): void {
+  if (version >= CLUSTER_VERSION_MIN) return
+  throw formatTooOld(`the founders of the cluster are below cluster version ${CLUSTER_VERSION_MIN}`)
+}
+
+/**
+ * Returns the identity that a founder stores. `self` has to be one of the founders.
+ *
+ * @throws as `assertFoundingVersion`
+ */
 export function toFounderIdentity(
   { clusterId, founders, foundingVersion }: Founding,
   self: Applicant,
 ): NodeIdentity {
+  assertFoundingVersion(foundingVersion)
   const { nodeId, peerId } = founders.find((founder) => isSameNode(founder, self))!
   return { nodeId, clusterId, peerId, members: founders, founders, foundingVersion }
 }
@@ -55,14 +64,14 @@ export function toFounderIdentity(
  */
 export async function ensureFirstCheckpoint(
   storage: NodeStorage,
-  { clusterId, founders, foundingVersion = FIRST_CLUSTER_VERSION }: NodeIdentity,
+  { clusterId, founders, foundingVersion }: NodeIdentity,
 ): Promise<void> {
   const group = storage.group(FIRST_GROUP)
   if (!founders || group.checkpoint) return
   const id = new Uint8Array(Buffer.from(clusterId, 'hex'))
   // The first timeline has the id of the cluster.
   const state = new StateMachine(id, id)
-  state.clusterVersion = foundingVersion
+  state.clusterVersion = foundingVersion!
   for (const founder of founders) state.members.put(founder)
   state.members.voterTarget = voterTargetFor(founders.length)
   const candidates = founders.filter(({ staysLearner }) => !staysLearner)

@@ -4,14 +4,12 @@ import {
   decodeNodeDescription,
   encodeNodeDescription,
   MEMBERS_MAX,
-  timelineNumber,
   type Member,
 } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
 import type { Replica } from '../replica/replica.ts'
-import { toContender } from './contender.ts'
 import type { Discovery, FoundNode, MemberDescription } from './discovery.ts'
 import { TimelineEndError } from './node-end.ts'
 import { acceptCall, ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
@@ -99,8 +97,7 @@ export class TimelineGuard {
   async #call(address: string): Promise<void> {
     const { caller, discovery } = this.#options
     const [found] = await discovery.askAll([address])
-    if (!found || !this.#isOfOtherTimeline(found)) return
-    if (!found.state) return this.#meetOlderRelease(await toContender(caller, address, found))
+    if (!found?.state || !this.#isOfOtherTimeline(found)) return
     const own = discovery.describeMember()
     // A conflict is stored before the call, because the other node stops when it has answered, even
     // if this node has crashed meanwhile.
@@ -131,17 +128,6 @@ export class TimelineGuard {
     }
   }
 
-  /** Such a node stops at any handshake with a later timeline, and for no other reason. */
-  async #meetOlderRelease(other: Contender): Promise<void> {
-    const own = this.#options.discovery.describeMember()
-    if (timelineNumber(other.timeline) > timelineNumber(own.timeline)) this.#yield(own, other)
-    else if (other.state.stage !== 'starting') await this.#addRival(own, other)
-  }
-
-  async #record(own: Contender, other: Contender): Promise<void> {
-    if (mustYield(other, own)) await this.#addRival(own, other)
-  }
-
   #yield(sent: Contender, other: Contender): void {
     const { discovery, replica } = this.#options
     // This node may have accepted its first write, or found a leader, since it has described
@@ -150,7 +136,9 @@ export class TimelineGuard {
     replica.fail(new TimelineEndError(describeEnd(sent, other)))
   }
 
-  async #addRival(own: Contender, other: Contender): Promise<void> {
+  /** Stores `other` as a rival if it has to stop, and may have data that this timeline lacks. */
+  async #record(own: Contender, other: Contender): Promise<void> {
+    if (!mustYield(other, own)) return
     const { peerId, storageId, entry, addresses } = other.self
     if (!isRival(own, other) || this.#rivals.some((each) => each.storageId === storageId)) return
     const problem = describeRival(own, other)

@@ -56,7 +56,6 @@ export type HostReport =
   | { readonly kind: 'mayFound'; readonly isFounder: boolean }
   | { readonly kind: 'remoteWritesEnded' }
   | { readonly kind: 'ready'; readonly info: NodeInfo }
-  | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
   | { readonly kind: 'health'; readonly health: NodeHealth }
   | { readonly kind: 'event'; readonly event: NodeEvent }
   | { readonly kind: 'metrics'; readonly metrics: NodeMetrics }
@@ -130,7 +129,6 @@ export function startReplicaWorker({
       assertMayFound,
       onFailure: fail,
       onHealth: (health) => host.post({ kind: 'health', health }),
-      onProgress: (progress) => host.post({ kind: 'progress', ...progress }),
       onApplied: (state) => timeline.update(state.timelineId),
       onEvent: (event) => host.post({ kind: 'event', event }),
     },

@@ -204,8 +204,6 @@ class WorkerNode implements Node {
         return this.#onDrained(report.failure && failureToError(report.failure))
       case 'stopped':
         return this.#onStopped(report.isClosed)
-      case 'progress':
-        return this.#listeners.onProgress?.({ pages: report.pages, pagesTotal: report.pagesTotal })
       case 'health':
         return this.#listeners.onHealth?.(report.health)
       case 'metrics':

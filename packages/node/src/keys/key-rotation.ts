@@ -7,9 +7,9 @@
 // Step 2 decides: after a crash before it the node still has its old key, and after it the next
 // start makes step 3.
 
-import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
+import type { NodeStorage } from '@quorumlite/storage'
 import { signSuccession, type Identity } from '@quorumlite/transport'
-import { FIRST_CLUSTER_VERSION, KEY_SUCCESSIONS_MAX } from '@quorumlite/wire'
+import { KEY_SUCCESSIONS_MAX } from '@quorumlite/wire'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
 import { FIRST_KEY_GENERATION } from '../api/options.ts'
@@ -45,11 +45,6 @@ export async function rotateNodeKey(
   // A key file that does not match the identity is not rotated. `establishIdentity` reports it
   // later in the start.
   if (generation <= keyGeneration || !(await holds(files.current()))) return
-  if (storedClusterVersion(identity) === FIRST_CLUSTER_VERSION) {
-    const message =
-      'this node keeps its key, because a rotation needs cluster version 2: upgrade all nodes, then restart this one'
-    return onEvent({ kind: 'keyNotRotated', message, peerId })
-  }
   const succession = signSuccession(await files.current(), (await files.next()).peerId)
   await storage.writeIdentity({
     ...identity,
@@ -59,9 +54,4 @@ export async function rotateNodeKey(
   })
   await files.advance()
   onEvent(toLocalAuditEvent('rotateNodeKey', { from: peerId, to: succession.to }))
-}
-
-/** The cluster version that this node knows before it has replayed its log. */
-export function storedClusterVersion({ clusterVersion, foundingVersion }: NodeIdentity): number {
-  return clusterVersion ?? foundingVersion ?? FIRST_CLUSTER_VERSION
 }

@@ -3,12 +3,13 @@
 
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
-import type { StartProgress } from '../api/options.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 export interface InstallOptions {
   /** Called repeatedly with the number of pages that are verified and written so far. */
-  readonly onProgress?: ((progress: StartProgress) => void) | undefined
+  readonly onProgress?:
+    | ((progress: { readonly pages: number; readonly pagesTotal: number }) => void)
+    | undefined
   /** Aborts the work with the error ABORTED. The data of the node is unchanged in that case. */
   readonly signal?: AbortSignal | undefined
 }
@@ -36,14 +37,13 @@ export function setOnlyVoter(
  * atomic write at the end.
  *
  * `stage` turns the pages of the last checkpoint, if there is one, into the verified pages of
- * `state`, and yields how many pages are done. With `keepsLog`, the log is not replaced, and
- * `state` has to be the state after one of its entries.
+ * `state`, and yields how many pages are done.
  */
 export async function installState(
   storage: GroupStorage,
   state: StateMachine,
   stage: (staging: SnapshotStaging) => AsyncIterable<number>,
-  { onProgress, signal, keepsLog }: InstallOptions & { readonly keepsLog?: boolean },
+  { onProgress, signal }: InstallOptions,
 ): Promise<void> {
   const { appliedIndex: index, appliedTerm: term, confState, databases } = state
   const pagesTotal = databases.pageCount
@@ -57,7 +57,7 @@ export async function installState(
     report(pagesTotal)
     staging.keepOnly(new Set([...databases.all()].map(({ id }) => id)))
     const checkpoint = { index, term, confState, state: state.encode() }
-    await staging.finish(checkpoint, keepsLog ? undefined : { term, vote: 0, commit: index })
+    await staging.finish(checkpoint, { term, vote: 0, commit: index })
   } finally {
     await staging.abort()
   }

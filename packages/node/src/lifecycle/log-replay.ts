@@ -1,11 +1,5 @@
 import assert from 'node:assert'
-import {
-  changeConfiguration,
-  ConfChangeType,
-  type ConfChange,
-  type ConfState,
-  type Entry,
-} from '@quorumlite/raft'
+import { ConfChangeType, type ConfChange, type ConfState, type Entry } from '@quorumlite/raft'
 import { BlockSet } from '@quorumlite/pages'
 import { PageStoreError, type Engine } from '@quorumlite/sqlite'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
@@ -37,22 +31,17 @@ export class LogReplay {
   readonly #pageCounts = new Map<number, number>()
   readonly #steps: Step[] = []
 
-  /**
-   * With `throughIndex`, the replay ends at that entry, and the Raft configuration of `state` is
-   * exact. Without it, the whole log is replayed, and only the voters of the configuration are kept
-   * up to date.
-   */
-  constructor(storage: GroupStorage, throughIndex?: number) {
+  /** The replay keeps only the voters of the Raft configuration in `state` up to date. */
+  constructor(storage: GroupStorage) {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
     this.state = StateMachine.decode(storage.checkpoint.state)
     for (const { id, pageCount } of this.state.databases.stored())
       this.#pageCounts.set(id, pageCount)
-    const end = (throughIndex ?? storage.lastIndex()) + 1
-    const configure = throughIndex === undefined ? changeVoters : changeExactly
+    const end = storage.lastIndex() + 1
     while (this.state.appliedIndex + 1 < end) {
       for (const entry of storage.entries(this.state.appliedIndex + 1, end, READ_BYTES))
-        this.#apply(entry, configure)
+        this.#apply(entry)
     }
   }
 
@@ -70,7 +59,6 @@ export class LogReplay {
     changedIndex: number,
   ): AsyncGenerator<number> {
     const pageCounts = new Map(this.#pageCounts)
-    if (this.#storage.interruptedCheckpoint) await includeLaterPages(pageCounts, staging)
     using databases = new StagedDatabases(staging, engine, pageCounts, changedIndex)
     for (const [i, step] of this.#neededSteps().entries()) {
       if (i % STEPS_PER_REPORT === 0) yield 0
@@ -93,9 +81,9 @@ export class LogReplay {
     }
   }
 
-  #apply(entry: Entry, configure: typeof changeVoters): void {
+  #apply(entry: Entry): void {
     const { index } = entry
-    const result = this.state.apply(entry, (change) => configure(this.state.confState, change))
+    const result = this.state.apply(entry, (change) => changeVoters(this.state.confState, change))
     if (result.kind === 'committed' && result.pages) {
       const { id: database, name } = result.database
       const fragments = result.fragmented?.indexes ?? []
@@ -107,18 +95,14 @@ export class LogReplay {
       const { id: database, name } = result.database
       this.#steps.push({ kind: 'copy', database, name, source: result.draft.id })
     } else if (result.kind === 'copied') {
-      const { id: database, name, pageCount } = result.database
-      // An interrupted checkpoint has written the whole copy, and may have overwritten pages of its
-      // source.
-      const isOnDisk = index <= (this.#storage.interruptedCheckpoint ?? 0)
-      if (isOnDisk) this.#pageCounts.set(database, pageCount)
-      else this.#steps.push({ kind: 'copy', database, name, source: result.source.id })
+      const { id: database, name } = result.database
+      this.#steps.push({ kind: 'copy', database, name, source: result.source.id })
     }
   }
 
   /**
    * Returns the steps without those for databases that are dropped later in the log. The pages of
-   * such a database may be damaged, or deleted by an interrupted checkpoint.
+   * such a database may be damaged.
    */
   #neededSteps(): Step[] {
     const needed = new Set([...this.state.databases.all()].map(({ id }) => id))
@@ -136,11 +120,9 @@ export class LogReplay {
     if (step.kind === 'copy') return databases.copy(step.source, step.database)
     const { database, index, fragments } = step
     const store = await databases.open(database)
-    // An interrupted checkpoint of release 0.2 leaves pages that are ahead of their commits, so
-    // only the result has a known checksum.
     for (const fragment of fragments) store.stageFragment(this.#pagesAt(fragment))
-    if (fragments.length > 0) store.applyStaged(this.#pagesAt(index), { verify: false })
-    else store.apply(this.#pagesAt(index), { verify: false })
+    if (fragments.length > 0) store.applyStaged(this.#pagesAt(index))
+    else store.apply(this.#pagesAt(index))
   }
 
   #pagesAt(index: number): Uint8Array {
@@ -149,15 +131,6 @@ export class LogReplay {
     assert(body?.kind === 'commit' || body?.kind === 'fragment', 'the entry has pages')
     return body.value.pages
   }
-}
-
-/**
- * Applies a configuration change as the Raft node does: a change that does not fit the
- * configuration has no effect.
- */
-function changeExactly(confState: ConfState, change: ConfChange): ConfState {
-  const changed = changeConfiguration(confState, change)
-  return typeof changed === 'string' ? confState : changed
 }
 
 /**
@@ -171,16 +144,4 @@ function changeVoters(confState: ConfState, { changes }: ConfChange): ConfState 
     else if (type !== ConfChangeType.update) voters.delete(nodeId)
   }
   return { ...confState, voters: [...voters] }
-}
-
-/** An interrupted checkpoint may have written pages beyond the page counts of the one before it. */
-async function includeLaterPages(
-  pageCounts: Map<number, number>,
-  staging: SnapshotStaging,
-): Promise<void> {
-  for (const [database, pageCount] of pageCounts) {
-    for await (const entries of staging.mapOf(database).entries(pageCount + 1)) {
-      if (entries.length > 0) pageCounts.set(database, entries.at(-1)!.firstPgno)
-    }
-  }
 }

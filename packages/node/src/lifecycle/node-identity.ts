@@ -1,15 +1,31 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import { QuorumliteError, toPlacement } from '@quorumlite/wire'
+import { decodeReplicatedState, type Member, QuorumliteError, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/first-start.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
-import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
+import {
+  assertFoundingVersion,
+  createFounding,
+  ensureFirstCheckpoint,
+  toFounderIdentity,
+} from '../formation/founding.ts'
 import { TimelineEndError, wasRemoved } from '../formation/node-end.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
-import { storedClusterVersion } from '../keys/key-rotation.ts'
-import type { ClusterView } from '../replica/membership/spare-mode.ts'
+import { FIRST_GROUP } from '../replica/replica.ts'
 import { KEY_FILE } from './data-directory.ts'
+
+/**
+ * Runs before the first write of a start, so that a refused directory stays as it is. The checkpoint
+ * decides, because the log after it is applied by the rules of its cluster version.
+ *
+ * @throws QuorumliteError FORMAT_VERSION if this release does not support that version
+ */
+export function assertReadableState(storage: NodeStorage): void {
+  const { checkpoint } = storage.group(FIRST_GROUP)
+  if (checkpoint) decodeReplicatedState(checkpoint.state)
+  else if (storage.identity?.founders) assertFoundingVersion(storage.identity.foundingVersion)
+}
 
 /**
  * Checks that a node may start from this data directory with these options.
@@ -66,7 +82,7 @@ export async function establishIdentity(
   if (isNew && keyGeneration > FIRST_KEY_GENERATION)
     await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
-  if (awaitsFirstStart(storage)) await assertNoOtherCluster(caller, discovery, storage)
+  if (awaitsFirstStart(storage)) await assertNoOtherCluster(discovery, storage)
   return identity
 }
 
@@ -85,22 +101,18 @@ export function toHandshakeSide(
 }
 
 /**
- * Stores the members and the cluster version in the node's identity, because a starting node needs
- * them before it has replayed its log.
+ * Stores the members in the node's identity, because a starting node needs them before it has
+ * replayed its log.
  */
 export async function storeMembers(
   storage: NodeStorage,
-  { members, clusterVersion }: ClusterView,
+  members: readonly Member[],
 ): Promise<void> {
   const { identity } = storage
-  const list = members.all()
-  if (!identity || list.length === 0) return
-  const isRaised = clusterVersion > storedClusterVersion(identity)
-  if (!isRaised && JSON.stringify(identity.members) === JSON.stringify(list)) return
+  if (!identity || members.length === 0) return
+  if (JSON.stringify(identity.members) === JSON.stringify(members)) return
   // A failed write fails the storage, and the next tick of the replica ends the node.
-  await storage
-    .updateIdentity({ members: list, ...(isRaised && { clusterVersion }) })
-    .catch(() => undefined)
+  await storage.updateIdentity({ members }).catch(() => undefined)
 }
 
 /**

@@ -1,11 +1,10 @@
 import { createScopedClock, type Port } from '@quorumlite/runtime'
 import { directoryScratchDisk, type SqlCommand, type SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
-import type { NodeStorage } from '@quorumlite/storage'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import { type NodeEventListener, EVENT_LEVELS } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
-import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
+import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
@@ -13,7 +12,6 @@ import { storeEnd, wasRemoved } from '../formation/node-end.ts'
 import { TimelineGuard } from '../formation/timeline-guard.ts'
 import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
-import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
 import { removed } from '../replica/membership/decommission.ts'
@@ -27,10 +25,10 @@ import { Logins } from '../server/access/logins.ts'
 import { TokenUses } from '../server/access/token-uses.ts'
 import { UploadDisk } from '../server/quotas/upload-disk.ts'
 import { StreamListener } from '../server/stream-listener.ts'
-import { convertDirectory } from './convert-directory.ts'
 import { endRemoteWrites, stopGracefully } from './graceful-stop.ts'
 import {
   assertCanStart,
+  assertReadableState,
   establishIdentity,
   storeMembers,
   toHandshakeSide,
@@ -42,7 +40,6 @@ import { systemPlatform, type Platform, type PlatformResources } from './platfor
 export interface NodeServerEvents {
   /** Called at most once, when the node has failed and answers no more requests. */
   readonly onFailure: (cause: Error) => void
-  readonly onProgress?: (progress: StartProgress) => void
   /**
    * Called when entries were applied or a snapshot was installed, before reads can see the result.
    */
@@ -53,13 +50,6 @@ export interface NodeServerEvents {
   readonly assertMayFound?: ((isFounder: boolean) => Promise<void>) | undefined
   /** Aborts the start while the node waits for other nodes. */
   readonly signal?: AbortSignal | undefined
-}
-
-const CONVERTING: NodeHealth = {
-  live: true,
-  ready: false,
-  leader: false,
-  reason: 'the node is converting its data directory',
 }
 
 /**
@@ -102,6 +92,7 @@ export class NodeServer implements AsyncDisposable {
     const storage = await platform.openStorage(options)
     let transport: Transport | undefined
     try {
+      assertReadableState(storage)
       await adoptTimeline(storage)
       assertCanStart(options, storage)
       const key = await prepareKeys(options, platform, storage, events)
@@ -110,11 +101,6 @@ export class NodeServer implements AsyncDisposable {
         if (listen.join() === options.listen.join()) throw cause
         // Another process may have taken the recorded port, so the node listens on a new free one.
         return platform.openTransport(options)
-      })
-      // After the checks, so that a start with wrong options leaves the way back open.
-      await convertDirectory(storage, (progress) => {
-        events.onHealth?.(CONVERTING)
-        events.onProgress?.(progress)
       })
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
@@ -170,7 +156,6 @@ export class NodeServer implements AsyncDisposable {
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
     const logins = new Logins(clock, resources.tokenUses)
-    const storeClusterVersion = followClusterVersion(storage)
     let replica: Replica | undefined
     let timelines: TimelineGuard | undefined
     try {
@@ -212,11 +197,10 @@ export class NodeServer implements AsyncDisposable {
         onApplied: (state) => {
           logins.refresh(state.access)
           events.onApplied?.(state)
-          storeClusterVersion(state)
         },
         onMembersChanged: (view) => {
           network.setMembers(view.members)
-          void storeMembers(storage, view)
+          void storeMembers(storage, view.members.all())
         },
         onFailed: (cause) => {
           void storeEnd(storage, cause).then(() => events.onFailure(cause))
@@ -339,18 +323,5 @@ function measureReports(
       isReady = health.ready
       next.onHealth?.(health)
     },
-  }
-}
-
-/**
- * Returns a listener for applied entries. Whenever the cluster version has risen, it stores that
- * version and the members in the node's identity.
- */
-function followClusterVersion(storage: NodeStorage): (state: StateMachine) => void {
-  let storedVersion = storedClusterVersion(storage.identity!)
-  return (state) => {
-    if (state.clusterVersion <= storedVersion) return
-    storedVersion = state.clusterVersion
-    void storeMembers(storage, state)
   }
 }

@@ -32,11 +32,8 @@ export interface VerifiedDatabase {
   readonly pages: number
   /** The checksum that the checkpoint records for this database. */
   readonly checksum: string
-  /**
-   * Whether the pages match the checksum. `replay`: release 0.2 was stopped during a checkpoint, so some pages may
-   * be newer than the tables. Only a start, which replays the log, can verify them.
-   */
-  readonly content: 'matches' | 'differs' | 'replay'
+  /** Whether the pages match the checksum. */
+  readonly content: 'matches' | 'differs'
 }
 
 /**
@@ -106,7 +103,7 @@ async function verifyDatabases(
   report: (error: unknown) => void,
   onProgress?: (progress: InspectionProgress) => void,
 ): Promise<void> {
-  const { checkpoint, interruptedCheckpoint } = group
+  const { checkpoint } = group
   if (!checkpoint) return
   // This includes drafts, the unnamed databases of large commits: a later log entry may adopt one,
   // so its pages have to be intact.
@@ -115,12 +112,11 @@ async function verifyDatabases(
   using engine = await createEngine()
   using pinned = group.pinCheckpoint()!
   const intact = new BlockSet()
-  const exact = interruptedCheckpoint === undefined
   let done = 0
   for (const database of all) {
     const { id, name, pageCount, checksum } = database
     const map = pinned.mapOf(id)
-    const mismatch = exact ? checksumMismatch(map, database) : undefined
+    const mismatch = checksumMismatch(map, database)
     if (mismatch) report(mismatch)
     let isSound = !mismatch
     for await (const found of verifyPages(map, name || `#${id}`, engine, intact)) {
@@ -136,8 +132,7 @@ async function verifyDatabases(
     const pages = map.root?.pages ?? 0
     content.pages += pages
     if (name === '') continue
-    const found = exact ? 'matches' : 'replay'
-    content.databases.push({ name, pages, checksum, content: isSound ? found : 'differs' })
+    content.databases.push({ name, pages, checksum, content: isSound ? 'matches' : 'differs' })
   }
 }
 

@@ -31,8 +31,6 @@ export interface TimelineOptions extends InstallOptions {
   readonly keepTokens?: boolean | undefined
 }
 
-const TIMELINES_CLUSTER_VERSION = 2
-
 /**
  * Makes a stopped member the only voter of a new timeline, with the content of its whole log. One
  * atomic write switches to the new timeline, and the next start updates the node's identity.
@@ -46,7 +44,6 @@ export async function beginTimeline(
   random: Random,
   options: TimelineOptions = {},
 ): Promise<StateMachine> {
-  await storage.convert()
   await adoptTimeline(storage)
   const { nodeId, timeline: last, forks = [], recovery, members, end } = storage.identity!
   const group = storage.group(FIRST_GROUP)
@@ -105,8 +102,6 @@ function toTimeline(
   const state = StateMachine.decode(
     encodeReplicatedState({
       ...old,
-      // Nodes of the previous release would not keep timelines apart.
-      clusterVersion: Math.max(old.clusterVersion, TIMELINES_CLUSTER_VERSION),
       timelineId: Buffer.from(timeline, 'hex'),
       appliedIndex: old.appliedIndex + gap,
       // Drivers ignore leaders of lower terms than they have seen.

@@ -141,13 +141,7 @@ async function found(
   const group = storage.group(FIRST_GROUP)
   await installState(group, state, (staging) => stage(staging, seed, state.appliedIndex), options)
   const clusterId = Buffer.from(id).toString('hex')
-  await storage.writeIdentity({
-    nodeId,
-    clusterId,
-    peerId,
-    members: state.members.all(),
-    clusterVersion: CLUSTER_VERSION,
-  })
+  await storage.writeIdentity({ nodeId, clusterId, peerId, members: state.members.all() })
   return clusterId
 }
 

@@ -46,8 +46,6 @@ export interface ClientConnectionOptions {
   readonly id: number
   readonly channel: Channel
   readonly login: Login
-  /** The protocol version that the handshake has negotiated. */
-  readonly protocol: number
   readonly audit: AuditLog
   readonly replica: Replica
   readonly transactions: TransactionRegistry
@@ -91,7 +89,6 @@ export class ClientConnection implements ActiveClient {
     id,
     channel,
     login,
-    protocol,
     audit,
     replica,
     transactions,
@@ -116,7 +113,6 @@ export class ClientConnection implements ActiveClient {
       id,
       channel,
       login,
-      protocol,
       isInProcess,
       clock: replica.clock,
       turns,
@@ -373,8 +369,6 @@ export class ClientConnection implements ActiveClient {
       case 'listDatabases':
       case 'listAccess':
         return this.#reads.handle(id, body, timeoutMs, responder)
-      case 'backup':
-        throw backupsAreReplaced()
       case 'begin':
       case 'step':
       case 'commit':
@@ -499,12 +493,6 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
 function tooManyRequests(): QuorumliteError {
   const message = `${STREAM_REQUESTS_MAX} requests are in flight on this stream`
   return limitExceeded('TOO_MANY_REQUESTS', 'requestsPerStreamMax', message)
-}
-
-function backupsAreReplaced(): QuorumliteError {
-  return new QuorumliteError('UPGRADE_REQUIRED', 'this node no longer sends backups of format 1', {
-    hint: "Upgrade quorumlite where the backup runs, and use 'quorumlite backup' or 'quorumlite archive run'.",
-  })
 }
 
 function unknownGroup(group: number): QuorumliteError {

@@ -56,8 +56,7 @@ export class ClientRelay {
     if (!member || principal !== SECRET_HOLDER) {
       throw new QuorumliteError('NOT_A_MEMBER', 'only members may forward clients')
     }
-    // A relay of protocol version 3 does not send the address.
-    const { clientPeer, clientAddress = '(unknown)' } = request
+    const { clientPeer, clientAddress } = request
     const address = `${clientAddress} via node ${member.nodeId}`
     this.#acceptClient(createRelayedChannel(relay, clientPeer, address))
   }

@@ -1,11 +1,8 @@
 import { checkImportSize, type UploadedFile } from '@quorumlite/sql'
 import {
   checkDatabaseName,
-  DRAFTS_CLUSTER_VERSION,
   PAGE_BYTES,
   QuorumliteError,
-  requireClusterVersion,
-  TRANSACTION_BYTES_MAX,
   type ImportChunk,
   type ImportProgress,
   type ImportRequest,
@@ -62,17 +59,16 @@ export class ImportHandler {
   ): Promise<void> {
     const { state, writes } = this.#replica
     const origin = responder.stream
-    const taken = this.#uploads.takeFile(upload, responder, this.#targetOf(database))
-    origin.attribute(responder, database, 'writes', taken.file.bytes)
+    const uploaded = this.#uploads.takeFile(upload, responder)
+    origin.attribute(responder, database, 'writes', uploaded.bytes)
     checkRequestKey(request)
     if (create) checkDatabaseName(database)
-    const file = await taken.file.finish()
+    const file = await uploaded.finish()
     writes.provisional.hold(database)
     try {
-      // Creating the database first is idempotent, so it needs no sequence number. Release 0.2 has
-      // no provisional databases.
+      // Creating the database first is idempotent, so it needs no sequence number.
       if (create && !state.databases.find(database) && !origin.hasLoginEnded)
-        await writes.createInternally(database, state.databases.allowsLarge)
+        await writes.createInternally(database, true)
       // The client may have lost its right meanwhile.
       if (origin.hasLoginEnded)
         throw new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
@@ -84,7 +80,7 @@ export class ImportHandler {
       writes.provisional.release(database)
       respond(...outcome)
     })
-    this.#watch(request, file, idleMs, responder, !taken.wasInMemory)
+    this.#watch(request, file, idleMs, responder)
     this.#replica.wake()
   }
 
@@ -100,21 +96,13 @@ export class ImportHandler {
     // A new leader skips the checks until it accepts writes, because its state may be outdated.
     if (writes.term === 0) return
     checkImportSize(Math.floor(bytes / PAGE_BYTES), pagesMax)
-    if (bytes > TRANSACTION_BYTES_MAX)
-      requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, 'a file above 256 MiB')
   }
 
   /**
    * Reports the progress of an import until it is answered. Withdraws the import if it makes no
    * progress for `idleMs`.
    */
-  #watch(
-    request: RequestKey,
-    file: UploadedFile,
-    idleMs: number,
-    responder: Responder,
-    reports: boolean,
-  ): void {
+  #watch(request: RequestKey, file: UploadedFile, idleMs: number, responder: Responder): void {
     const { clock, writes } = this.#replica
     const pagesTotal = Math.floor(file.bytes / PAGE_BYTES)
     let lastSteps = 0
@@ -129,7 +117,7 @@ export class ImportHandler {
         // The count is capped, because the check of the file reads some pages several times.
         const pagesDone = Math.min(draft?.pagesDone ?? pagesRead, pagesTotal)
         const progress: ImportProgress = { isReplicating: !!draft, pagesDone, pagesTotal }
-        if (reports) responder.sendProgress(progress)
+        responder.sendProgress(progress)
       } else if (idleMs > 0 && clock.nowMs() - advancedMs > idleMs + CALLER_GRACE_MS) {
         advancedMs = clock.nowMs()
         writes.submit(request, { kind: 'outcome' }, () => undefined)

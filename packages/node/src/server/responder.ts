@@ -10,7 +10,6 @@ import {
   malformed,
   QuorumliteError,
   RESULT_PART_BYTES,
-  UNSPLIT_RESULT_BYTES_MAX,
   limitExceeded,
   type ClientRequestBody,
   type ClientResponse,
@@ -43,9 +42,6 @@ interface Listener {
 
 const NO_LISTENERS: readonly Listener[] = []
 const NO_BYTES = new Uint8Array(0)
-
-/** Older drivers close the stream at a `resultPart`. */
-const RESULT_PARTS_PROTOCOL = 4
 
 /** The result of a write or a step, which may be too large for one frame. */
 interface OutgoingResult {
@@ -107,10 +103,8 @@ export class Responder {
 
   sendResult(outgoing: OutgoingResult): void {
     const { result, toBody, onSent } = outgoing
-    if (result.length > RESULT_PART_BYTES && this.stream.acceptsParts)
-      return this.stream.sendInParts(this.id, outgoing)
-    if (result.length <= UNSPLIT_RESULT_BYTES_MAX) this.send(toBody(result))
-    else this.fail(malformed('the request allows a result that its protocol cannot carry'))
+    if (result.length > RESULT_PART_BYTES) return this.stream.sendInParts(this.id, outgoing)
+    this.send(toBody(result))
     onSent?.()
   }
 
@@ -169,8 +163,6 @@ export interface ResponseStreamOptions {
   readonly id: number
   readonly channel: Channel
   readonly login: Login
-  /** The protocol version that the handshake has negotiated. */
-  readonly protocol: number
   readonly isInProcess: boolean
   readonly clock: Clock
   readonly turns: ClientTurns
@@ -215,10 +207,6 @@ export class ResponseStream implements WriteOrigin {
 
   get isClosed(): boolean {
     return this.#isClosed
-  }
-
-  get acceptsParts(): boolean {
-    return this.#options.protocol >= RESULT_PARTS_PROTOCOL
   }
 
   get isSendingParts(): boolean {

@@ -122,19 +122,16 @@ export class StreamListener {
 
   /** Authenticates a client stream, and serves it. */
   serve(channel: Channel, isInProcess: boolean): Promise<void> {
-    return this.#admit(channel, (login, protocol) =>
-      this.#open(channel, login, protocol, isInProcess),
-    )
+    return this.#admit(channel, (login) => this.#open(channel, login, isInProcess))
   }
 
-  #open(channel: Channel, login: Login, protocol: number, isInProcess: boolean): void {
+  #open(channel: Channel, login: Login, isInProcess: boolean): void {
     const { replica, audit } = this.#options
     const { transactions, quotas } = this
     const options = {
       id: this.#nextStreamId++,
       channel,
       login,
-      protocol,
       audit,
       replica,
       transactions,
@@ -186,10 +183,10 @@ export class StreamListener {
     this.#connections.clear()
   }
 
-  async #admit(channel: Channel, accept: (login: Login, protocol: number) => void): Promise<void> {
-    const admitted = await this.#authenticator.admit(channel)
+  async #admit(channel: Channel, accept: (login: Login) => void): Promise<void> {
+    const login = await this.#authenticator.admit(channel)
     if (this.#closed) channel.abort(this.#closed)
-    else if (admitted) accept(admitted.login, admitted.protocol)
+    else if (login) accept(login)
   }
 
   /**

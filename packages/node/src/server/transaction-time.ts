@@ -23,9 +23,7 @@ export function grantTime(
   limits: NodeLimits,
 ): TransactionTime {
   const isToken = principal !== SECRET_HOLDER.id
-  // Drivers of release 0.2 state no duration, and send no keep-alives.
-  const keepsAlive = wantedMs > 0
-  const isAsked = keepsAlive && !isDefaultDuration
+  const isAsked = wantedMs > 0 && !isDefaultDuration
   const limit = long && !isToken && !readOnly ? undefined : maximumOf(isToken, readOnly, limits)
   const maxMs = limit ? limits[limit] : WEEK_MS
   if (limit && isAsked && wantedMs > maxMs && wantedMs !== LONGEST_TRANSACTION) {
@@ -38,13 +36,12 @@ export function grantTime(
   // long as a query may.
   const leastMs = readOnly ? limits.snapshotAgeMaxMs : 0
   const durationMs = Math.min(Math.max(wantedMs || TRANSACTION_DEFAULT_MS, leastMs), maxMs)
-  const silenceLimit = keepsAlive ? 'transactionSilenceMs' : 'contendedTransactionIdleMs'
   return {
     durationMs,
     limit: durationMs === maxMs ? limit : undefined,
     // A client in the process of the node needs no keep-alives, because it cannot die without the
     // node.
-    silenceLimit: isInProcess ? undefined : silenceLimit,
+    needsKeepAlives: !isInProcess,
     yields: isToken && !isAsked && !long,
   }
 }

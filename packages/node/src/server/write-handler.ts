@@ -1,13 +1,7 @@
 import {
-  CHANGE_FEED_CLUSTER_VERSION,
-  DATABASE_PAGES_IN_MEMORY_MAX,
-  DRAFTS_CLUSTER_VERSION,
   QuorumliteError,
   checkDatabaseName,
   decodeBatch,
-  encodeRecordedResult,
-  UNSPLIT_RESULT_BYTES_MAX,
-  requireClusterVersion,
   type ClientRequest,
   type EntryPayload,
   type KeepSessions,
@@ -15,7 +9,6 @@ import {
   type WriteRequest,
   limitExceeded,
 } from '@quorumlite/wire'
-import { notLeader } from '../replica/raft/not-leader.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Respond } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
@@ -110,7 +103,6 @@ export class WriteHandler {
       case 'configureChanges':
       case 'trimChanges':
       case 'storeCursor': {
-        this.#requireVersion(CHANGE_FEED_CLUSTER_VERSION, 'the change feed')
         const capture = checkedCaptureRequest(operation)
         const writes = { database: capture.value.database, count: 1, statements: new Uint8Array(0) }
         origin.attribute(responder, writes.database, 'writes', bytesOfCaptureRequest(capture))
@@ -126,11 +118,8 @@ export class WriteHandler {
         checkDatabaseName(operation.value.name)
         return { kind: 'copyDatabase', ...operation.value, origin }
       case 'setSizeLimit':
-        if (checkedSizeLimit(operation.value).pagesMax > DATABASE_PAGES_IN_MEMORY_MAX)
-          this.#requireVersion(DRAFTS_CLUSTER_VERSION, 'a size limit of 4 GiB or more')
-        return { kind: 'setSizeLimit', ...operation.value, origin }
+        return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value), origin }
       case 'changeAccess':
-        this.#requireVersion(2, 'principals and tokens')
         return {
           kind: 'changeAccess',
           change: checkedAccessChange(operation.value, this.#replica.clock.wallMs()),
@@ -140,14 +129,6 @@ export class WriteHandler {
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value, origin }
     }
-  }
-
-  #requireVersion(version: number, feature: string): void {
-    const { raft, state, writes } = this.#replica
-    // Only a leader that accepts writes checks the cluster version. That of any other node may be
-    // outdated.
-    if (writes.term === 0) throw notLeader(raft, state)
-    requireClusterVersion(state, version, feature)
   }
 
   #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {
@@ -197,17 +178,12 @@ export function respondWith(replica: Replica, responder: Responder): Respond {
   return (outcome, position) => {
     const target = position === undefined ? responder : responder.at(position)
     if (outcome.kind === 'failure') return target.fail(outcome.error)
-    const { index, onSent } = outcome
+    const { index, result, onSent } = outcome
     const count = target.count > 1 ? target.count : 0
-    const toBody = (result: Uint8Array): ResponseBody => ({
+    const toBody = (bytes: Uint8Array): ResponseBody => ({
       kind: 'writeResult',
-      value: { position: replica.reads.positionAt(index), result, count },
+      value: { position: replica.reads.positionAt(index), result: bytes, count },
     })
-    // An older driver can ask for the outcome of a write that a newer one has sent.
-    const fits = target.stream.acceptsParts || outcome.result.length <= UNSPLIT_RESULT_BYTES_MAX
-    const result = fits
-      ? outcome.result
-      : encodeRecordedResult({ kind: 'resultNotKept', limit: 'keptResultBytesMax' })
     const send = (): void => target.sendResult({ result, toBody, onSent })
     // The write is committed, so a remote client need not wait until the SQL worker has published
     // it. A client in this process does wait: it can read the databases of the node directly

@@ -20,10 +20,9 @@ export interface Archive extends Omit<base.Archive, 'readCluster'> {
   /**
    * Writes the data directory of the first node of a new cluster, with all databases as they were
    * at `at`. Start that node as usual; nodes with empty directories join it. After a failure no
-   * node starts on the directory, and the call can be repeated. It also reads a backup of release
-   * 0.2.
+   * node starts on the directory, and the call can be repeated.
    *
-   * @throws as `restoreFile`; BACKUP_DAMAGED for a backup of release 0.2
+   * @throws as `restoreFile`
    * @example
    * await archive.restoreCluster({ dataDir: './data' })
    * await using ql = await open({ dataDir: './data', peers, secret })

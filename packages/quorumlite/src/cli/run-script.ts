@@ -51,7 +51,6 @@ export async function runScript(
     engine.defineFunctions(await importFunctions(await inspectFunctions(functions)))
   using overlay = engine.open(blank.address).beginOverlay({
     pagesMax: Infinity,
-    writtenMax: Infinity,
     hasJournal: true,
     profile: 'unrestricted',
   })

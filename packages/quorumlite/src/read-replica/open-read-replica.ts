@@ -31,7 +31,7 @@ const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
  * of a client share one stream of commits.
  *
  * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`,
- *   TIMEOUT, ABORTED, INVALID_ARGUMENT, INVALID_NAME; UPGRADE_REQUIRED from a node of release 0.2
+ *   TIMEOUT, ABORTED, INVALID_ARGUMENT, INVALID_NAME
  * @example
  * await using replica = await openReadReplica(client, 'shop') const { position } = await
  * client.database('shop').execute('update item set price = 5 where id = 1') await

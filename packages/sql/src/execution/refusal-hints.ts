@@ -4,8 +4,7 @@ import { SETTINGS } from '@quorumlite/sqlite'
 export const TRANSACTION_HINT =
   'Send the statements together with batch(), or use transaction(): one request makes at most one commit.'
 export const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
-export const SETTING_HINT =
-  'Send the PRAGMA with execute(), batch() or transaction(). Drivers of release 0.2 have to send it together with the statements that need it.'
+export const SETTING_HINT = 'Send the PRAGMA with execute(), batch() or transaction().'
 export const TEMPORARY_HINT =
   'Create and use it in one script, batch(), transaction() or migration, at whose end it is dropped. In the shell, enter BEGIN first.'
 const ATTACH_HINT =

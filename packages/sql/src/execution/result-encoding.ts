@@ -9,7 +9,6 @@ import {
   QuorumliteError,
   RESULT_PART_BYTES,
   rowsTooLarge,
-  UNSPLIT_RESULT_BYTES_MAX,
   type Failure,
   type StatementResult,
 } from '@quorumlite/wire'
@@ -43,11 +42,7 @@ export class ResultBudget {
     this.#resultBytesMax = resultBytesMax
     this.#rowsBytesMax = rowsBytesMax || Infinity
     this.#refusal = refusal
-    this.#bytesMax = Math.min(
-      resultBytesMax,
-      rowsBytesMax > 0 ? Infinity : UNSPLIT_RESULT_BYTES_MAX,
-      refusal ? RESULT_PART_BYTES : Infinity,
-    )
+    this.#bytesMax = Math.min(resultBytesMax, refusal ? RESULT_PART_BYTES : Infinity)
   }
 
   /** The number of bytes that are left for further cells (encoded values). */
@@ -85,10 +80,8 @@ export class ResultBudget {
 
   #exceededByResult(): QuorumliteError {
     const message = `the result is larger than ${this.#bytesMax} bytes`
-    if (this.#bytesMax === this.#resultBytesMax)
-      return limitExceeded('RESULT_TOO_LARGE', 'resultBytesMax', message)
-    const hint = 'Upgrade the driver: its release cannot receive more.'
-    return this.#refusal ?? new QuorumliteError('RESULT_TOO_LARGE', message, { hint })
+    if (this.#refusal && this.#bytesMax < this.#resultBytesMax) return this.#refusal
+    return limitExceeded('RESULT_TOO_LARGE', 'resultBytesMax', message)
   }
 }
 

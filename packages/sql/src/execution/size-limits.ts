@@ -1,8 +1,8 @@
-import { DATABASE_PAGES_DEFAULT } from '@quorumlite/wire'
+import { DATABASE_PAGES_MAX } from '@quorumlite/wire'
 
 /** How large databases may become. The limits come from the log, and the leader enforces them. */
 export class SizeLimits {
-  #pagesMax = DATABASE_PAGES_DEFAULT
+  #pagesMax = DATABASE_PAGES_MAX
   readonly #own = new Map<number, number>()
 
   /** `database` 0 sets the default. `pagesMax` 0 removes the limit of a database. */

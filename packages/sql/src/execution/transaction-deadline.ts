@@ -60,8 +60,8 @@ export class TransactionDeadline {
   }
 
   get #silentAtMs(): number {
-    const { silenceLimit } = this.#time
-    return silenceLimit ? this.#heardAtMs + this.#limits[silenceLimit] : Infinity
+    const { needsKeepAlives } = this.#time
+    return needsKeepAlives ? this.#heardAtMs + this.#limits.transactionSilenceMs : Infinity
   }
 
   get #yieldsAtMs(): number {
@@ -86,7 +86,7 @@ export class TransactionDeadline {
   }
 
   #timeout(): QuorumliteError | undefined {
-    const { durationMs, limit, silenceLimit } = this.#time
+    const { durationMs, limit } = this.#time
     const nowMs = this.#scheduler.clock.nowMs()
     if (this.openMs >= durationMs) {
       const message = `the transaction was rolled back: it was open for ${durationMs} ms`
@@ -97,9 +97,13 @@ export class TransactionDeadline {
     }
     if (nowMs >= this.#yieldsAtMs && this.#contention() === 'another principal')
       return this.#idle('contendedTransactionIdleMs', 'another principal waits, and it was idle')
-    if (silenceLimit && nowMs >= this.#silentAtMs && this.#contention() !== 'nobody') {
+    if (nowMs >= this.#silentAtMs && this.#contention() !== 'nobody') {
       const hint = 'Check the network, and do not block the event loop within a transaction.'
-      return this.#idle(silenceLimit, 'another client waits, and its own sent nothing', hint)
+      return this.#idle(
+        'transactionSilenceMs',
+        'another client waits, and its own sent nothing',
+        hint,
+      )
     }
     return undefined
   }

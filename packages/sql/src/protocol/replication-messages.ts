@@ -12,7 +12,6 @@ export type ReplicationCommand =
   | EncodeFragmentCommand
   | EncodeDraftPartCommand
   | EndDraftCommand
-  | AllowDraftsCommand
   | BeginEntryCommand
   | MarkAppliedCommand
   | AbortSpeculationCommand
@@ -90,10 +89,6 @@ export interface EndDraftCommand {
   readonly kind: 'endDraft'
   readonly database: number
   readonly speculation: number
-}
-/** Until this command, a write above `transactionPagesMax` fails. */
-export interface AllowDraftsCommand {
-  readonly kind: 'allowDrafts'
 }
 /**
  * Tells the SQL worker that the commands for all entries up to `index` have been sent. Answer:

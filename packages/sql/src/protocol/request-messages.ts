@@ -181,8 +181,11 @@ export interface TransactionTime {
   readonly durationMs: number
   /** The node's limit that `durationMs` comes from. Unset if the duration is not such a maximum. */
   readonly limit?: 'transactionTotalMs' | 'tokenTransactionTotalMs' | 'snapshotAgeMaxMs' | undefined
-  /** The limit on how long the transaction's client may send nothing while another client waits. */
-  readonly silenceLimit?: 'transactionSilenceMs' | 'contendedTransactionIdleMs' | undefined
+  /**
+   * If true, the transaction ends when its client sends nothing for `transactionSilenceMs` while
+   * another client waits.
+   */
+  readonly needsKeepAlives?: boolean
   /**
    * If true, the transaction ends after `contendedTransactionIdleMs` without a statement while
    * another principal waits.

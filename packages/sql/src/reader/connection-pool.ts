@@ -77,7 +77,7 @@ export class ConnectionPool implements ConnectionSource {
   #takeIdle(): Connection | undefined {
     for (;;) {
       const connection = this.#idle.pop()
-      // An import closes connections that have cached the old schema.
+      // A connection can be closed while it is idle, for example after a trap of SQLite.
       if (!connection?.closed) return connection
     }
   }

@@ -49,7 +49,7 @@ export class SqlService {
   readonly #port: Port<SqlReport, SqlCommand>
   readonly #engine: Engine
   readonly #report: SendReport
-  readonly #leadership = { term: 0, allowsDrafts: false }
+  readonly #leadership = { term: 0 }
   readonly #sizeLimits = new SizeLimits()
   readonly #scheduler: Scheduler
   readonly #running: RunningRequest
@@ -347,8 +347,6 @@ export class SqlService {
           databases.find(command.database)?.writer.long,
           this.#report,
         )
-      case 'allowDrafts':
-        return void (this.#leadership.allowsDrafts = true)
       case 'beginEntry':
         return databases.beginEntry(command.index)
       case 'markApplied':

@@ -97,18 +97,16 @@ export class GrowthLimits implements CapacityErrors {
     return this.#isLow ? this.#memoryLow() : undefined
   }
 
-  /** Why the pages of a write thread cannot become a commit in memory; undefined if they can. */
-  refusalOf({ pages }: OverlayChanges): QuorumliteError | undefined {
-    if (pages > this.#pagesWithoutDraft) return transactionTooLarge(this.#pagesWithoutDraft)
-    return pages > this.refresh().transactionPages ? this.#memoryLow() : undefined
+  /** Whether the pages of a write thread can become a commit in memory. Otherwise they become a draft. */
+  fitsInMemory({ pages }: OverlayChanges): boolean {
+    return pages <= this.#pagesWithoutDraft && pages <= this.refresh().transactionPages
   }
 
   /**
    * The maximum number of pages of a commit in memory, for a write that can become a draft instead.
    */
   get #pagesWithoutDraft(): number {
-    const { limits, leadership, memory } = this.#services
-    if (!leadership.allowsDrafts) return limits.transactionPagesMax
+    const { limits, memory } = this.#services
     const share = Math.floor((memory.bytes * COMMIT_RATIO) / PAGE_BYTES)
     return Math.min(limits.transactionPagesMax, Math.max(share, COMMIT_PAGES_MIN))
   }

@@ -65,14 +65,13 @@ export function startsInThread(host: LongWriteHost, task: WriteTask): boolean {
 /** What a write thread needs to run a task on the database of `host`. */
 export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
   const { services, database, name, store } = host
-  const { sizeLimits, limits, leadership } = services
+  const { sizeLimits, limits } = services
   return {
     store: store.address,
     name,
     owner: { database, principal: task.principal ?? 0 },
     pagesMax: sizeLimits.of(database),
     pageCount: store.pageCount,
-    writtenMax: leadership.allowsDrafts ? Infinity : limits.transactionPagesMax,
     timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
   }
 }
@@ -275,14 +274,14 @@ export class LongWrite implements ThreadUser, TransactionSession {
       if (!outcome.draft) this.stop(ENDED)
     }
     if (!changes) return finish(answer.outcome)
-    const refusal = growth.refusalOf(changes)
     const removed = store.pageCount - changes.pageCount
-    const isLarge = refusal || removed * REMOVAL_COST > services.limits.transactionPagesMax
-    if (isLarge && services.leadership.allowsDrafts) {
+    if (
+      !growth.fitsInMemory(changes) ||
+      removed * REMOVAL_COST > services.limits.transactionPagesMax
+    ) {
       this.#draft = changes
       finish({ ...answer.outcome, draft: changes })
-    } else if (refusal) finish(failedOutcome(errorToFailure(refusal)))
-    else this.#stage(requestId, (why) => finish(why ? failedOutcome(why) : answer.outcome))
+    } else this.#stage(requestId, (why) => finish(why ? failedOutcome(why) : answer.outcome))
   }
 
   /**

@@ -22,8 +22,6 @@ export interface LongWriteSetup {
    * The present size of the database in pages. It may exceed `pagesMax` if the limit was lowered.
    */
   readonly pageCount: number
-  /** The number of pages that the write may change. */
-  readonly writtenMax: number
   readonly timeLimit: TimeLimit
 }
 

@@ -28,7 +28,7 @@ export interface WriterServices {
    * `term` is the term in which this node leads. It is 0 if the node does not lead, and writer
    * queues then pause.
    */
-  readonly leadership: { readonly term: number; readonly allowsDrafts: boolean }
+  readonly leadership: { readonly term: number }
   /**
    * Whether writes may run on top of commits that are not published yet. If false, each commit is
    * published before the next request runs, which is slow and serves as a reference in tests.

@@ -76,12 +76,10 @@ export const ENTRY_AT = {
   checksumAfter: 24,
 } as const
 export const RECORD_HEADER_BYTES = 8
-export const ENTRY_FLAG_IMPORT = 1
 export const ENTRY_FLAG_FRAGMENTED = 2
 /** The names of the size limits, indexed by the values of QL_LIMIT_* in quorumlite.h. */
 export const SIZE_LIMITS = [undefined, 'database', 'transaction'] as const
 
-export const APPLY_UNVERIFIED = 1
 export const APPLY_SPECULATIVE = 2
 
 export const OPEN_WRITABLE = 1
@@ -156,7 +154,7 @@ export interface Exports {
   ql_evict_readers(store: Pointer, throughVersion: number): void
   ql_remote_open(name: Pointer, address: Pointer, id: number, out: Pointer): number
 
-  ql_overlay_attach(db: Pointer, pagesMax: number, writtenMax: number, hasJournal: number): number
+  ql_overlay_attach(db: Pointer, pagesMax: number, hasJournal: number): number
   ql_overlay_use_file(pageCount: number, keepsPin: number): number
   ql_overlay_discard(): void
   ql_overlay_info(out: Pointer): void

@@ -17,8 +17,6 @@ import type { WasmPageStore } from './wasm-page-store.ts'
 export interface OverlayOptions {
   /** The number of pages to which the database may grow. */
   readonly pagesMax: number
-  /** The number of pages that the transaction may write. */
-  readonly writtenMax: number
   /**
    * Whether SQLite keeps a rollback journal. Without one, nothing can be rolled back, and the
    * overlay has to be discarded after any error.
@@ -71,7 +69,7 @@ export class Overlay implements Disposable {
 
   /** Throws SqliteError, PageStoreError, ScratchError. */
   constructor(store: WasmPageStore, options: OverlayOptions) {
-    const { pagesMax, writtenMax, hasJournal, file, profile = file ? 'reader' : 'writer' } = options
+    const { pagesMax, hasJournal, file, profile = file ? 'reader' : 'writer' } = options
     const connection = store.connect({ view: 'committed', profile })
     this.connection = connection
     this.#runtime = store.runtime
@@ -82,7 +80,6 @@ export class Overlay implements Disposable {
       let code = exports.ql_overlay_attach(
         connection.usePointer(),
         Math.min(pagesMax, U32_MAX),
-        Math.min(writtenMax, U32_MAX),
         Number(hasJournal),
       )
       if (code === SQLITE_OK && file)
@@ -98,10 +95,7 @@ export class Overlay implements Disposable {
     return { pages: this.#info(0), pageCount: this.#info(1), replaces: this.#info(2) !== 0 }
   }
 
-  /**
-   * The size limit that has ended the transaction, if any: `database` stands for `pagesMax`, and
-   * `transaction` for `writtenMax`.
-   */
+  /** Is `database` if the transaction has ended because it exceeded `pagesMax`. */
   get exceeded(): SizeLimit | undefined {
     return SIZE_LIMITS[this.#info(3)]
   }

@@ -8,11 +8,6 @@ import type { Runtime } from '../module/runtime.ts'
 import type { PinnedVersion } from './pinned-version.ts'
 
 export interface ApplyOptions {
-  /**
-   * Whether to verify the checksums before and after the commit. Only the replay of a checkpoint
-   * that release 0.2 has left unfinished cannot. Default: true.
-   */
-  readonly verify?: boolean
   /** The commit becomes a speculative version, as if a connection of this store had made it. */
   readonly speculative?: boolean
 }

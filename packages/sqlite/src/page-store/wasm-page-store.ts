@@ -6,8 +6,6 @@ import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
 import {
   type Pointer,
   APPLY_SPECULATIVE,
-  APPLY_UNVERIFIED,
-  ENTRY_FLAG_IMPORT,
   HASH_BYTES,
   OPEN_SPECULATIVE,
   OPEN_WRITABLE,
@@ -195,18 +193,11 @@ export class WasmPageStore implements StoreHandle {
   #applyWith(apply: 'ql_apply' | 'ql_stage_apply', bytes: Uint8Array, options: ApplyOptions): void {
     const store = this.usePointer()
     const { exports, heap } = this.runtime
-    const flags =
-      (options.verify === false ? APPLY_UNVERIFIED : 0) |
-      (options.speculative ? APPLY_SPECULATIVE : 0)
+    const flags = options.speculative ? APPLY_SPECULATIVE : 0
     const operation = `apply a commit to ${this.name}`
     const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
     heap.trimScratch()
     if (code !== SQLITE_OK) throw pageStoreError(code, operation)
-    // Release 0.2.0 marks its imports.
-    const isImport = ((bytes[1] ?? 0) & ENTRY_FLAG_IMPORT) !== 0
-    if (!isImport) return
-    this.#closeConnections('committed')
-    this.#closeConnections('speculative')
   }
 
   restore(): RestoreWriter {
@@ -246,7 +237,9 @@ export class WasmPageStore implements StoreHandle {
     if (code !== SQLITE_OK) throw pageStoreError(code, `adopt ${source.name} in ${this.name}`)
     // Writers are closed because the adopted database may have another text encoding. Readers keep
     // their snapshots, and later detect the new schema by its schema cookie.
-    this.#closeConnections('speculative')
+    for (const connection of this.#connections) {
+      if (connection.view === 'speculative') connection.close('imported')
+    }
   }
 
   fork(name: string): PageStore {
@@ -305,12 +298,6 @@ export class WasmPageStore implements StoreHandle {
     if (this.#closed !== undefined) throw new ClosedError(`store ${this.name}`, this.#closed)
     this.runtime.assertOpen()
     return this.#pointer
-  }
-
-  #closeConnections(view: 'committed' | 'speculative'): void {
-    for (const connection of this.#connections) {
-      if (connection.view === view) connection.close('imported')
-    }
   }
 
   #readInfo(): Pointer {

@@ -6,18 +6,14 @@
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
 
-import { unknownFormat, type QuorumliteError } from '@quorumlite/wire'
+import { formatTooOld, unknownFormat, type QuorumliteError } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
 import { describeKey, directoryKey } from './keys.ts'
 
 const FORMAT = 3
-// The directory row has the same layout, but may have one of the following format numbers. A
-// release refuses to open a directory whose format it does not know.
-/** From cluster version 2 on. */
-export const UPGRADED_FORMAT = 4
-/** The format of a directory whose pages are stored in blocks. */
-export const BLOCKS_FORMAT = 5
+/** The directory row has the layout of other rows, but this format, which is that of the whole directory. */
+const DIRECTORY_FORMAT = 5
 const FORMAT_OFFSET = 4
 const WRITE_NUMBER_OFFSET = 8
 
@@ -34,14 +30,9 @@ export function allocateRow(fieldBytes: number): { bytes: Uint8Array; view: Data
 }
 
 /** Fills in the row's header. */
-export function addChecksum(
-  key: Uint8Array,
-  row: Uint8Array,
-  writeNumber: number,
-  format: number = FORMAT,
-): void {
+export function addChecksum(key: Uint8Array, row: Uint8Array, writeNumber: number): void {
   const view = viewOf(row)
-  row[FORMAT_OFFSET] = format
+  row[FORMAT_OFFSET] = formatOf(key)
   writeU64(view, WRITE_NUMBER_OFFSET, writeNumber)
   view.setUint32(0, crc32(row.subarray(FORMAT_OFFSET), crc32(key)), true)
 }
@@ -63,15 +54,18 @@ export function verifyRow(
     if (isShort) throw truncated(key, bytes)
     throw corrupted(describeKey(key), 'its bytes do not match their checksum')
   }
-  const format = bytes[FORMAT_OFFSET]
-  const isKnown =
-    format === FORMAT ||
-    ((format === UPGRADED_FORMAT || format === BLOCKS_FORMAT) &&
-      Buffer.compare(key, directoryKey()) === 0)
-  if (!isKnown) throw unknownFormat(describeKey(key), format ?? 0, FORMAT)
+  const [format, known] = [bytes[FORMAT_OFFSET]!, formatOf(key)]
+  // Release 0.3 converts a directory of these two formats.
+  if (known === DIRECTORY_FORMAT && (format === 3 || format === 4))
+    throw formatTooOld(`the directory has format ${format}, which is from before release 0.3`)
+  if (format !== known) throw unknownFormat(describeKey(key), format, known)
   // The length is checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)
   return { writeNumber: readU64(view, WRITE_NUMBER_OFFSET), view }
+}
+
+function formatOf(key: Uint8Array): number {
+  return key.length === 1 && key[0] === directoryKey()[0] ? DIRECTORY_FORMAT : FORMAT
 }
 
 function truncated(key: Uint8Array, bytes: Uint8Array): QuorumliteError {

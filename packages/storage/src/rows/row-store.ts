@@ -3,19 +3,12 @@
 import type { DiskQueue } from '../disk-queue.ts'
 import type { StorageLevel } from '../storage.ts'
 
-type Row = [key: Uint8Array, value: Uint8Array]
-
 interface RangeOptions {
   readonly gt?: Uint8Array
   readonly gte?: Uint8Array
   readonly lt?: Uint8Array
   readonly limit?: number
   readonly reverse?: boolean
-}
-
-interface RowIterator {
-  nextv(rowsMax: number): Promise<Row[]>
-  close(): Promise<void>
 }
 
 interface RowBatch {
@@ -31,7 +24,6 @@ export interface RowStore {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   keys(range: RangeOptions): { all(): Promise<Uint8Array[]> }
-  iterator(range: RangeOptions): RowIterator
   batch(): RowBatch
   /** A method of classic-level. Databases in memory have nothing to compact. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>
@@ -54,7 +46,6 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
       const keys = level.keys(range)
       return { all: () => disk.run('read', () => keys.all()) }
     },
-    iterator: (range) => queuedIterator(level.iterator(range), disk),
     batch: () => {
       const batch = level.batch()
       return {
@@ -67,13 +58,5 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
     compactRange: (start, end) => disk.run('untimed', async () => level.compactRange?.(start, end)),
     getProperty: (name) => level.getProperty?.(name),
     close: () => level.close(),
-  }
-}
-
-/** A read that is still queued when its iterator is closed fails with LEVEL_ITERATOR_NOT_OPEN. */
-function queuedIterator(iterator: RowIterator, disk: DiskQueue): RowIterator {
-  return {
-    nextv: (rowsMax) => disk.run('read', () => iterator.nextv(rowsMax)),
-    close: () => iterator.close(),
   }
 }

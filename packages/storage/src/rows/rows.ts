@@ -2,8 +2,7 @@
 // staged snapshots.
 
 import { decodeRoots, encodeRoots, type Roots } from '@quorumlite/pages'
-import type { ConfState, Index } from '@quorumlite/raft'
-import { FIRST_CLUSTER_VERSION } from '@quorumlite/wire'
+import type { ConfState } from '@quorumlite/raft'
 
 import { corrupted } from '../errors.ts'
 import type { Coverage } from '../snapshots/staged-ranges.ts'
@@ -12,10 +11,8 @@ import type { Checkpoint, NodeIdentity } from '../storage.ts'
 import {
   addChecksum,
   allocateRow,
-  BLOCKS_FORMAT,
   readU64,
   ROW_HEADER_BYTES,
-  UPGRADED_FORMAT,
   verifyRow,
   writeU64,
 } from './checksummed-row.ts'
@@ -24,25 +21,14 @@ import { checkpointKey, describeKey, directoryKey, stagingKey, writeKey } from '
 export interface DirectoryRow {
   readonly storageId: string
   readonly identity: NodeIdentity | undefined
-  /**
-   * The number of entries in a block of a page map. Undefined in a directory of release 0.2, whose
-   * pages are rows.
-   */
-  readonly fanOut: number | undefined
+  /** The number of entries in a block of a page map. */
+  readonly fanOut: number
   /** The journal's segments, and its last record when this row was written. */
   readonly journal: JournalRange & { readonly lastRecord: number }
 }
 
-/**
- * Encodes the directory row. The row's format number keeps older releases from opening the
- * directory, even if the node has no state of the new version, such as a spare or a founder that
- * crashed.
- */
 export function encodeDirectory(row: DirectoryRow, writeNumber: number): Uint8Array {
-  if (row.fanOut) return encodeJson(directoryKey(), row, writeNumber, BLOCKS_FORMAT)
-  const version = row.identity?.clusterVersion ?? row.identity?.foundingVersion
-  const isUpgraded = version !== undefined && version > FIRST_CLUSTER_VERSION
-  return encodeJson(directoryKey(), row, writeNumber, isUpgraded ? UPGRADED_FORMAT : undefined)
+  return encodeJson(directoryKey(), row, writeNumber)
 }
 
 export function decodeDirectory(bytes: Uint8Array): DirectoryRow & { writeNumber: number } {
@@ -86,15 +72,14 @@ export interface CheckpointRow {
   readonly roots: Roots
   /** A block number above those of all blocks that the roots reach. */
   readonly nextBlock: number
-  /** See `GroupStorage.interruptedCheckpoint`; 0 if there is none. */
-  readonly interruptedIndex: Index
 }
 
+/** The 8 bytes at offset 24 are unused, and 0. */
 const CHECKPOINT_FIELD_BYTES = 40
 
 export function encodeCheckpoint(
   group: number,
-  { checkpoint, roots, nextBlock, interruptedIndex }: CheckpointRow,
+  { checkpoint, roots, nextBlock }: CheckpointRow,
   writeNumber: number,
 ): Uint8Array {
   const confState = new TextEncoder().encode(JSON.stringify(checkpoint.confState))
@@ -103,7 +88,6 @@ export function encodeCheckpoint(
   writeU64(view, ROW_HEADER_BYTES, checkpoint.index)
   writeU64(view, ROW_HEADER_BYTES + 8, checkpoint.term)
   writeU64(view, ROW_HEADER_BYTES + 16, nextBlock)
-  writeU64(view, ROW_HEADER_BYTES + 24, interruptedIndex)
   view.setUint32(ROW_HEADER_BYTES + 32, confState.length, true)
   view.setUint32(ROW_HEADER_BYTES + 36, encodedRoots.length, true)
   const bytes = Buffer.concat([fields, confState, encodedRoots, checkpoint.state])
@@ -129,7 +113,6 @@ export function decodeCheckpoint(
     },
     roots: decodeRoots(bytes.subarray(rootsOffset, stateOffset)),
     nextBlock: readU64(view, ROW_HEADER_BYTES + 16),
-    interruptedIndex: readU64(view, ROW_HEADER_BYTES + 24),
     writeNumber,
   }
 }
@@ -154,16 +137,11 @@ export function decodeStaging(group: number, bytes: Uint8Array): StagingRow {
   return { ...row, roots: decodeRoots(Buffer.from(row.roots, 'base64')) }
 }
 
-function encodeJson(
-  key: Uint8Array,
-  value: unknown,
-  writeNumber: number,
-  format?: number,
-): Uint8Array {
+function encodeJson(key: Uint8Array, value: unknown, writeNumber: number): Uint8Array {
   const json = new TextEncoder().encode(JSON.stringify(value))
   const { bytes } = allocateRow(json.length)
   bytes.set(json, ROW_HEADER_BYTES)
-  addChecksum(key, bytes, writeNumber, format)
+  addChecksum(key, bytes, writeNumber)
   return bytes
 }
 
@@ -172,7 +150,7 @@ function decodeJson(key: Uint8Array, bytes: Uint8Array): { value: unknown; write
   return { value: parseJson(key, bytes.subarray(ROW_HEADER_BYTES)), writeNumber }
 }
 
-export function parseJson(key: Uint8Array, bytes: Uint8Array): unknown {
+function parseJson(key: Uint8Array, bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes))
   } catch {

@@ -53,7 +53,7 @@ export const EMPTY_SUPERBLOCK: Superblock = {
 }
 
 const FIELD_BYTES = 88
-/** The gaps had fields in release 0.2. */
+/** The bytes between these fields are unused. */
 const OFFSET = {
   logGeneration: ROW_HEADER_BYTES + 4,
   term: ROW_HEADER_BYTES + 8,

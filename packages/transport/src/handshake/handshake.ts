@@ -56,10 +56,7 @@ export interface HandshakeSide {
   readonly clusterId: Uint8Array
   /** The id of the node, or 0 for a client. */
   readonly nodeId: number
-  /**
-   * The highest cluster version that the node accepts. Absent for a client, and a node that knows
-   * only version 1.
-   */
+  /** The highest cluster version that the node accepts. Absent for a client. */
   readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
@@ -182,7 +179,7 @@ export async function initiateHandshake(
       version,
       role: credential.role,
     }
-    checkAdmission(result, options, findTimelineConflict(side, result.remote, version))
+    checkAdmission(result, options, findTimelineConflict(side, result.remote))
     frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
     channel.markAuthenticated?.('token' in credential ? credential.token.id : undefined)
@@ -226,7 +223,7 @@ export async function acceptHandshake(
       version,
       ...proven,
     }
-    checkAdmission(result, options, findTimelineConflict(result.remote, side, version))
+    checkAdmission(result, options, findTimelineConflict(result.remote, side))
     channel.limitFrames(FRAME_BYTES_MAX)
     channel.markAuthenticated?.(proven.tokenId)
     frames.sendFrame({ kind: 'welcome', value: {} })

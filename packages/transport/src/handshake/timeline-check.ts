@@ -3,12 +3,6 @@ import { QuorumliteError, timelineNumber, type HandshakeIdentity } from '@quorum
 type Side = Pick<HandshakeIdentity, 'nodeId' | 'timeline'>
 
 /**
- * Nodes of this protocol version do not know TIMELINE_CHANGED. They stop at once only for
- * STORAGE_ID_MISMATCH.
- */
-const VERSION_WITHOUT_TIMELINES = 2
-
-/**
  * Keeps the timelines of a cluster apart: nodes connect only within theirs, and clients move only
  * to later ones. Both sides of a handshake compute the same error. Its code tells the initiator
  * whether it is outdated itself.
@@ -16,7 +10,6 @@ const VERSION_WITHOUT_TIMELINES = 2
 export function findTimelineConflict(
   initiator: Side,
   responder: Side,
-  version: number,
 ): QuorumliteError | undefined {
   if (responder.nodeId === 0 || initiator.timeline === responder.timeline) return undefined
   const own = timelineNumber(initiator.timeline)
@@ -30,7 +23,7 @@ export function findTimelineConflict(
   }
   if (initiator.nodeId === 0) return undefined
   return new QuorumliteError(
-    version > VERSION_WITHOUT_TIMELINES ? 'TIMELINE_CHANGED' : 'STORAGE_ID_MISMATCH',
+    'TIMELINE_CHANGED',
     `node ${initiator.nodeId} is on timeline ${own}, but the cluster was recovered without it: node ${responder.nodeId} is on timeline ${other}`,
     {
       hint: "Set its data aside with 'quorumlite recover --rejoin --data DIR', and start it again.",

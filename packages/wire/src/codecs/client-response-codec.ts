@@ -3,7 +3,6 @@
 import * as pb from '../../generated/messages.js'
 import type { ClientResponse, ClientResponseBody } from '../messages/client-response.ts'
 import type { NodeStatus } from '../messages/node-status.ts'
-import { FIRST_CLUSTER_VERSION } from '../version.ts'
 import { readPrincipalState } from './access-codec.ts'
 import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
 import { decodeMessage, encodeMessage, readOneOf } from './protobuf.ts'
@@ -70,15 +69,9 @@ function readBody(body: Body): ClientResponseBody {
 
 function readNodeStatus({ caller, ...status }: pb.NodeStatus): NodeStatus {
   checkRoleRecords(status)
-  const { current, supported, accepted } = status.clusterVersion
   return {
     ...status,
     ...(caller && { caller: readPrincipalState(caller) }),
     databases: status.databases.map(readDatabaseState),
-    clusterVersion: {
-      current: current || FIRST_CLUSTER_VERSION,
-      supported: supported || FIRST_CLUSTER_VERSION,
-      accepted: accepted || FIRST_CLUSTER_VERSION,
-    },
   }
 }

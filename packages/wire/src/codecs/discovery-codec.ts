@@ -5,7 +5,6 @@ import type {
   TimelineStage,
 } from '../messages/node-description.ts'
 import { checkTimelineId } from '../messages/timeline.ts'
-import { FIRST_CLUSTER_VERSION } from '../version.ts'
 import { decodeMessage, encodeMessage, readEnum } from './protobuf.ts'
 
 const PHASES: readonly FormationPhase[] = ['waiting', 'ready', 'claiming', 'member']
@@ -22,6 +21,5 @@ export function decodeNodeDescription(bytes: Uint8Array): NodeDescription {
     ...description,
     ...(state && { state: { ...state, stage: readEnum(STAGES, state.stage, 'a stage') } }),
     phase: readEnum(PHASES, description.phase, 'the phase of a node'),
-    foundingVersion: description.foundingVersion || FIRST_CLUSTER_VERSION,
   }
 }

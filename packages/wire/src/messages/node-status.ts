@@ -24,7 +24,7 @@ export interface NodeStatus
   /** The state of each database at `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
   /**
-   * The principal of the token that has asked. Absent for the cluster secret, and in release 0.2.
+   * The principal of the token that has asked. Absent for the cluster secret.
    */
   readonly caller?: PrincipalState
 }

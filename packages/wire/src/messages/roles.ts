@@ -15,8 +15,7 @@ export type Role = 'voter' | 'standby' | 'spare'
 export type FixedRole = Exclude<Role, 'voter'>
 
 /**
- * The fixed role and the failure domain that a node asks for when it joins. The optional fields
- * exist from cluster version 2 on.
+ * The fixed role and the failure domain that a node asks for when it joins.
  */
 export type Placement = Pick<pb.Member, 'staysLearner' | 'staysSpare' | 'failureDomain'>
 
@@ -29,16 +28,13 @@ export interface RoleChange extends pb.RoleChange {
 
 /**
  * The role policy and the history of role changes. They are part of the replicated state and of
- * membership changes, from cluster version 2 on.
+ * membership changes.
  */
 export interface RoleRecords {
   readonly roleSettings?: pb.RoleSettings | undefined
   /** The recent role changes, the oldest first. */
   readonly roleChanges?: readonly RoleChange[] | undefined
 }
-
-/** The first cluster version with spares, failure domains and `RoleRecords`. */
-export const ROLES_VERSION = 2
 
 export function roleOf(
   { nodeId, spare }: Pick<pb.Member, 'nodeId' | 'spare'>,

@@ -12,7 +12,7 @@ import {
   TRANSACTION_BYTES_MAX,
   UPLOADS_PER_STREAM_MAX,
 } from '../limits.ts'
-import { CLUSTER_VERSION } from '../version.ts'
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '../version.ts'
 
 /** A value that is a multiple of an earlier limit in the tables, rounded up. */
 export interface Ratio {
@@ -63,7 +63,7 @@ export const STABLE_LIMITS = {
   /** A statement that spends at least this long in SQLite is logged with its plan. */
   slowStatementMs: [100, 1, Infinity] as Setting,
   /** The cluster version does not rise above this, so that an upgrade can be rolled back. */
-  clusterVersionMax: [CLUSTER_VERSION, 1, CLUSTER_VERSION] as Setting,
+  clusterVersionMax: [CLUSTER_VERSION, CLUSTER_VERSION_MIN, CLUSTER_VERSION] as Setting,
 }
 
 export const EXPERIMENTAL_LIMITS = {
@@ -98,7 +98,7 @@ export const EXPERIMENTAL_LIMITS = {
   pendingWritesMax: [16_384, OUTSTANDING_REQUESTS_MAX] as Setting,
   /** Total size of the waiting writes. It must exceed `importBytesMax`, or one large write keeps others out. */
   pendingBytesMax: [2 * TRANSACTION_BYTES_MAX, 1] as Setting,
-  /** Size of one upload in memory: a large write, or a file from a driver of release 0.2.0. */
+  /** Size of a large write, which is uploaded into memory. Database files go to disk instead. */
   importBytesMax: [TRANSACTION_BYTES_MAX, 1, TRANSACTION_BYTES_MAX] as Setting,
   /** The scratch files of a write may take this, and 8 times the size limit of its database. */
   scratchBaseBytes: [32 * MIB, 0] as Setting,

@@ -9,7 +9,13 @@ import {
   type VirtualClock,
 } from '@quorumlite/testing'
 import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
-import type { DatabaseState, Member, NodeStatus, SqlParameter } from '@quorumlite/wire'
+import {
+  MEMBERS_MAX,
+  type DatabaseState,
+  type Member,
+  type NodeStatus,
+  type SqlParameter,
+} from '@quorumlite/wire'
 import { FakeLog } from './fake-log.ts'
 import { FakeNode } from './fake-node.ts'
 
@@ -116,13 +122,14 @@ export class FakeCluster {
       databases: this.databases,
       secretFingerprints: [],
       voterTarget: 3,
+      roleSettings: { standbys: MEMBERS_MAX, replaceAfterMs: 10_000 },
       databasePagesMax: 524_288,
       peers: [],
       sessions: log.sessions.size,
       limits: [],
-      clusterVersion: { current: 2, supported: 2, accepted: 2 },
+      clusterVersion: { current: 3, supported: 3, accepted: 3 },
       uptimeMs: 1,
-      version: '0.2.0',
+      version: '0.3.0',
       checkpointIndex: 0,
       failure: '',
       storage: {

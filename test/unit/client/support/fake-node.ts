@@ -285,7 +285,8 @@ export class FakeStream {
       if (!readOnly && !this.node.isLeader) return this.notLeader(id)
       const transaction = this.#nextTransaction++
       this.transactions.set(transaction, { statements: [], readOnly })
-      this.#begunBy.set(id, transaction)
+      // The client uses the transaction of the first answer, also if a test serves BEGIN twice.
+      if (!this.#begunBy.has(id)) this.#begunBy.set(id, transaction)
       const value = { transaction, position: log.position(), nodeId: this.node.nodeId }
       return this.reply(id, { kind: 'begun', value })
     }

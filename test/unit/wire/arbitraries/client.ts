@@ -165,7 +165,6 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       stalenessMaxMs: natural,
       window,
     }),
-    backup: fc.constant({}),
     commits: fc.record({ after: maybePosition, database: text, pages: flag, window }),
     pages: fc.record({
       database: text,
@@ -303,7 +302,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       limits: list(fc.record({ name: fc.string(), used: natural, max: natural })),
       uptimeMs: natural,
       version: text,
-      clusterVersion: fc.constant({ current: 1, supported: 3, accepted: 2 }),
+      clusterVersion: fc.constant({ current: 3, supported: 5, accepted: 4 }),
       checkpointIndex: natural,
       failure: text,
       storage: fc.record({

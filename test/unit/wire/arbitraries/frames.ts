@@ -27,7 +27,7 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
     }),
   ),
   frameOf('welcome', fc.constant({})),
-  frameOf('relay', fc.record({ nodeId: natural, clientPeer: text })),
+  frameOf('relay', fc.record({ nodeId: natural, clientPeer: text, clientAddress: text })),
   frameOf('proof', fc.record({ mac: bytesOf(32) })),
   frameOf('proof', fc.record({ mac: bytesOf(32), otherMacs: fc.tuple(bytesOf(32)) })),
   frameOf('refusal', fc.record({ code: text, message: text, hint: text })),

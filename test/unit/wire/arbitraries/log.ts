@@ -160,7 +160,7 @@ export const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  clusterVersion: fc.constantFrom(1, 2, 3),
+  clusterVersion: fc.constantFrom(3, 4),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

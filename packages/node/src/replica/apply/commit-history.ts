@@ -98,8 +98,8 @@ export class CommitHistory {
   }
 
   /**
-   * The time of the last applied entry. If entries have no time, as before cluster version 3, this
-   * node's clock is used instead.
+   * The time of the last applied entry. The state of a new or recovered cluster has no time yet, and
+   * this node's clock is used instead.
    */
   get timeMs(): number {
     this.#timeMs = timeAfter(this.#timeMs, Math.floor(this.#clock.wallMs()))

@@ -67,8 +67,6 @@ export class PageApplier {
         if (result.database.name === '') return
         return epochs.setSequence(result.database.id, result.database.sequence)
       case 'limited':
-        // The cluster version may have risen.
-        if (state.databases.allowsLarge) sql.send({ kind: 'allowDrafts' })
         return queue.push(result)
       case 'dropped':
         queue.push(result)

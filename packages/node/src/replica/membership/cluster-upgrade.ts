@@ -1,6 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
-import { FIRST_CLUSTER_VERSION } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
@@ -65,7 +64,7 @@ export class ClusterUpgrade {
     const { raft, state, network, writes, limits } = this.#options
     if (limits.clusterVersionMax <= state.clusterVersion || !writes.isOpen) return false
     return state.members.all().every(({ nodeId }) => {
-      const accepted = network.remoteOf(nodeId)?.clusterVersionMax ?? FIRST_CLUSTER_VERSION
+      const accepted = network.remoteOf(nodeId)?.clusterVersionMax ?? 0
       return nodeId === raft.id || accepted > state.clusterVersion
     })
   }

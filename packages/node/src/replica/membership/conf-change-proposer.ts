@@ -11,7 +11,6 @@ import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import {
   QuorumliteError,
-  ROLES_VERSION,
   encodeMemberChange,
   roleOf,
   type Member,
@@ -76,8 +75,7 @@ export class ConfChangeProposer {
     const role = assignments.find(({ nodeId }) => nodeId === record.nodeId)?.to
     const provisional = record.provisional && role !== 'voter'
     const member = { ...record, provisional, ...(role && { spare: role === 'spare' }) }
-    const recorded = state.clusterVersion >= ROLES_VERSION ? assignments : []
-    const roleChanges = recorded.map(({ nodeId, to, reason }): RoleChange => {
+    const roleChanges = assignments.map(({ nodeId, to, reason }): RoleChange => {
       const known = state.members.get(nodeId)
       const from = known ? roleOf(known, state.confState.voters) : 'none'
       return { nodeId, from, to, reason, atMs: Math.floor(clock.wallMs()), index: 0 }

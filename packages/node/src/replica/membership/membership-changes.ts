@@ -8,9 +8,7 @@ import {
   type ChangeRoleRequest,
   type Member,
   type RemoveNodeRequest,
-  ROLES_VERSION,
   fixedRoleOf,
-  requireClusterVersion,
   roleOf,
   toPlacement,
   type FixedRole,
@@ -20,12 +18,7 @@ import {
 import type { RaftTiming } from '../../api/options.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
-import {
-  isSameNode,
-  isUpToDate,
-  type Applicant,
-  toRecordable,
-} from '../state-machine/member-table.ts'
+import { isSameNode, isUpToDate, type Applicant } from '../state-machine/member-table.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import type { AdminQueue } from './admin-queue.ts'
@@ -86,10 +79,9 @@ export class MembershipChanges {
    * Adds a node with an empty directory as a standby or spare, or updates the record of a member. A
    * repeated request returns the same id.
    */
-  async join(node: Applicant): Promise<Member> {
+  async join(applicant: Applicant): Promise<Member> {
     const { state, writes, network, size } = this.#options
     if (!writes.isOpen) throw this.#notLeader()
-    const applicant = toRecordable(node, state.clusterVersion)
     // The size check limits the number of addresses before they are dialled.
     checkSize({ ...applicant, nodeId: 0, provisional: true })
     const { addresses, protocol } = await network.checkAddresses(applicant)
@@ -118,7 +110,6 @@ export class MembershipChanges {
         throw limitExceeded('TOO_MANY_MEMBERS', 'membersMax', message)
       }
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
-      if (node.staysSpare) requireClusterVersion(state, ROLES_VERSION, 'spares')
       await this.#proposer.put(member, [this.#firstRole(member)], { voterTarget })
       return member
     })
@@ -130,9 +121,6 @@ export class MembershipChanges {
    */
   async changeRole({ nodeId, role, force }: ChangeRoleRequest): Promise<void> {
     const { state } = this.#options
-    if (role === 'spare') {
-      await this.#run(async () => requireClusterVersion(state, ROLES_VERSION, 'spares'))
-    }
     const fixedRole = role === 'standby' || role === 'spare' ? role : undefined
     if (fixedRole && !force) await this.#handOverVote(nodeId, fixedRole)
     return this.#run(async () => {
@@ -168,7 +156,6 @@ export class MembershipChanges {
   setPolicy(request: SetPolicyRequest): Promise<void> {
     return this.#run(async () => {
       const { raft, state, timing } = this.#options
-      requireClusterVersion(state, ROLES_VERSION, 'a policy for roles')
       if (state.members.voterTarget === 1) {
         throw new QuorumliteError(
           'INVALID_ARGUMENT',

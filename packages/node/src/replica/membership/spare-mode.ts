@@ -1,12 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { PublishedIndex } from '@quorumlite/sql'
 import type { KnownMember } from '@quorumlite/storage'
-import {
-  spareRefusal,
-  type NodeStatus,
-  type QuorumliteError,
-  ROLES_VERSION,
-} from '@quorumlite/wire'
+import { spareRefusal, type NodeStatus, type QuorumliteError } from '@quorumlite/wire'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { requestPeer, type PeerRequester } from '../raft/peer-request.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
@@ -51,7 +46,7 @@ export class SpareMode {
       this.#view = {
         members: toTable(knownMembers),
         confState: state.confState,
-        clusterVersion: Math.max(state.clusterVersion, ROLES_VERSION),
+        clusterVersion: state.clusterVersion,
       }
   }
 

@@ -21,7 +21,7 @@ export interface ChangesRequest {
   readonly databases: readonly Database[]
   /** The recent adoptions of drafts, from the state of the checkpoint. */
   readonly adoptions?: readonly Adoption[] | undefined
-  /** The peer understands shared ranges. */
+  /** Whether a fork may refer to the pages of an earlier database, instead of repeating them. */
   readonly sharesRanges: boolean
 }
 

@@ -200,9 +200,14 @@ export class SnapshotSender {
     const corrupt = new Map(
       want.corrupt.map(({ database, pageNumbers }) => [database, new Set(pageNumbers)]),
     )
-    const { sharesRanges } = want
     const { adoptions } = state
-    const request = { coverage: coverageOf(want), corrupt, databases, adoptions, sharesRanges }
+    const request = {
+      coverage: coverageOf(want),
+      corrupt,
+      databases,
+      adoptions,
+      sharesRanges: true,
+    }
     // The transfer takes no more pauses once the log has grown by `trailingEntries`, because a peer
     // that lags by more would need another snapshot.
     const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)

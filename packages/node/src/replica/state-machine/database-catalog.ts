@@ -1,6 +1,5 @@
 import assert from 'node:assert'
 import {
-  DATABASE_PAGES_DEFAULT,
   DATABASE_PAGES_MAX,
   type Adoption,
   type DatabaseState,
@@ -62,8 +61,6 @@ export class DatabaseCatalog {
   #pageCount = 0
   /** The size limit in pages for databases that have none of their own; 0 if it is not set. */
   pagesMax = 0
-  /** Follows from the cluster version: all members can store databases that exceed their memory. */
-  allowsLarge = false
 
   get nextId(): number {
     return this.#nextId
@@ -185,7 +182,7 @@ export class DatabaseCatalog {
 
   /** The size limit in pages that applies to databases that have none of their own. */
   get defaultPagesMax(): number {
-    return this.pagesMax || (this.allowsLarge ? DATABASE_PAGES_MAX : DATABASE_PAGES_DEFAULT)
+    return this.pagesMax || DATABASE_PAGES_MAX
   }
 
   /** The limit that applies to the database, in pages. */

@@ -2,7 +2,6 @@ import {
   QuorumliteError,
   type Member,
   type ReplicatedState,
-  ROLES_VERSION,
   type MemberChange,
   type RoleChange,
   type RoleSettings,
@@ -96,13 +95,6 @@ export type Applicant = Omit<Member, 'nodeId' | 'provisional'>
  */
 export function isSameNode(a: Applicant, b: Applicant): boolean {
   return a.peerId === b.peerId && a.storageId === b.storageId
-}
-
-/** Leaves out what a cluster of this version cannot record. */
-export function toRecordable(applicant: Applicant, clusterVersion: number): Applicant {
-  if (clusterVersion >= ROLES_VERSION) return applicant
-  const { staysSpare: _staysSpare, failureDomain: _failureDomain, ...recordable } = applicant
-  return recordable
 }
 
 /**

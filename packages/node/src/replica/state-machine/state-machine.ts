@@ -9,10 +9,9 @@ import {
 import {
   decodeEntryPayload,
   DATABASES_MAX,
-  DRAFTS_CLUSTER_VERSION,
   decodeMemberChange,
   QuorumliteError,
-  FIRST_CLUSTER_VERSION,
+  CLUSTER_VERSION_MIN,
   formatsOf,
   checksumToHex,
   decodeReplicatedState,
@@ -129,7 +128,7 @@ export class StateMachine {
   /** Where the most recent terms began, the oldest first. Empty before cluster version 4. */
   termStarts: readonly TermStart[] = []
   /** The log and the state use only formats of this version. It never decreases. */
-  clusterVersion: number = FIRST_CLUSTER_VERSION
+  clusterVersion: number = CLUSTER_VERSION_MIN
 
   /** Creates an empty state. */
   constructor(clusterId: Uint8Array, timelineId: Uint8Array) {
@@ -239,7 +238,7 @@ export class StateMachine {
         return this.#dropDraft(payload.body.value.draft)
       case 'raiseClusterVersion':
         this.#setClusterVersion(Math.max(this.clusterVersion, payload.body.value.version))
-        return { kind: 'limited', database: 0, pagesMax: this.databases.defaultPagesMax }
+        return NONE
       case 'openSession':
         this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE
@@ -271,7 +270,6 @@ export class StateMachine {
     // Throws if this node is too old for the entries that follow.
     formatsOf(version)
     this.clusterVersion = version
-    this.databases.allowsLarge = version >= DRAFTS_CLUSTER_VERSION
   }
 
   #commit(entry: Entry, commit: Commit, others: readonly RequestOutcome[]): ApplyResult {

@@ -1,10 +1,8 @@
 import {
   QuorumliteError,
   encodeEntryPayload,
-  ENTRY_TIMES_CLUSTER_VERSION,
   KEPT_RESULT_BYTES_MAX,
   RESULT_PART_BYTES,
-  WRITTEN_TABLES_CLUSTER_VERSION,
   type AdoptDraft,
   type EntryPayload,
 } from '@quorumlite/wire'
@@ -97,16 +95,15 @@ export class CommitProposer {
       write.answer(this.#retention.retain(write, results[i]!)),
     )
     const hasPages = isFragmented || pages.length > 0
-    const namesTables = hasPages && state.clusterVersion >= WRITTEN_TABLES_CLUSTER_VERSION
     const commit: CommitEntry = {
       ...answers[0]!,
       others: answers.slice(1),
       database,
       term,
       baseSequence: draft?.baseSequence ?? epochs.nextBase(database, hasPages),
-      tables: namesTables ? executed.tables : undefined,
+      tables: hasPages ? executed.tables : undefined,
       logClockMs: this.#logClock.nowMs(),
-      timeMs: this.#timeMs(),
+      timeMs: Math.floor(this.#options.clock.wallMs()),
     }
     const payload = draft
       ? encodeAdoption(commit, draft)
@@ -182,14 +179,12 @@ export class CommitProposer {
     listener: Pick<Proposal, 'onApplied' | 'onLost' | 'orderingKey'>,
   ): void {
     const logClockMs = this.#logClock.nowMs()
-    const payload = encodeEntryPayload({ logClockMs, timeMs: this.#timeMs(), body })
+    const payload = encodeEntryPayload({
+      logClockMs,
+      timeMs: Math.floor(this.#options.clock.wallMs()),
+      body,
+    })
     this.#options.proposals.enqueue({ payload, ...listener })
-  }
-
-  /** Members of an older release would drop the time from their state. */
-  #timeMs(): number {
-    const { state, clock } = this.#options
-    return state.clusterVersion < ENTRY_TIMES_CLUSTER_VERSION ? 0 : Math.floor(clock.wallMs())
   }
 
   /**
@@ -217,7 +212,7 @@ export class CommitProposer {
           respond(report.kind === 'encodedFragment' ? report : undefined)
         })
       },
-      timeMs: () => this.#timeMs(),
+      timeMs: () => Math.floor(this.#options.clock.wallMs()),
       onReady: wake,
     })
   }

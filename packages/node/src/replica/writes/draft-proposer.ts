@@ -2,12 +2,10 @@ import { type Clock, sleep } from '@quorumlite/runtime'
 import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
 import {
   COMMIT_HEADER,
-  DRAFTS_CLUSTER_VERSION,
   QuorumliteError,
   checksumFromHex,
   readCommitField,
   readCommitHeader,
-  requireClusterVersion,
   sizeOf,
   type AdoptDraft,
 } from '@quorumlite/wire'
@@ -169,7 +167,6 @@ class DraftTransfer implements DraftProgress {
     const { database, speculation } = this.#executed
     this.assertWanted()
     const baseSequence = epochs.hold(database)
-    requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, `a commit of ${sizeOf(this.pagesTotal)}`)
     await members.requireRoom(pagesLeft)
     this.assertWanted()
     await this.#begin(baseSequence)

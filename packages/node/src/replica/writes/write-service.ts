@@ -214,7 +214,6 @@ export class WriteService {
     this.#isDraining = false
     commits.startTerm()
     for (const { id, sequence } of state.databases.all()) epochs.setSequence(id, sequence)
-    if (state.databases.allowsLarge) sql.send({ kind: 'allowDrafts' })
     sql.send({ kind: 'setLeadership', term, epochs: epochs.all() })
     this.#releaseHeld()
   }

@@ -48,11 +48,8 @@ export class Authenticator {
     this.#connections = connections
   }
 
-  /**
-   * Authenticates a stream. Resolves with the login and the negotiated protocol version, or with
-   * undefined if the stream was refused and closed.
-   */
-  async admit(channel: Channel): Promise<{ login: Login; protocol: number } | undefined> {
+  /** Authenticates a stream. Resolves with undefined if it was refused and closed. */
+  async admit(channel: Channel): Promise<Login | undefined> {
     let failure: LoginFailure = { reason: 'wrong_secret' }
     let forwardedFor: string | undefined
     const findToken: FindToken = async (id, isProven, claimed) => {
@@ -75,11 +72,11 @@ export class Authenticator {
       return result
     }
     try {
-      const { tokenId, version } = await this.#network.admit(channel, findToken)
+      const { tokenId } = await this.#network.admit(channel, findToken)
       const login = this.#logIn(channel, tokenId)
       if (login && forwardedFor)
         login.forwarded = { address: forwardedFor, atMs: this.#replica.clock.wallMs() }
-      return login && { login, protocol: version }
+      return login
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
       this.#audit.recordLoginFailure(

@@ -89,7 +89,6 @@ export function authorize(
       return undefined
     case 'metrics':
       return needsRole(principal, 'read', ALL_DATABASES)
-    case 'backup':
     case 'reportArchive':
     case 'listAccess':
     case 'tokenUses':

@@ -1,6 +1,5 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
-import { checkImportSize } from '@quorumlite/sql'
-import { QuorumliteError, limitExceeded, PAGE_BYTES, type ImportChunk } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded, type ImportChunk } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import { Quota, type StreamIds } from './quota.ts'
 import { FileUpload, type UploadDisk, type UploadTarget } from './upload-disk.ts'
@@ -153,7 +152,7 @@ export class Uploads {
     const { importBytesMax } = this.#limits
     if (upload.bytes + data.length > importBytesMax) {
       const message = `the upload is larger than ${importBytesMax} bytes`
-      const hint = 'Send less at once. A larger database file needs a newer driver.'
+      const hint = 'Send less at once.'
       throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message, { hint })
     }
     if (data.length === 0) return undefined
@@ -174,20 +173,11 @@ export class Uploads {
     throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is a database file`)
   }
 
-  /** As `take`. Drivers of release 0.2.0 upload files into memory. */
-  takeFile(
-    id: number,
-    request: Request,
-    target: UploadTarget,
-  ): { file: FileUpload; wasInMemory: boolean } {
+  /** As `take`, for a database file. */
+  takeFile(id: number, request: Request): FileUpload {
     const upload = this.#take(id, request)
-    if (upload instanceof FileUpload) return { file: upload, wasInMemory: false }
-    checkImportSize(Math.floor(upload.bytes / PAGE_BYTES), target.pagesMax)
-    const file = new FileUpload(this.#disk, this.#user, target)
-    request.whenAnswered(() => file.close())
-    // `finish` rejects, too.
-    file.append(upload.content).catch(() => undefined)
-    return { file, wasInMemory: true }
+    if (upload instanceof FileUpload) return upload
+    throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not a database file`)
   }
 
   close(): void {

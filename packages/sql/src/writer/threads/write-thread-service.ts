@@ -14,8 +14,6 @@ import {
   failureToError,
   PAGE_BYTES,
   QuorumliteError,
-  DRAFTS_CLUSTER_VERSION,
-  sizeOf,
   type Failure,
   type NodeLimits,
   type Statement,
@@ -108,16 +106,9 @@ export class WriteThreadService implements CapacityErrors {
   }
 
   fullError(): QuorumliteError {
-    const { name, pagesMax, writtenMax } = this.#setup!
-    const { scratchFailure, exceeded, changes } = this.#overlay!
+    const { name, pagesMax } = this.#setup!
+    const { scratchFailure, changes } = this.#overlay!
     if (scratchFailure !== undefined) return scratchError(scratchFailure)
-    if (exceeded === 'transaction') {
-      const feature = `a transaction that writes more than ${sizeOf(writtenMax)}`
-      return new QuorumliteError(
-        'UPGRADE_REQUIRED',
-        `cluster version ${DRAFTS_CLUSTER_VERSION} is required for ${feature}`,
-      )
-    }
     return databaseFull(name, changes.pageCount, pagesMax)
   }
 
@@ -194,12 +185,12 @@ export class WriteThreadService implements CapacityErrors {
   }
 
   #open(setup: LongWriteSetup, hasJournal: boolean, file?: OverlayFile): Overlay {
-    const { store, pagesMax, writtenMax, timeLimit } = setup
+    const { store, pagesMax, timeLimit } = setup
     const { engine } = this.#options
     engine.setTimeLimit(timeLimit.ms, timeLimit.name)
     this.#store ??= engine.open(store)
     const profile = file?.use === 'query' ? 'reader' : 'writer'
-    const options = { pagesMax, writtenMax, hasJournal, file, profile } as const
+    const options = { pagesMax, hasJournal, file, profile } as const
     return (this.#overlay = this.#store.beginOverlay(options))
   }
 

@@ -36,8 +36,7 @@ principals --help'.`)
         table(['id', 'principal', 'created', 'expires', 'last use', 'from'], tokens.map(toRow)),
       )
       const silent = tokens[0]?.useUnknownOn
-      if (silent)
-        io.err(`uses on node ${silent.join(', ')} are missing: no answer, or an older release`)
+      if (silent) io.err(`uses on node ${silent.join(', ')} are missing: no answer`)
     })
   parent
     .command('create')

@@ -78,8 +78,6 @@ export const define: DefineCommand = (command, io) => {
       failureDomain: options.failureDomain ?? '',
       keyGeneration: options.keyGeneration,
       limits: toLimits(options),
-      onProgress: ({ pages, pagesTotal }) =>
-        io.progress(`converting: ${pages} of ${pagesTotal} pages`),
       logger,
       metrics: options.metrics,
       exposeUsage: options.exposeUsage ?? false,

@@ -38,11 +38,6 @@ function describe(verification: DirectoryVerification): string {
     const cells = databases.map((each) => [each.name, each.pages, each.checksum, each.content])
     parts.push(table(['database', 'pages', 'checksum', 'content'], cells))
   }
-  if (databases.some(({ content }) => content === 'replay')) {
-    parts.push(
-      'release 0.2 was stopped during a checkpoint: databases marked replay are checked when it starts',
-    )
-  }
   for (const { message } of findings) parts.push(`! ${message}`)
   if (findingsTotal > findings.length) parts.push(`! and ${findingsTotal - findings.length} more`)
   const hints = [...new Set(findings.flatMap(({ hint }) => (hint ? [hint] : [])))]

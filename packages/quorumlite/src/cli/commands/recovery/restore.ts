@@ -28,7 +28,7 @@ cluster (--connect), or all databases as a new cluster (--data). For that, run i
 then start all nodes as usual, the others with empty directories. The result is verified before it
 appears. If a state cannot be restored, the error names the nearest ones that can.
 
-${URL_HELP} With --data, it can also be the directory of a backup of release 0.2.`)
+${URL_HELP}`)
     .argument('<URL>')
     .option('--keys <FILE>', KEYS_HELP, keyFile)
     .option('--db <NAME>', 'the database, also a dropped one (default: main)', databaseName)
