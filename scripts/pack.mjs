@@ -1,5 +1,5 @@
 // `npm run pack -- FOLDER`: writes the tarballs of `quorumlite` and of our packages that it needs
-// to FOLDER. Those of the adapters go to FOLDER/adapters, since each one installs its ORM.
+// to FOLDER. Those of the adapters go to FOLDER/adapters, since each one installs its tool.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'

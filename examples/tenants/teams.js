@@ -1,6 +1,7 @@
 // The data of the service. `main` has the accounts, and each team has a database of its own.
 
-import { enableChanges, liveQuery, migrate, migrateAll } from 'quorumlite'
+import { migrate, migrateAll } from 'quorumlite'
+import { enableChanges, liveQuery } from 'quorumlite/changes'
 
 const TEMPLATE = 'template'
 const PREFIX = 'team-'

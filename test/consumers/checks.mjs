@@ -55,7 +55,7 @@ export const CHECKS = {
     assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
     assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
     project.run(`node --eval "import('@quorumlite/kysely')"`)
-    assert.doesNotMatch(project.read('package-lock.json'), /drizzle|prisma/)
+    assert.doesNotMatch(project.read('package-lock.json'), /drizzle|prisma|duckdb/)
   },
 
   npm(project) {
@@ -81,6 +81,11 @@ export const CHECKS = {
     }
     project.run('npx tsc service.cts --module commonjs --target es2022 --strict --esModuleInterop')
     project.run(`node --eval "require('./service.cjs').count('data/cjs')"`)
+  },
+
+  duckdb(project, packages) {
+    project.install(packages.find(({ name }) => name === '@quorumlite/duckdb').tarball)
+    works(project, 'node duckdb.js')
   },
 
   pnpm(project) {

@@ -17,7 +17,8 @@ const OWN_ADDRESS = /localhost:410([1-3])/g
 
 /** What fragments without imports may use. */
 const PRELUDE = `
-import { connect, openCluster, OutcomeUnknownError, QuorumliteError, sql } from 'quorumlite'
+import { connect, OutcomeUnknownError, QuorumliteError, sql } from 'quorumlite'
+import { openCluster } from 'quorumlite/admin'
 const options = { addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } }
 await using client = await connect(options)
 await using cluster = await openCluster(options)
@@ -44,8 +45,11 @@ export function toExample({ page, line, code }: Fence): Example {
 const fileOf = ({ name }: Example, extension: string): string =>
   join(DIRECTORY, name.replaceAll(/[^a-zA-Z0-9]/g, '-') + extension)
 
-/** Returns the errors of the compiler, one line each. */
-export function compile(examples: readonly Example[]): string[] {
+/** Loads the examples into one compiler, with the options of the packages and `overrides`. */
+export function createProgram(
+  examples: readonly Example[],
+  overrides: ts.CompilerOptions = {},
+): ts.Program {
   mkdirSync(DIRECTORY, { recursive: true })
   const files = examples.map((example) => {
     const file = fileOf(example, '.mts')
@@ -57,7 +61,7 @@ export function compile(examples: readonly Example[]): string[] {
     (base.config as { compilerOptions: object }).compilerOptions,
     ROOT,
   )
-  const program = ts.createProgram(files, {
+  return ts.createProgram(files, {
     ...options,
     composite: false,
     incremental: false,
@@ -65,7 +69,14 @@ export function compile(examples: readonly Example[]): string[] {
     declaration: false,
     noEmit: true,
     typeRoots: [join(ROOT, 'node_modules/@types')],
+    ...overrides,
   })
+}
+
+/** Returns the errors of the compiler, one line each. */
+export function compile(examples: readonly Example[], overrides?: ts.CompilerOptions): string[] {
+  const program = createProgram(examples, overrides)
+  const files = program.getRootFileNames()
   return ts.getPreEmitDiagnostics(program).map(({ file, start, messageText }) => {
     const example = examples[files.indexOf(file?.fileName ?? '')]
     const at = file && start !== undefined ? file.getLineAndCharacterOfPosition(start).line + 1 : 0

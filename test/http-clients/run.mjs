@@ -13,7 +13,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
-import { changes, enableChanges } from 'quorumlite'
+import { changes, enableChanges } from 'quorumlite/changes'
 import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
 
 // The nodes end with an exit of this process, and not with its death by a signal.

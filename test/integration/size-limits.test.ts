@@ -75,7 +75,7 @@ describe('the size limit of a database', () => {
 
   test('is reported to the client that reaches it, and can be raised', async () => {
     const db = await prepare('shop')
-    await cluster.run(clusterOf(client).setSizeLimit(64 * PAGE, { database: 'shop' }))
+    await cluster.run(client.setSizeLimit(64 * PAGE, { database: 'shop' }))
     const error = await fill(db)
     expect(error).toMatchObject({ code: 'DATABASE_FULL', retryable: false })
     expect(error.message).toMatch(/database 'shop' .* of at most 0\.3 MiB \(64 pages\)/)
@@ -86,7 +86,7 @@ describe('the size limit of a database', () => {
     await cluster.run(held.execute('insert into t values (null, zeroblob(200000))'))
     expect(await refusal(held.commit())).toMatchObject({ code: 'DATABASE_FULL' })
     expect(await refusal((await prepare('main')).execute(INSERT))).toBeUndefined()
-    await cluster.run(clusterOf(client).setSizeLimit(128 * PAGE, { database: 'shop' }))
+    await cluster.run(client.setSizeLimit(128 * PAGE, { database: 'shop' }))
     expect(await refusal(db.execute(INSERT))).toBeUndefined()
     const unknown = await refusal(client.setSizeLimit(MIB, { database: 'none' }))
     expect(unknown).toMatchObject({ code: 'DATABASE_NOT_FOUND' })

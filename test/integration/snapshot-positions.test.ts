@@ -7,12 +7,12 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import {
   connect,
   type Database,
-  liveQuery,
   type LogPosition,
   open,
   openReadReplica,
   type QueryOptions,
 } from 'quorumlite'
+import { liveQuery } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { Scratch } from '../support/node-directory.ts'
 import { SEED } from '../support/seed.ts'

@@ -1,7 +1,8 @@
 // The contents of a database and of its copies in DuckDB and SQLite, in forms that can be compared.
 
 import type { DuckDBBlobValue, DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
-import type { ChangesetTarget, Database } from 'quorumlite'
+import type { Database } from 'quorumlite'
+import type { ChangesetTarget } from 'quorumlite/changes'
 
 type Query = (sql: string) => Promise<Record<string, unknown>[]>
 

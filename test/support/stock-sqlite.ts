@@ -1,7 +1,7 @@
 // The official build of SQLite for WebAssembly, which has the session extension, also on Node 20.
 
 import initSqlite from '@sqlite.org/sqlite-wasm'
-import type { ChangesetTarget } from 'quorumlite'
+import type { ChangesetTarget } from 'quorumlite/changes'
 
 const { capi, oo1, wasm } = await initSqlite()
 

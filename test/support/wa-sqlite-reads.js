@@ -1,6 +1,6 @@
 // A service with three nodes that reads the copy of a follower by wa-sqlite: for local-reads.test.ts. Prints what it saw, as JSON.
 import { join as joinPath } from 'node:path'
-import { freeAddresses, generateSecret, open } from 'quorumlite'
+import { freeAddresses, open, generateSecret } from 'quorumlite'
 
 const directory = process.argv[2]
 const limits = { pageMemoryBytes: 64 * 1024 }

@@ -12,8 +12,10 @@ import { pathToFileURL } from 'node:url'
 import { brotliCompressSync } from 'node:zlib'
 
 assert(process.argv[2], 'the argument is a built checkout of the release')
-const entry = resolve(process.argv[2], 'packages/quorumlite/dist/index.js')
-const { changes, connect, enableChanges, open } = await import(pathToFileURL(entry).href)
+const load = (name) =>
+  import(pathToFileURL(resolve(process.argv[2], `packages/${name}/dist/index.js`)).href)
+const { connect, open } = await load('quorumlite')
+const { changes, enableChanges } = await load('feed')
 
 const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
 const limits = { checkpointLogBytes: 256 << 10, experimental: { fragmentBytesMax: 16 << 10 } }

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { NodeStatus } from '@quorumlite/wire'
-import { addSecret, retireSecret } from 'quorumlite'
+import { addSecret, retireSecret } from 'quorumlite/admin'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import type { Result, Suite } from '../suite.ts'
 

@@ -19,6 +19,8 @@ import { mapAhead } from './waiting.ts'
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the directory is not empty; ARCHIVE_KEY_UNKNOWN,
  * ARCHIVE_NOT_ENCRYPTED, NOT_IN_ARCHIVE; ARCHIVE_DAMAGED after all intact objects were copied
+ * @example
+ * await decryptArchive('s3://backups/shop', 'plain', { keys: { file: 'archive.keys' } })
  */
 export async function decryptArchive(
   url: string,

@@ -32,6 +32,10 @@ const PASSES_MAX = 5
  * @throws QuorumliteError INVALID_ARGUMENT if the file lacks the key, or has no newer one;
  * NOT_IN_ARCHIVE if the URL has no archive; ARCHIVE_DAMAGED if an object with that key cannot be
  * decrypted. The key then stays in the file
+ * @example
+ * const keys = { file: 'archive.keys' }
+ * const [oldest] = await listArchiveKeys(keys)
+ * if (oldest) await retireArchiveKey('s3://backups/shop', oldest, { keys })
  */
 export async function retireArchiveKey(
   url: string,

@@ -1,11 +1,7 @@
 // Implements `cluster.access`: the management of principals, their roles and their tokens.
 
-import {
-  accessRequestsOf,
-  nodeRequestsOf,
-  type Client,
-  type OperationOptions,
-} from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
+import { accessRequestsOf, nodeRequestsOf } from '@quorumlite/client/internal'
 import {
   generateToken,
   loadToken,
@@ -122,6 +118,7 @@ export interface ClusterAccess {
   /**
    * Lists the principals with their grants, in the order of their creation.
    *
+   * @throws QuorumliteError PERMISSION_DENIED, TIMEOUT, ABORTED
    * @example
    * for (const { name, grants } of await cluster.access.principals()) console.log(name, grants)
    */
@@ -163,6 +160,7 @@ export interface ClusterAccess {
    * Lists the tokens in the order of their creation. Expired tokens stay listed for at least a day.
    * The call waits up to 2 s for the members to report when each token was last used.
    *
+   * @throws QuorumliteError PERMISSION_DENIED, TIMEOUT, ABORTED
    * @example
    * for (const { id, lastUse } of await cluster.access.tokens()) console.log(id, lastUse?.at)
    */

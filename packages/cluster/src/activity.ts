@@ -1,7 +1,8 @@
 // Implements `cluster.activity()` and `cluster.cancel()`, which list and end the clients,
 // transactions and statements of all members.
 
-import { nodeRequestsOf, type Client, type OperationOptions } from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
+import { nodeRequestsOf } from '@quorumlite/client/internal'
 import {
   QuorumliteError,
   type ActivityKind,

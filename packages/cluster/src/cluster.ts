@@ -1,11 +1,10 @@
 import {
-  administer,
   type Client,
   connect,
   type ConnectOptions,
   type OperationOptions,
-  type SizeLimitOptions,
 } from '@quorumlite/client'
+import { administer } from '@quorumlite/client/internal'
 import { type CancelOutcome, type Member, QuorumliteError, type Role } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
@@ -149,8 +148,6 @@ export interface Cluster {
    * await cluster.setRole('db-4', 'standby')
    */
   setRole(node: NodeReference, role: Role | 'auto', options?: RemovalOptions): Promise<void>
-  /** The same as {@link setRole} with `voter`. */
-  addNode(node: NodeReference, options?: OperationOptions): Promise<void>
   /**
    * Removes a node permanently: its id is never used again. A voter first hands its vote over to
    * another member, if one can take it. When the call resolves, the node's machine can be shut
@@ -176,17 +173,6 @@ export interface Cluster {
   transferLeadership(node?: NodeReference, options?: OperationOptions): Promise<void>
 
   /**
-   * Limits the size of one database, or of all that have no limit of their own. The cluster stores
-   * the limit; it applies on every node.
-   *
-   * @param bytes null removes the limit
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME
-   * @example
-   * await cluster.setSizeLimit(512 * 2 ** 20, { database: 'shop' })
-   */
-  setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void>
-
-  /**
    * Erases from the files of every member the databases that were dropped before the call, and all
    * former versions of pages. Deleted rows need a VACUUM first: see docs/erase-data.md. Resolves with
    * the members when each has checked that its old files are gone. Writes continue meanwhile. It needs
@@ -205,12 +191,27 @@ export interface Cluster {
    */
   purge(options?: PurgeOptions): Promise<readonly MemberPurge[]>
 
-  /** Resolves with the node id of the leader, when there is one. */
+  /**
+   * Waits until a node confirms that it is the leader, and resolves with its node id.
+   *
+   * @throws QuorumliteError TIMEOUT, ABORTED
+   * @example
+   * const leaderId = await cluster.waitForLeader({ timeoutMs: 60_000 })
+   */
   waitForLeader(options?: OperationOptions): Promise<number>
 }
 
 /** The result of `openCluster`: a `Cluster` with its own client, which `close` closes. */
 export interface OwnedCluster extends Cluster, AsyncDisposable {
+  /**
+   * Closes the connections to the cluster. Later calls fail with CLOSED. Closing again has no
+   * further effect.
+   *
+   * @example
+   * const cluster = await openCluster({ addresses, secret })
+   * console.log(await cluster.nodes())
+   * await cluster.close()
+   */
   close(): Promise<void>
 }
 
@@ -298,10 +299,6 @@ class ClientCluster implements Cluster {
     await administer(this.#client, { kind: 'changeRole', value }, options)
   }
 
-  addNode(node: NodeReference, options?: OperationOptions): Promise<void> {
-    return this.setRole(node, 'voter', options)
-  }
-
   async removeNode(node: NodeReference, options: RemovalOptions = {}): Promise<void> {
     const { force = false } = options
     const value = { nodeId: nodeIdOf(this.#client, node), force }
@@ -311,10 +308,6 @@ class ClientCluster implements Cluster {
   async transferLeadership(node: NodeReference = 0, options?: OperationOptions): Promise<void> {
     const nodeId = node === 0 ? 0 : nodeIdOf(this.#client, node)
     await administer(this.#client, { kind: 'transferLeadership', value: { nodeId } }, options)
-  }
-
-  setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void> {
-    return this.#client.setSizeLimit(bytes, options)
   }
 
   purge(options: PurgeOptions = {}): Promise<readonly MemberPurge[]> {

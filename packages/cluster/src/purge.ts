@@ -1,4 +1,5 @@
-import { type Client, nodeRequestsOf, originOf } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { nodeRequestsOf, originOf } from '@quorumlite/client/internal'
 import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
 
 /** How far one member is with a purge. */
@@ -19,7 +20,17 @@ export interface PurgeOptions {
   readonly onProgress?: ((members: readonly MemberPurge[]) => void) | undefined
 }
 
-/** The error PURGE_INCOMPLETE. Its message names the members that have not purged, and why. */
+/**
+ * The error PURGE_INCOMPLETE. Its message names the members that have not purged, and why.
+ *
+ * @example
+ * try {
+ *   await cluster.purge()
+ * } catch (error) {
+ *   if (!(error instanceof PurgeError)) throw error
+ *   for (const { name, state, reason } of error.members) console.error(name, state, reason)
+ * }
+ */
 export class PurgeError extends QuorumliteError {
   override readonly name: string = 'PurgeError'
   /** All members, also those that have purged. */

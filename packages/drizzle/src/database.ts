@@ -1,9 +1,5 @@
-import {
-  type AdapterOptions,
-  checkDatabase,
-  type Database,
-  toAdapterSettings,
-} from '@quorumlite/client'
+import type { Database } from '@quorumlite/client'
+import { type AdapterOptions, checkDatabase, toAdapterSettings } from '@quorumlite/client/internal'
 import {
   createTableRelationsHelpers,
   DefaultLogger,

@@ -1,11 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import {
-  applyMigration,
-  type Database,
-  MIGRATION_TIMEOUT_MS,
-  type OperationOptions,
-} from '@quorumlite/client'
+import type { Database, OperationOptions } from '@quorumlite/client'
+import { applyMigration, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type MigrationConfig, readMigrationFiles } from 'drizzle-orm/migrator'
 

@@ -1,16 +1,13 @@
+import type { Database, Row, Transaction, TransactionOptions } from '@quorumlite/client'
 import {
   type AdapterSettings,
-  type Database,
   fromDriverRows,
-  type Row,
   type RunResult,
   runStatement,
   toDriverParameters,
   toRow,
-  type Transaction,
   TransactionGuard,
-  type TransactionOptions,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import {
   DrizzleQueryError,

@@ -1,4 +1,5 @@
-import { type Database, originOf, type ReadFrom } from '@quorumlite/client'
+import type { Database, ReadFrom } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import { AbortScope, onAbort } from '@quorumlite/runtime'
 import {
   checkOptions,
@@ -64,11 +65,26 @@ export interface ChangesOptions {
 /** Batches in the order of their commits. It can be read once; leaving the loop ends it. */
 export interface ChangeStream extends AsyncIterable<ChangeBatch, undefined>, AsyncDisposable {
   /**
-   * Starts the stream without waiting for a batch. When it resolves, the cursor has been checked,
-   * and the position that `now` means is fixed. It rejects with the same errors as the iteration.
+   * Begins the stream without waiting for a batch. When it resolves, the cursor has been checked,
+   * and the meaning of `now` is fixed.
+   *
+   * @throws QuorumliteError the errors that the loop would throw, such as CHANGES_NOT_ENABLED or
+   * CURSOR_TOO_OLD
+   * @example
+   * await using stream = changes(db)
+   * await stream.ready()
+   * await db.execute('delete from cart') // the stream will have this change
    */
   ready(): Promise<void>
-  /** Ends the stream. A loop that waits for a batch ends without an error. Idempotent. */
+  /**
+   * Ends the stream. A loop that waits for a batch ends without an error. Closing again has no
+   * further effect.
+   *
+   * @example
+   * const stream = changes(db)
+   * process.once('SIGTERM', () => void stream.close())
+   * for await (const batch of stream) console.log(batch.changes)
+   */
   close(): Promise<void>
 }
 
@@ -97,9 +113,9 @@ const RULES: OptionRules<ChangesOptions> = {
  * CURSOR_DIVERGED if the cursor is of another history; CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND,
  * PERMISSION_DENIED, ABORTED, CLOSED
  * @example
- * for await (const batch of changes(db, { after: stored ?? 'snapshot' })) {
- *   for (const change of batch.changes) await apply(change)
- *   stored = batch.cursor
+ * for await (const batch of changes(db, { after: cursor ?? 'snapshot' })) {
+ *   for (const change of batch.changes) await send(change)
+ *   cursor = batch.cursor
  * }
  */
 export function changes(db: Database, options: ChangesOptions = {}): ChangeStream {

@@ -1,15 +1,14 @@
 // Shares one stream of notices among all change feeds and live queries of a client. A notice is a
 // small message from a node, which says that a database was created, changed or dropped.
 
-import {
-  type Client,
-  type CommitNotice,
-  type CommitStream,
-  type Database,
-  type DatabaseNotice,
-  type DatabaseOrigin,
-  originOf,
+import type {
+  Client,
+  CommitNotice,
+  CommitStream,
+  Database,
+  DatabaseNotice,
 } from '@quorumlite/client'
+import { type DatabaseOrigin, originOf } from '@quorumlite/client/internal'
 import { type ErrorCode, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
 /**

@@ -29,17 +29,8 @@ export {
 export { trimChanges, type TrimChangesOptions } from './trim-changes.ts'
 export { applyChangeset, type ChangesetTarget } from './changeset/apply-changeset.ts'
 export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
-export type {
-  DuckDBAppenderLike,
-  DuckDBConnectionLike,
-  DuckDBInstanceLike,
-} from './duckdb/duckdb-schema.ts'
-export type {
-  DuckDBSync,
-  DuckDBSyncOptions,
-  DuckDBSyncStatus,
-  DuckDBSyncWarning,
-  DuckDBWaitOptions,
-} from './duckdb/sync-options.ts'
-export { syncToDuckDB } from './duckdb/sync-to-duckdb.ts'
 export { InvalidText } from './invalid-text.ts'
+
+// The sink in @quorumlite/duckdb is built on these. They are not public API.
+export { type CommitListener, watchAllCommits, watchCommits } from './commit-watch.ts'
+export { identityOf, toHex } from './row-identity.ts'

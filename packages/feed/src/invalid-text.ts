@@ -3,6 +3,13 @@ import { isUtf8 } from 'node:buffer'
 /**
  * The bytes of a TEXT value that is not valid UTF-8, which SQLite stores as it is. Only
  * `changes(db, { lossless: true })` yields it.
+ *
+ * @example
+ * for await (const batch of changes(db, { lossless: true })) {
+ *   for (const change of batch.changes) {
+ *     if (change.op === 'insert' && change.after.name instanceof InvalidText) console.warn(change)
+ *   }
+ * }
  */
 export class InvalidText extends Uint8Array {}
 

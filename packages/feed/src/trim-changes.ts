@@ -1,4 +1,5 @@
-import { type Database, type OperationOptions, sendCaptureRequest } from '@quorumlite/client'
+import type { Database, OperationOptions } from '@quorumlite/client'
+import { sendCaptureRequest } from '@quorumlite/client/internal'
 import { checkOptions, rule } from '@quorumlite/wire'
 import type { Cursor } from './change.ts'
 import { decodeCursor } from './reading/cursor.ts'
@@ -27,8 +28,11 @@ const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
  * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
  * UPGRADE_REQUIRED if the leader runs release 0.3; the errors of a write
  * @example
- * for await (const batch of changes(db, { after: cursor, follow: false })) cursor = await
- * handle(batch) await trimChanges(db, { through: cursor })
+ * for await (const batch of changes(db, { after: cursor, follow: false })) {
+ *   await send(batch.changes)
+ *   cursor = batch.cursor
+ * }
+ * await trimChanges(db, { through: cursor })
  */
 export async function trimChanges(db: Database, options: TrimChangesOptions = {}): Promise<void> {
   checkOptions(options, TRIM_RULE)

@@ -24,18 +24,32 @@ import { TokenClients } from './token-clients.ts'
  */
 export interface Gateway extends AsyncDisposable {
   /**
-   * The handler for servers that use `Request` and `Response` of the Fetch API. The path of the
-   * request has to be relative to the gateway.
+   * Answers a request, for servers that use the classes of `fetch`. The path has to be relative to
+   * the gateway.
+   *
+   * @example
+   * const gateway = createGateway({ addresses })
+   * const { status } = await gateway.fetch(new Request('http://localhost/readyz'))
    */
   readonly fetch: (request: Request) => Promise<Response>
   /**
-   * The handler for `node:http`, `node:https` and Express. It reads request bodies itself, so mount
-   * it before a body parser such as `express.json()`.
+   * Answers a request of `node:http`, `node:https` or Express. It reads the body itself, so mount
+   * it before a body parser.
+   *
+   * @example
+   * https.createServer({ cert, key }, createGateway({ addresses }).listener).listen(4180)
    */
   readonly listener: (request: IncomingMessage, response: ServerResponse) => void
   /** All routes, with `:name` for a variable part of the path. */
   readonly routes: readonly { readonly method: string; readonly path: string }[]
-  /** Rolls back open transactions, and closes the connections to the cluster. Idempotent. */
+  /**
+   * Rolls back open transactions, and closes the connections to the cluster. Closing again has no
+   * further effect.
+   *
+   * @example
+   * const gateway = createGateway({ addresses })
+   * process.once('SIGTERM', () => void gateway.close())
+   */
   close(): Promise<void>
 }
 

@@ -1,4 +1,4 @@
-import { mayBeCommitted } from '@quorumlite/client'
+import { mayBeCommitted } from '@quorumlite/client/internal'
 import { type ErrorCode, type ErrorDetails, QuorumliteError } from '@quorumlite/wire'
 
 /** A refusal by the gateway itself, with the status that it is sent with. */

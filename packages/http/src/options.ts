@@ -112,6 +112,8 @@ export interface GatewayOptions extends GatewaySettings {
   /**
    * Creates the transport for the client of each token. The gateway closes it. Default: libp2p with
    * a temporary key.
+   *
+   * @internal
    */
   readonly createTransport?: (() => Promise<Dialer>) | undefined
 }

@@ -41,6 +41,10 @@ export interface GatewayServer extends AsyncDisposable {
   /**
    * Stops listening, and waits for requests in progress for up to `drainMs` (default: 5000). Then
    * rolls back open transactions. Idempotent.
+   *
+   * @example
+   * const server = await serveGateway({ addresses, listen: '127.0.0.1:4180' })
+   * process.once('SIGTERM', () => void server.close({ drainMs: 10_000 }))
    */
   close(options?: { readonly drainMs?: number }): Promise<void>
 }

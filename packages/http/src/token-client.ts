@@ -1,11 +1,10 @@
+import type { Client, ConnectOptions } from '@quorumlite/client'
 import {
-  type Client,
-  type ConnectOptions,
   connectWithHooks,
   forwarding,
   type ResultMeter,
   sharedClientOf,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'

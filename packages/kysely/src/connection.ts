@@ -1,15 +1,14 @@
 import { setImmediate } from 'node:timers/promises'
+import type { Database, OpenTransaction } from '@quorumlite/client'
 import {
   type AdapterOptions,
   type AdapterSettings,
-  type Database,
   fromDriverRows,
   isRead,
-  type OpenTransaction,
   runStatement,
   toDriverParameters,
   TransactionGuard,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
 import { MigratorRun } from './migrator-run.ts'

@@ -1,10 +1,10 @@
+import type { Database } from '@quorumlite/client'
 import {
   type AdapterOptions,
   type AdapterSettings,
   checkDatabase,
-  type Database,
   toAdapterSettings,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import {
   type DatabaseIntrospector,
   type Dialect,

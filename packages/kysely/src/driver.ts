@@ -1,4 +1,5 @@
-import { type AdapterSettings, type Database, trackAsyncContext } from '@quorumlite/client'
+import type { Database } from '@quorumlite/client'
+import { type AdapterSettings, trackAsyncContext } from '@quorumlite/client/internal'
 import { quoteName } from '@quorumlite/wire'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'

@@ -1,18 +1,24 @@
+import type {
+  BeginOptions,
+  Database,
+  OpenTransaction,
+  OperationOptions,
+  BeginOptions,
+  Database,
+  OpenTransaction,
+  OperationOptions,
+} from '@quorumlite/client'
 import {
   type AdapterOptions,
-  type BeginOptions,
-  type Database,
   fromDriverRows,
   MIGRATION_TIMEOUT_MS,
   NO_RESULT,
-  type OpenTransaction,
-  type OperationOptions,
   parseSql,
   type RunResult,
   SqlSession,
   type SqlSessionOptions,
   toDriverParameters,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import {
   findNewFault,
   type ForeignKeyFaults,

@@ -32,6 +32,8 @@ export async function recover(
  * start. Returns the path of the subdirectory; undefined if the node has no data.
  *
  * @throws QuorumliteError STORAGE_LOCKED if the node runs, INVALID_ARGUMENT
+ * @example
+ * const formerData = await setDataAside('data/node-2')
  */
 export async function setDataAside(dataDir: string): Promise<string | undefined> {
   return (await import('./offline/recover.ts')).setDataAside(dataDir)

@@ -8,17 +8,16 @@ import {
   type SqlResultSet,
   type Transaction,
 } from '@prisma/driver-adapter-utils'
+import type { Database, OpenTransaction } from '@quorumlite/client'
 import {
   type AdapterOptions,
   checkDatabase,
-  type Database,
-  type OpenTransaction,
   type RunResult,
   runStatement,
   toAdapterSettings,
   trackAsyncContext,
   TransactionGuard,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { throwForPrisma } from './errors.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'

@@ -2,15 +2,13 @@ import { createHash, randomUUID } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { type Database, type OperationOptions, sql } from '@quorumlite/client'
 import {
   applyMigration,
   checkDatabase,
-  type Database,
   type Migration,
   MIGRATION_TIMEOUT_MS,
-  type OperationOptions,
-  sql,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 
 const CREATE_TABLE = `create table if not exists _prisma_migrations (

@@ -8,7 +8,7 @@ import {
   ColumnTypeEnum,
   type SqlResultSet,
 } from '@prisma/driver-adapter-utils'
-import type { RunResult } from '@quorumlite/client'
+import type { RunResult } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 
 /**

@@ -10,8 +10,12 @@ const PORT_MIN = 10_000
 const PORT_MAX = 32_000
 
 /**
- * Returns different loopback addresses, as `host:port`, on which no process listens now: the
- * `peers` of a cluster on one machine.
+ * Returns different loopback addresses, as `host:port`, on which no process listens now. They can
+ * be the `peers` of a cluster on one machine.
+ *
+ * @throws the error of the operating system if it cannot listen on 127.0.0.1
+ * @example
+ * const peers = await freeAddresses(3)
  */
 export async function freeAddresses(count: number): Promise<string[]> {
   const ports = new Set<number>()

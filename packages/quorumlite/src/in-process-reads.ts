@@ -1,10 +1,5 @@
-import {
-  type Client,
-  queryInProcess,
-  type QueryOptions,
-  type Rows,
-  type StatementInput,
-} from '@quorumlite/client'
+import type { Client, QueryOptions, Rows, StatementInput } from '@quorumlite/client'
+import { queryInProcess } from '@quorumlite/client/internal'
 import type { LocalDatabases, MonitoredNode } from '@quorumlite/node'
 import { systemClock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'

@@ -1,78 +1,37 @@
-/** @module quorumlite */
+/**
+ * What a service uses every day: `open`, `connect`, statements, transactions, errors, migrations and
+ * read replicas. The archive, the change feed and administration have their own entry points, so
+ * that their code is loaded only by programs that use them.
+ *
+ * @module quorumlite
+ */
 
-export type {
-  ArchivedDatabase,
-  ArchivedState,
-  ArchivedTimeline,
-  ArchiveError,
-  ArchiveKeys,
-  ArchiveProgress,
-  ArchiverOptions,
-  ArchiverStatus,
-  BackupOptions,
-  BackupResult,
-  DecryptOptions,
-  Duration,
-  Moment,
-  PruneOptions,
-  PruneResult,
-  RestorableRange,
-  RestoredDatabase,
-  RestoreFileOptions,
-  RestoreIntoOptions,
-  RestorePoint,
-  RetiredKey,
-  RetireKeyOptions,
-  RewriteProgress,
-  S3Credentials,
-  StoreOptions,
-  VerifyOptions,
-  VerifyResult,
-  WriterOptions,
-} from '@quorumlite/archive'
 export {
   type AttachOptions,
   type BeginOptions,
-  type Catalog,
   type ChunkedReadOptions,
   type Client,
-  connect,
   type ClientOptions,
   type CloseOptions,
   type ColumnDescription,
   type ColumnTypes,
-  type CommitEvent,
-  type CommitNotice,
-  type CommitStream,
-  type CommitStreamOptions,
+  connect,
   type ConnectOptions,
   type ConsistencyLevel,
   type CopyDatabaseOptions,
   type CreateDatabaseOptions,
   type Database,
   type DatabaseInfo,
-  type DropDatabaseOptions,
   type DescribeOptions,
+  type DropDatabaseOptions,
   type ExecuteManyOptions,
   type ExecuteManyResult,
   type ExecuteOptions,
   type ExecuteResult,
-  type ExportHead,
-  type ExportOptions,
-  type ExportStream,
-  type ImportFile,
-  type ImportOptions,
-  type ImportProgress,
-  type ImportSource,
   type KnownOutcome,
-  type Migration,
   type OpenTransaction,
   type OperationOptions,
   OutcomeUnknownError,
-  type Page,
-  type PageBatch,
-  type PageStream,
-  type PageStreamOptions,
   type QueryOptions,
   type ReadFrom,
   type ReadOptions,
@@ -83,12 +42,10 @@ export {
   type Rows,
   type RowSource,
   type RowStream,
-  type SizeLimitOptions,
   sql,
   type SqlStatement,
   type StatementDescription,
   type StatementInput,
-  type StoredDatabase,
   StreamError,
   type StreamErrorDetails,
   type StreamHead,
@@ -100,79 +57,8 @@ export {
   type WriteHandle,
   type WriteOutcome,
 } from '@quorumlite/client'
-export {
-  type Activity,
-  type Cluster,
-  type ClusterAccess,
-  type ClusterActivity,
-  type CreatedToken,
-  type CreateTokenOptions,
-  type PrincipalInfo,
-  type TokenInfo,
-  type ClusterStatus,
-  type FaultTolerance,
-  type RolePolicy,
-  type MemberPurge,
-  type PurgeOptions,
-  PurgeError,
-  openCluster,
-} from '@quorumlite/cluster'
+export type { Migration } from '@quorumlite/client/internal'
 export type {
-  Change,
-  ChangeBatch,
-  ChangesOptions,
-  ChangeStream,
-  ColumnInfo,
-  Cursor,
-  DeleteChange,
-  InsertChange,
-  ReloadChange,
-  ResetChange,
-  RowChange,
-  SchemaChange,
-  SchemaObject,
-  TableChange,
-  TableInfo,
-  UpdateChange,
-} from '@quorumlite/feed'
-export {
-  changes,
-  deliverWebhook,
-  listWebhooks,
-  removeWebhook,
-  type WebhookDelivery,
-  type WebhookError,
-  type WebhookInfo,
-  type WebhookOptions,
-} from '@quorumlite/feed'
-export {
-  type ChangeSettings,
-  changeSettings,
-  disableChanges,
-  trimChanges,
-  type TrimChangesOptions,
-  enableChanges,
-  type EnableChangesOptions,
-} from '@quorumlite/feed'
-export {
-  applyChangeset,
-  type ChangesetStep,
-  type ChangesetTarget,
-  type DuckDBAppenderLike,
-  type DuckDBConnectionLike,
-  type DuckDBInstanceLike,
-  type DuckDBSync,
-  type DuckDBSyncOptions,
-  type DuckDBSyncStatus,
-  type DuckDBSyncWarning,
-  type DuckDBWaitOptions,
-  InvalidText,
-  syncToDuckDB,
-  toChangeset,
-} from '@quorumlite/feed'
-export { type LiveQuery, liveQuery, type LiveQueryOptions } from '@quorumlite/feed'
-export type {
-  AuditEvent,
   LimitOptions,
   LogFields,
   Logger,
@@ -184,52 +70,19 @@ export type {
   SqlFunction,
   StopOptions,
 } from '@quorumlite/node'
-export { addSecret, generateSecret, retireSecret } from '@quorumlite/transport'
+export { generateSecret } from '@quorumlite/transport'
 export {
-  recover,
-  type RecoverOptions,
-  type RecoverResult,
-  type RecoveryPlan,
-  setDataAside,
-  type Survivor,
-} from '@quorumlite/node'
-export {
-  type AccessRole,
-  type ArchiveStatus,
   type ErrorCode,
-  type Grant,
   type LogPosition,
-  type Metric,
-  type NodeMetrics,
-  type SlowStatement,
-  toPrometheusText,
   OptionError,
   QuorumliteError,
-  type Role,
-  type RoleChange,
+  type SqlParameters,
   type SqlValue,
 } from '@quorumlite/wire'
-export { backup, openArchive, runArchiver } from './archive/archive.ts'
-export {
-  addArchiveKey,
-  decryptArchive,
-  listArchiveKeys,
-  retireArchiveKey,
-} from './archive/archive-encryption.ts'
-export type { Archive } from './archive/archive-api.ts'
 export type { ArchiveOptions } from './archive/archive-options.ts'
-export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'
-export type { RestoreClusterOptions, RestoredCluster } from './archive/restore-cluster.ts'
 export { freeAddresses } from './free-addresses.ts'
-export { readDatabaseFile } from './load/read-database-file.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
-export {
-  dryRunMigrations,
-  type DryRunOptions,
-  type DryRunResult,
-  type TableRows,
-} from './migrations/dry-run.ts'
 export {
   type FailedDatabase,
   migrateAll,

@@ -1,4 +1,5 @@
-import { type OperationOptions, type Row, type StatementInput, toRow } from '@quorumlite/client'
+import type { OperationOptions, Row, StatementInput } from '@quorumlite/client'
+import { toRow } from '@quorumlite/client/internal'
 import { readError, type LocalDatabases } from '@quorumlite/node'
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
@@ -23,21 +24,49 @@ import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
  * DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED, ENGINE_FAILED.
  *
  * @example
- * const { position } = await db.execute('insert into job (state) values (?)', ['new'])
- * await db.local.waitFor(position)
- * const job = db.local.get('select * from job where state = ?', ['new'])
+ * const { position } = await ql.db.execute('insert into job (state) values (?)', ['new'])
+ * await ql.db.local.waitFor(position)
+ * const job = ql.db.local.get('select * from job where state = ?', ['new'])
  */
 export interface LocalDatabase {
-  /** All rows of one statement. */
+  /**
+   * Runs one read-only statement and returns all its rows.
+   *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists
+   * @example
+   * const jobs = ql.db.local.query('select * from job where state = ?', ['new'])
+   */
   query<T = Row>(statement: StatementInput, params?: SqlParameters): T[]
-  /** The first row; undefined if there is none. */
+  /**
+   * Runs one read-only statement and returns its first row, or undefined if it has none.
+   *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists
+   * @example
+   * const job = ql.db.local.get('select * from job where id = ?', [1])
+   */
   get<T = Row>(statement: StatementInput, params?: SqlParameters): T | undefined
   /**
-   * A statement for repeated use. It is compiled at its first execution, and stays valid as long as
-   * the node is open.
+   * Returns a statement for repeated use, which stays valid as long as the node is open. It is
+   * compiled at its first execution, so an error in the SQL is thrown then, and not by this call.
+   *
+   * @example
+   * const jobById = ql.db.local.prepare('select * from job where id = ?')
+   * const job = jobById.get([1])
    */
   prepare<T = Row>(sql: string): LocalStatement<T>
-  /** All reads of `work` see the same version. `work` must be synchronous. */
+  /**
+   * Runs `work` and returns its result. All local reads within `work` see the same version of the
+   * database.
+   *
+   * @throws whatever `work` throws; QuorumliteError INVALID_ARGUMENT if `work` returns a promise or
+   * begins another snapshot, and the errors of any local read
+   * @example
+   * const { local } = ql.db
+   * const [jobs, workers] = local.snapshot(() => [
+   *   local.query('select * from job'),
+   *   local.query('select * from worker'),
+   * ])
+   */
   snapshot<T>(work: () => T): T
   /**
    * A connection with the API of npm wa-sqlite: prepared statements, transactions that read, and
@@ -49,27 +78,56 @@ export interface LocalDatabase {
    *   next statement reads the new copy. Open statements fail with SNAPSHOT_TOO_OLD.
    * - It throws the same errors as the other methods.
    *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists
    * @example
-   * using local = await db.local.waSqlite() const { SQLite, sqlite3 } = local
-   * sqlite3.create_function(local.db, 'score', 1, SQLite.SQLITE_UTF8, 0, (context, [title]) => {
-   * sqlite3.result(context, scoreOf(sqlite3.value(title))) }) await sqlite3.exec(local.db, 'select
-   * * from job order by score(title)', (row) => console.log(row))
+   * using local = await ql.db.local.waSqlite()
+   * const { SQLite, sqlite3, db } = local
+   * sqlite3.create_function(db, 'score', 1, SQLite.SQLITE_UTF8, 0, (context, [title]) => {
+   *   sqlite3.result(context, String(sqlite3.value(title)).length)
+   * })
+   * await sqlite3.exec(db, 'select * from job order by score(title)', (row) => console.log(row))
    */
   waSqlite(): Promise<WaSqlite>
   /**
-   * Resolves when local reads see this position. Default: the latest that the client of this
-   * process has received.
+   * Resolves when local reads see this log position. The default is the latest position that the
+   * client of this process has received, so the reads then see all its writes.
+   *
+   * @throws QuorumliteError TIMEOUT, ABORTED, CLOSED; TIMELINE_CHANGED if the position is from
+   * before a recovery of the cluster
+   * @example
+   * await ql.db.execute('delete from job')
+   * await ql.db.local.waitFor()
    */
   waitFor(position?: LogPosition, options?: OperationOptions): Promise<void>
 }
 
+/** A statement that is compiled once, and run many times: the result of `LocalDatabase.prepare`. */
 export interface LocalStatement<T = Row> {
   readonly sql: string
+  /**
+   * Runs the statement and returns all its rows.
+   *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists
+   * @example
+   * const jobs = ql.db.local.prepare('select * from job where state = ?').all(['new'])
+   */
   all(params?: SqlParameters): T[]
+  /**
+   * Runs the statement and returns its first row, or undefined if it has none.
+   *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists
+   * @example
+   * const job = ql.db.local.prepare('select * from job where id = ?').get([1])
+   */
   get(params?: SqlParameters): T | undefined
   /**
    * Reads rows on demand, all from the same version. Read to the end or leave the loop: an open
    * iterator keeps old pages in memory, until they are too many or too old (SNAPSHOT_TOO_OLD).
+   *
+   * @throws QuorumliteError the errors of any local read, which {@link LocalDatabase} lists. They
+   * are thrown while the rows are read.
+   * @example
+   * for (const job of ql.db.local.prepare('select * from job').iterate()) console.log(job)
    */
   iterate(params?: SqlParameters): IterableIterator<T>
 }

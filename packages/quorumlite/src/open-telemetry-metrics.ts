@@ -1,5 +1,5 @@
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
-import { findOpenTelemetryProvider } from '@quorumlite/client'
+import { findOpenTelemetryProvider } from '@quorumlite/client/internal'
 import { type MonitoredNode, PRODUCT_VERSION } from '@quorumlite/node'
 import { flattenMetric, type Metric } from '@quorumlite/wire'
 

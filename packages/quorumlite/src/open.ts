@@ -1,13 +1,13 @@
 import { join as joinPath } from 'node:path'
 import {
   type Client,
-  CLIENT_RULES,
   type ClientOptions,
   connect,
   type Database,
   type QueryOptions,
   type StatementInput,
 } from '@quorumlite/client'
+import { CLIENT_RULES } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import type { GatewayServer } from '@quorumlite/http'
 import {
@@ -34,13 +34,12 @@ import {
   rule,
   DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
-import { type ArchiveOptions, checkNodeArchive } from './archive/archive-options.ts'
-import { checkArchiveBeforeFounding } from './archive/before-founding.ts'
-import { type NodeArchiver, startNodeArchiver } from './archive/node-archiver.ts'
+import type { ArchiveOptions } from './archive/archive-options.ts'
+import type { NodeArchiver } from './archive/node-archiver.ts'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
-import { type HttpOptions, serveNodeGateway } from './node-gateway.ts'
+import type { HttpOptions } from './node-gateway.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 
 export interface OpenOptions extends NodeOptions {
@@ -56,8 +55,10 @@ export interface OpenOptions extends NodeOptions {
    * loaded.
    *
    * @example
-   * { listen: '127.0.0.1:4180' }
-   * { listen: ':4180', tls: { cert: { file: 'cert.pem' }, key: { file: 'key.pem' } } }
+   * await open({ dataDir, peers, secret, http: { listen: '127.0.0.1:4180' } })
+   * @example
+   * const tls = { cert: { file: 'cert.pem' }, key: { file: 'key.pem' } }
+   * await open({ dataDir, peers, secret, http: { listen: ':4180', tls } })
    */
   readonly http?: HttpOptions | undefined
   /**
@@ -68,7 +69,12 @@ export interface OpenOptions extends NodeOptions {
    * earlier one: see `ifExists`. Default: no archive, and its code is not loaded.
    *
    * @example
-   * { url: 's3://backups/shop', keep: '30d', ifExists: 'restore' }
+   * await open({
+   *   dataDir,
+   *   peers,
+   *   secret,
+   *   archive: { url: 's3://backups/shop', keep: '30d', ifExists: 'restore' },
+   * })
    */
   readonly archive?: ArchiveOptions | undefined
 }
@@ -111,11 +117,25 @@ export interface Quorumlite extends AsyncDisposable {
   readonly http: { readonly url: string } | undefined
   /** Resolves with the error if this node fails. The client then uses the other nodes. */
   readonly failed: Promise<Error>
-  /** Whether this node is live, ready and the leader, or what it waits for. Sends nothing. */
+  /**
+   * Reports whether this node is live, ready and the leader, or what it waits for. It sends no
+   * request.
+   *
+   * @example
+   * const { ready, reason } = ql.health()
+   * if (!ready) console.warn(reason)
+   */
   health(): NodeHealth
   /** What this node has measured: `metrics()` as an object, `metrics('prometheus')` as text. */
   readonly metrics: ReadMetrics
-  /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
+  /**
+   * Returns a handle for the database with this name. It sends no request, so it does not check
+   * that the database exists.
+   *
+   * @throws QuorumliteError INVALID_NAME
+   * @example
+   * const rows = await ql.database('tenant-17').query('select * from account')
+   */
   database(name: string): EmbeddedDatabase
   /**
    * Stops without failing a call. Waits for the pending calls of this process, transfers the
@@ -143,8 +163,10 @@ export interface Quorumlite extends AsyncDisposable {
  * caught up. Until then `onWaiting` reports what it waits for.
  *
  * @throws OptionError for an unknown option or a wrong value, before anything is created
- * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready;
- * ARCHIVE_IN_USE, or the error of a restore, as the option `archive.ifExists` says
+ * @throws QuorumliteError NOT_A_MEMBER for an empty directory without `peers` or `bootstrap`;
+ * INVALID_ARGUMENT, LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER,
+ * AUTHENTICATION_FAILED, UNAVAILABLE, ABORTED; the error of the node, if it fails before it is
+ * ready; ARCHIVE_IN_USE, or the error of a restore, as the option `archive.ifExists` says
  * @example
  * const ql = await open({ dataDir: './data', bootstrap: true })
  * await ql.db.execute('create table if not exists job (id integer primary key, state text)')
@@ -156,9 +178,12 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
   const { database: _database, client: _client, local: _local, ...rest } = options
   const { http, archive, ...nodeOptions } = rest
-  if (archive) await checkNodeArchive(archive)
-  const gateway = http && (await serveNodeGateway(http, options))
-  const opening = openNode(nodeOptions, archive && checkArchiveBeforeFounding(archive, options))
+  // The code of the archive and of the gateway is loaded only if their option is given.
+  const nodeArchive =
+    archive && (await import('./archive/node-archive.ts')).prepareNodeArchive(archive, options)
+  const gateway =
+    http && (await (await import('./node-gateway.ts')).serveNodeGateway(http, options))
+  const opening = openNode(nodeOptions, nodeArchive?.beforeFounding)
   // The client's identity is created while the node's workers start. An error of that is thrown
   // below, where the node can be stopped.
   const identity = createIdentity()
@@ -168,7 +193,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     throw cause
   })
   await gateway?.attach(node)
-  const archiver = archive && startNodeArchiver(node, archive, options)
+  const archiver = nodeArchive?.startArchiver(node)
   const connecting = new AbortController()
   let failure: Error | undefined
   // A failure of the node aborts connecting, and is thrown in place of the client's error, which

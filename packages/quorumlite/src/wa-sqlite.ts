@@ -13,7 +13,13 @@ export interface WaSqlite extends Disposable {
   readonly db: number
   /** The constants that wa-sqlite exports. */
   readonly SQLite: WaSqliteConstants
-  /** Closes the connection with its statements and functions. Idempotent. */
+  /**
+   * Closes the connection with its statements and functions. Closing again has no further effect.
+   *
+   * @example
+   * const local = await ql.db.local.waSqlite()
+   * local.close()
+   */
   close(): void
 }
 
@@ -22,34 +28,93 @@ export interface WaSqlite extends Disposable {
  * https://rhashimoto.github.io/wa-sqlite/docs/interfaces/SQLiteAPI.html
  */
 export interface WaSqliteApi {
-  /** Runs all statements of a text. */
+  /**
+   * Runs all statements of a text, and calls `onRow` for each of their rows.
+   *
+   * @throws QuorumliteError the errors of any local read, such as SQL_ERROR or STATEMENT_REFUSED
+   * @example
+   * const { sqlite3, db } = waSqlite
+   * await sqlite3.exec(db, 'select * from job', (row, columns) => console.log(columns, row))
+   */
   exec(
     db: number,
     sql: string,
     onRow?: (row: SqlValue[], columns: string[]) => void | Promise<void>,
   ): Promise<number>
+  /**
+   * Runs a statement with parameters, and returns all its rows as arrays.
+   *
+   * @throws QuorumliteError the errors of any local read, such as SQL_ERROR or STATEMENT_REFUSED
+   * @example
+   * const { sqlite3, db } = waSqlite
+   * const { rows } = await sqlite3.execWithParams(db, 'select * from job where id = ?', [1])
+   */
   execWithParams(
     db: number,
     sql: string,
     params: WaSqliteParameters,
   ): Promise<{ rows: SqlValue[][]; columns: string[] }>
   /**
-   * Compiles the statements of a text one by one. Each is finalized when the loop asks for the next
-   * one, or ends.
+   * Compiles the statements of a text one by one, and yields their handles. Each is finalized when
+   * the loop asks for the next one, or ends.
+   *
+   * @throws QuorumliteError the errors of any local read, such as SQL_ERROR or STATEMENT_REFUSED
+   * @example
+   * const { sqlite3, db } = waSqlite
+   * for await (const statement of sqlite3.statements(db, 'select * from job')) {
+   *   console.log(sqlite3.column_names(statement))
+   * }
    */
   statements(db: number, sql: string): AsyncIterable<number>
-  /** Binds the parameters of a statement. Those that are not given are NULL. */
+  /**
+   * Binds the parameters of a statement. Parameters that are not given are NULL.
+   *
+   * @example
+   * sqlite3.bind_collection(statement, { ':state': 'new' })
+   */
   bind_collection(statement: number, params: WaSqliteParameters): number
-  /** Resolves to SQLITE_ROW or SQLITE_DONE. */
+  /**
+   * Runs a statement up to its next row. Resolves with SQLITE_ROW, or with SQLITE_DONE after the
+   * last row.
+   *
+   * @throws QuorumliteError the errors of any local read, such as SQL_ERROR or STATEMENT_REFUSED
+   * @example
+   * const { SQLITE_ROW } = waSqlite.SQLite
+   * while ((await sqlite3.step(statement)) === SQLITE_ROW) console.log(sqlite3.row(statement))
+   */
   step(statement: number): Promise<number>
-  /** The current row. Integers beyond 2^53 are bigints. */
+  /**
+   * Returns the values of the current row. Integers beyond 2^53 are bigints.
+   *
+   * @example
+   * const [id, state] = sqlite3.row(statement)
+   */
   row(statement: number): SqlValue[]
+  /**
+   * Returns the names of the columns of a statement.
+   *
+   * @example
+   * const columns = sqlite3.column_names(statement)
+   */
   column_names(statement: number): string[]
-  /** Resets a statement, so that parameters can be bound again. */
+  /**
+   * Ends the run of a statement, so that its parameters can be bound again.
+   *
+   * @example
+   * await sqlite3.reset(statement)
+   * sqlite3.bind_collection(statement, ['done'])
+   */
   reset(statement: number): Promise<number>
   /**
    * Registers a scalar function. `call` reads its arguments with `value` and sets its result with
-   * `result`, synchronously. What it throws fails the statement. `argumentCount` -1: any number.
+   * `result`, synchronously. If it throws, the statement fails. An `argumentCount` of -1 allows any
+   * number of arguments.
+   *
+   * @example
+   * const { SQLite, sqlite3, db } = waSqlite
+   * sqlite3.create_function(db, 'twice', 1, SQLite.SQLITE_UTF8, 0, (context, [number]) => {
+   *   sqlite3.result(context, 2 * Number(sqlite3.value(number)))
+   * })
    */
   create_function(
     db: number,
@@ -59,8 +124,19 @@ export interface WaSqliteApi {
     userData: number,
     call: (context: number, values: Uint32Array) => void,
   ): number
-  /** An argument of a function; null if it was not given. */
+  /**
+   * Reads an argument of a function. It returns null if the argument was not given.
+   *
+   * @example
+   * const log = (context: number, [first]: Uint32Array) => console.log(sqlite3.value(first))
+   */
   value(value: number | undefined): SqlValue
+  /**
+   * Sets the result of a function.
+   *
+   * @example
+   * const now = (context: number) => sqlite3.result(context, Date.now())
+   */
   result(context: number, value: SqlValue): void
 }
 

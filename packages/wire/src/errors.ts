@@ -449,6 +449,8 @@ export class QuorumliteError extends Error {
   /**
    * Returns an equal error of the same class, with a new stack trace. It cannot copy `#private`
    * fields, so subclasses must not have any.
+   *
+   * @internal
    */
   copy(): this {
     const options = 'cause' in this ? { cause: this.cause } : undefined
@@ -458,7 +460,11 @@ export class QuorumliteError extends Error {
     )
   }
 
-  /** Sets `sql` and `params`. */
+  /**
+   * Sets `sql` and `params`.
+   *
+   * @internal
+   */
   setStatement(sql: string, params?: object): this {
     return Object.assign(this, { sql: sql.slice(0, SQL_CHARS_MAX) }, params && { params })
   }

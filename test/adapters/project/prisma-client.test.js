@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { Prisma, PrismaClient } from '@prisma/client'
 import { migrate, PrismaQuorumlite } from '@quorumlite/prisma'
 import { openLibp2pTransport } from '@quorumlite/transport'
-import { connect, freeAddresses, generateSecret, open } from 'quorumlite'
+import { connect, freeAddresses, open, generateSecret } from 'quorumlite'
 import { writeMigration } from './schema-engine.js'
 
 const peers = await freeAddresses(3)

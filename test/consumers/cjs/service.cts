@@ -2,6 +2,9 @@
 
 import { open } from 'quorumlite'
 
+export { recover } from 'quorumlite/admin'
+export { backup } from 'quorumlite/archive'
+export { liveQuery } from 'quorumlite/changes'
 export { createTestDatabase } from 'quorumlite/testing'
 
 export async function count(dataDir: string): Promise<number> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
-import { connect, generateSecret, open, QuorumliteError } from 'quorumlite'
+import { connect, open, QuorumliteError, generateSecret } from 'quorumlite'
 
 /** Long enough for a reader thread. */
 const LONG_QUERY =

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
-import { generateSecret, open, openArchive } from 'quorumlite'
+import { open, generateSecret } from 'quorumlite'
+import { openArchive } from 'quorumlite/archive'
 
 const url = resolve('archive')
 const ql = await open({

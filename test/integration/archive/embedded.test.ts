@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   freeAddresses,
-  generateSecret,
   type NodeEvent,
   open,
-  openArchive,
   type OpenOptions,
   type Quorumlite,
-  recover,
+  generateSecret,
 } from 'quorumlite'
+import { recover } from 'quorumlite/admin'
+import { openArchive } from 'quorumlite/archive'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { valuesOf } from '../disaster/support.ts'
 

@@ -5,14 +5,8 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { RestoreOptions } from '@quorumlite/archive'
-import {
-  backup,
-  open,
-  openArchive,
-  type OpenOptions,
-  type Quorumlite,
-  QuorumliteError,
-} from 'quorumlite'
+import { open, type OpenOptions, type Quorumlite, QuorumliteError } from 'quorumlite'
+import { backup, openArchive } from 'quorumlite/archive'
 import { expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'

@@ -2,7 +2,8 @@
 
 import { join } from 'node:path'
 import { checkArchive } from '@quorumlite/archive'
-import { backup, open, openArchive, runArchiver } from 'quorumlite'
+import { open } from 'quorumlite'
+import { backup, openArchive, runArchiver } from 'quorumlite/archive'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Minio, versionOf } from '../../../bench/src/cluster/minio.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'

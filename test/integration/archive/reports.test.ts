@@ -1,4 +1,5 @@
-import { nodeRequestsOf, type Client } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { nodeRequestsOf } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import type { ArchiveStatus } from '@quorumlite/wire'
 import { expect, test } from 'vitest'

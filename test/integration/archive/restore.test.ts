@@ -5,21 +5,17 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { verifyDirectory } from '@quorumlite/node'
 import {
-  backup,
-  changes,
   connect,
   type Database,
-  enableChanges,
   freeAddresses,
-  generateSecret,
   open,
-  openArchive,
-  runArchiver,
-  type RestoreClusterOptions,
   type Client,
   type OpenOptions,
   type Quorumlite,
+  generateSecret,
 } from 'quorumlite'
+import { backup, openArchive, runArchiver, type RestoreClusterOptions } from 'quorumlite/archive'
+import { changes, enableChanges } from 'quorumlite/changes'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { BIN, quorumlite, valuesOf } from '../disaster/support.ts'
 

@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import {
   connect,
   freeAddresses,
-  generateSecret,
   type NodeEvent,
   open,
-  openArchive,
   type OpenOptions,
   type Quorumlite,
+  generateSecret,
 } from 'quorumlite'
+import { openArchive } from 'quorumlite/archive'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { serveS3 } from '../../support/serve-s3.ts'

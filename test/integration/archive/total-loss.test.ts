@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
-import { openArchive } from 'quorumlite'
+import { openArchive } from 'quorumlite/archive'
 import { expect, test } from 'vitest'
 import { ProcessCluster, runCommand } from '../../../bench/src/cluster/process-cluster.ts'
 

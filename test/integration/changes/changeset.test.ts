@@ -1,14 +1,14 @@
 import { createSeededRandom } from '@quorumlite/runtime'
+import type { Database } from 'quorumlite'
 import {
   applyChangeset,
   type ChangeBatch,
   changes,
   type ChangesetStep,
   type ChangesetTarget,
-  type Database,
   enableChanges,
   toChangeset,
-} from 'quorumlite'
+} from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { RandomSql } from '../../support/random-sql.ts'
 import { SEED } from '../../support/seed.ts'

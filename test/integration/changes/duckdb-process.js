@@ -1,12 +1,13 @@
 // Follows into a file of DuckDB until it is killed: `main` alone, and all databases by tenant.
 
 import { DuckDBInstance } from '@duckdb/node-api'
-import { connect, syncToDuckDB } from 'quorumlite'
+import { syncToDuckDB } from '@quorumlite/duckdb'
+import { connect } from 'quorumlite'
 
 const [file, secretFile, ...addresses] = process.argv.slice(2)
 const duckdb = await DuckDBInstance.create(file)
 const client = await connect({ addresses, secret: { file: secretFile } })
-const onWarning = (/** @type {import('quorumlite').DuckDBSyncWarning} */ warning) =>
+const onWarning = (/** @type {import('@quorumlite/duckdb').DuckDBSyncWarning} */ warning) =>
   console.log(JSON.stringify({ ...warning, error: warning.error?.code }))
 const options = /** @type {const} */ ({ follow: true, intervalMs: 10, onWarning })
 process.on('disconnect', () => process.exit(1))

@@ -3,17 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
 import { createSeededRandom } from '@quorumlite/runtime'
-import {
-  type Client,
-  connect,
-  type Database,
-  disableChanges,
-  type DuckDBSyncWarning,
-  enableChanges,
-  open,
-  type Quorumlite,
-  syncToDuckDB,
-} from 'quorumlite'
+import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
+import { type Client, connect, type Database, open, type Quorumlite } from 'quorumlite'
+import { disableChanges, enableChanges } from 'quorumlite/changes'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { RandomSql } from '../../support/random-sql.ts'
 import { SEED } from '../../support/seed.ts'

@@ -16,7 +16,7 @@ import {
   type ChangesetStep,
   disableChanges,
   enableChanges,
-} from 'quorumlite'
+} from 'quorumlite/changes'
 import { serveGateway } from 'quorumlite/http'
 import { Webhook } from 'standardwebhooks'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'

@@ -7,16 +7,9 @@ import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { randomBetween, type SeededRandom } from '@quorumlite/runtime'
-import {
-  applyChangeset,
-  type ChangeBatch,
-  changes,
-  type Client,
-  type Database,
-  type DuckDBSyncWarning,
-  syncToDuckDB,
-  toChangeset,
-} from 'quorumlite'
+import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
+import type { Client, Database } from 'quorumlite'
+import { applyChangeset, type ChangeBatch, changes, toChangeset } from 'quorumlite/changes'
 import { expect } from 'vitest'
 import type { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
 import { RandomSql } from '../../support/random-sql.ts'

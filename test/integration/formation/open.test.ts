@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { resolveNodeOptions, type NodeOptions } from '@quorumlite/node'
 import { formatAddress, toHostPort } from '@quorumlite/transport'
-import { freeAddresses, generateSecret, open, type OpenOptions } from 'quorumlite'
+import { freeAddresses, open, type OpenOptions, generateSecret } from 'quorumlite'
 import { afterAll, expect, test } from 'vitest'
 
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-open-'))

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { dryRunMigrations, migrate } from '../../../packages/quorumlite/src/index.ts'
+import { dryRunMigrations } from '../../../packages/quorumlite/src/admin.ts'
+import { migrate } from '../../../packages/quorumlite/src/index.ts'
 import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import {
   createTestDatabase,

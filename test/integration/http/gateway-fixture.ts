@@ -1,13 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import {
-  type AccessRole,
-  type HttpOptions,
-  open,
-  type OpenOptions,
-  type Quorumlite,
-} from 'quorumlite'
+import { type HttpOptions, open, type OpenOptions, type Quorumlite } from 'quorumlite'
+import type { AccessRole } from 'quorumlite/admin'
 
 /** One node with a gateway. Both run in this thread, unless the options of the node say otherwise. */
 export interface GatewayFixture {

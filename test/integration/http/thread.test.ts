@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import type { Worker } from 'node:worker_threads'
-import { connectWithHooks, forwarding } from '@quorumlite/client'
+import { connectWithHooks, forwarding } from '@quorumlite/client/internal'
 import { generateToken } from '@quorumlite/transport'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type GatewayFixture, HranaStream, send, startGateway } from './gateway-fixture.ts'

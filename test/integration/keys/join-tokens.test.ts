@@ -1,4 +1,5 @@
-import { accessRequestsOf, type Client } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { accessRequestsOf } from '@quorumlite/client/internal'
 import { clusterOf, type CreatedToken } from '@quorumlite/cluster'
 import { systemRandom } from '@quorumlite/runtime'
 import {

@@ -1,5 +1,4 @@
 import type { Client } from '@quorumlite/client'
-import { clusterOf } from '@quorumlite/cluster'
 import {
   DATABASE_PAGES_MAX,
   PAGE_BYTES,
@@ -168,7 +167,7 @@ export const WRITE_LIMITS: LimitCases = {
     // The page names the round number, less one page.
     value: (DATABASE_PAGES_MAX + 1) * PAGE_BYTES,
     async exceed(scene) {
-      await scene.cluster.run(clusterOf(scene.client).setSizeLimit(1 << 20))
+      await scene.cluster.run(scene.client.setSizeLimit(1 << 20))
       await insertMib(scene, 1)
     },
   },

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
-import { enableChanges, trimChanges } from 'quorumlite'
+import { enableChanges, trimChanges } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
 import { quorumlite } from '../../support/command-line.ts'

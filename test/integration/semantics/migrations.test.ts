@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { splitStatements } from '@quorumlite/client'
+import { splitStatements } from '@quorumlite/client/internal'
 import { describe, expect, test } from 'vitest'
 import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import { useCluster } from './support.ts'

@@ -1,5 +1,6 @@
 // Whoever writes to a database controls the text of its schema. No sink or tool runs that as a script.
 
+import type { Transaction } from 'quorumlite'
 import {
   applyChangeset,
   type Change,
@@ -7,8 +8,7 @@ import {
   changes,
   enableChanges,
   toChangeset,
-  type Transaction,
-} from 'quorumlite'
+} from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { alterColumn } from '../../../packages/http/src/sql/alter-column.ts'
 import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'

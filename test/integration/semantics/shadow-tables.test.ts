@@ -1,6 +1,7 @@
 // A table is a shadow table only if its virtual table has created it: see wasm/src/sql/shadow-tables.h.
 
-import { changes, dryRunMigrations, enableChanges } from 'quorumlite'
+import { dryRunMigrations } from 'quorumlite/admin'
+import { changes, enableChanges } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { SEED } from '../../support/seed.ts'
 import { useCluster } from './support.ts'

@@ -1,7 +1,7 @@
 // Scripts with temporary objects leave the same database as in the sqlite3 shell, however they are run.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { splitStatements } from '@quorumlite/client'
-import { dryRunMigrations } from 'quorumlite'
+import { splitStatements } from '@quorumlite/client/internal'
+import { dryRunMigrations } from 'quorumlite/admin'
 import { describe, expect, test } from 'vitest'
 import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import { EXPECTED, IN_BLOCKS, SCRIPT, STATE } from '../../support/temporary-script.ts'

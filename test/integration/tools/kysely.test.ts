@@ -1,4 +1,5 @@
-import { type Database, toAdapterSettings } from '@quorumlite/client'
+import type { Database } from '@quorumlite/client'
+import { toAdapterSettings } from '@quorumlite/client/internal'
 import { QuorumliteDialect, type QuorumliteDialectConfig } from '@quorumlite/kysely'
 import {
   CompiledQuery,

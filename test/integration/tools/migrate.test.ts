@@ -1,4 +1,5 @@
-import { dryRunMigrations, type Migration, migrate } from 'quorumlite'
+import { type Migration, migrate } from 'quorumlite'
+import { dryRunMigrations } from 'quorumlite/admin'
 import { expect, test } from 'vitest'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
 

@@ -1,5 +1,6 @@
 import { generateSecret } from '@quorumlite/transport'
-import { administer, connect } from '@quorumlite/client'
+import { connect } from '@quorumlite/client'
+import { administer } from '@quorumlite/client/internal'
 import { encodeFrame } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'

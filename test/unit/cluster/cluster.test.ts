@@ -157,7 +157,7 @@ describe('a change of the cluster', () => {
     fake.lead(2)
     const cluster = clusterOf(await fake.connect())
     await fake.settle(cluster.setRole(3, 'voter'))
-    await fake.settle(cluster.addNode(3))
+    await fake.settle(cluster.setRole(3, 'voter'))
     await fake.settle(cluster.setRole(3, 'standby'))
     await fake.settle(cluster.removeNode(1, { force: true }))
     await fake.settle(cluster.transferLeadership(3))

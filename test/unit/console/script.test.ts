@@ -1,4 +1,4 @@
-import { splitStatements } from '@quorumlite/client'
+import { splitStatements } from '@quorumlite/client/internal'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { toCsvLine } from '../../../packages/console/src/sql/csv.ts'

@@ -1,6 +1,6 @@
 // The gateway's parsers that can be interrupted have to agree with those that cannot.
 
-import { parseScript, parseSql } from '@quorumlite/client'
+import { parseScript, parseSql } from '@quorumlite/client/internal'
 import { tokenize } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

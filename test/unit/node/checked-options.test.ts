@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
-import { connect, generateSecret, open, OptionError } from 'quorumlite'
+import { connect, open, OptionError, generateSecret } from 'quorumlite'
 import { createTestCluster, createTestDatabase } from 'quorumlite/testing'
 import { afterAll, expect, test } from 'vitest'
 

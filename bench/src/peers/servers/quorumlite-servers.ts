@@ -1,7 +1,7 @@
 // Three services, each of which embeds a node with default settings.
 
 import { join } from 'node:path'
-import { freeAddresses, generateSecret, type Client } from 'quorumlite'
+import { freeAddresses, type Client, generateSecret } from 'quorumlite'
 import { importProduct } from '../../cluster/base-build.ts'
 import { NODE_FLAGS } from '../../load/load.ts'
 import { CALL_TIMEOUT_MS, Service } from '../service.ts'

@@ -1,4 +1,4 @@
-import { disableChanges, enableChanges } from 'quorumlite'
+import { disableChanges, enableChanges } from 'quorumlite/changes'
 import { importFromBase } from '../../cluster/base-build.ts'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { type InsertLoad, measureInserts, measureLoad } from '../../inserts.ts'

@@ -3,7 +3,8 @@
 import assert from 'node:assert'
 import { join } from 'node:path'
 import { DuckDBInstance, version } from '@duckdb/node-api'
-import { enableChanges, syncToDuckDB } from 'quorumlite'
+import { syncToDuckDB } from '@quorumlite/duckdb'
+import { enableChanges } from 'quorumlite/changes'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import type { Result, SuiteOptions } from '../../suite.ts'
 

@@ -1,7 +1,7 @@
 // How soon a live query has new rows, and what idle ones cost the writers of their database.
 
 import type { Client } from '@quorumlite/client'
-import { liveQuery } from 'quorumlite'
+import { liveQuery } from 'quorumlite/changes'
 import { ProcessCluster } from '../../cluster/process-cluster.ts'
 import { measureLoad } from '../../inserts.ts'
 import { Latencies } from '../../load/latencies.ts'

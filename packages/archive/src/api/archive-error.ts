@@ -17,7 +17,7 @@ interface ArchiveErrorFacts {
  * The archive does not have the requested state.
  *
  * @example
- * await archive.restoreFile('shop', 'shop.db', { at }).catch((error) => {
+ * await archive.restoreFile('shop', 'shop.db', { at: '1 hour ago' }).catch((error) => {
  *   if (!(error instanceof ArchiveError && error.nearest.before)) throw error
  *   return archive.restoreFile('shop', 'shop.db', { at: error.nearest.before })
  * })

@@ -27,7 +27,14 @@ import type {
 export interface Archive {
   readonly url: string
 
-  /** The timelines, the oldest first, with their databases and the states that can be restored. */
+  /**
+   * Lists the timelines, the oldest first, with their databases and the states that can be
+   * restored.
+   *
+   * @throws QuorumliteError the errors of any call, which {@link Archive} lists
+   * @example
+   * for (const timeline of await archive.list()) console.log(timeline.id, timeline.databases)
+   */
   list(
     options?: TimelineOptions & { readonly signal?: AbortSignal | undefined },
   ): Promise<ArchivedTimeline[]>
@@ -39,6 +46,8 @@ export interface Archive {
    * @throws ArchiveError NOT_IN_ARCHIVE, DATABASE_NOT_FOUND, ARCHIVE_DAMAGED, each with the nearest
    * states that can be restored; ARCHIVE_AMBIGUOUS. QuorumliteError INVALID_ARGUMENT if the file
    * exists or cannot be written; DISK_FULL
+   * @example
+   * await archive.restoreFile('main', 'before.db', { at: '10 minutes ago' })
    */
   restoreFile(name: string, path: string, options?: RestoreFileOptions): Promise<RestoredDatabase>
 
@@ -56,6 +65,7 @@ export interface Archive {
    * Opens all databases as they were at one log position, to restore a whole cluster.
    *
    * @throws as {@link Archive.restoreFile}
+   * @internal
    */
   readCluster(options?: ReadClusterOptions): Promise<ArchivedCluster>
 
@@ -64,6 +74,8 @@ export interface Archive {
    * latest state of each database to a scratch file.
    *
    * @throws ArchiveError ARCHIVE_DAMAGED with all damaged objects; NOT_IN_ARCHIVE if it is empty
+   * @example
+   * await archive.verify({ onProgress: ({ bytes, bytesTotal }) => console.log(bytes / bytesTotal) })
    */
   verify(options?: VerifyOptions): Promise<VerifyResult>
 
@@ -71,6 +83,8 @@ export interface Archive {
    * Deletes what no state within `keep` needs. An archiver does so itself if its credentials may.
    * It is safe while archivers run, and can be repeated after any failure.
    *
+   * @throws OptionError for an unknown option or a wrong value
+   * @throws QuorumliteError the errors of any call, which {@link Archive} lists
    * @example
    * await archive.prune({ keep: '30d' })
    */

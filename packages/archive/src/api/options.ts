@@ -46,7 +46,11 @@ export interface StoreOptions {
   readonly credentials?: S3Credentials | (() => S3Credentials | Promise<S3Credentials>) | undefined
   /** Sends the requests to S3. The default honours `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
-  /** Replaces the system clock, so that tests can control time. */
+  /**
+   * The source of time and timers. Tests pass a simulated clock.
+   *
+   * @internal
+   */
   readonly clock?: Clock | undefined
 }
 

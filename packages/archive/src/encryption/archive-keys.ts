@@ -32,6 +32,9 @@ const ARCHIVE_KEY: KeyKind = {
  * An archiver that reads this file encrypts with the new key from then on.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be written, or is not a key file
+ * @example
+ * await addArchiveKey('archive.keys')
+ * await backup(client, 's3://backups/shop', { keys: { file: 'archive.keys' } })
  */
 export async function addArchiveKey(file: string): Promise<string> {
   checkOption('file', file, rule.required(rule.text))
@@ -42,9 +45,12 @@ export async function addArchiveKey(file: string): Promise<string> {
 }
 
 /**
- * Returns the ids of the keys, oldest first.
+ * Resolves with the ids of the keys, the oldest first. An id has 12 hex digits, and is no secret.
  *
- * @throws QuorumliteError INVALID_ARGUMENT
+ * @throws QuorumliteError INVALID_ARGUMENT if the file is missing, open to other users, or not a
+ * key file
+ * @example
+ * const [oldest] = await listArchiveKeys({ file: 'archive.keys' })
  */
 export async function listArchiveKeys(keys: ArchiveKeys): Promise<string[]> {
   checkOption('keys', keys, rule.required(KEY_SOURCE_RULE))

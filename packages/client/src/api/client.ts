@@ -125,7 +125,7 @@ export interface Client extends Database, AsyncDisposable {
    * can be read only once, the import fails with NOT_EXECUTED instead.
    *
    * The file needs the layout of an export: pages of 4096 bytes, UTF-8, and no WAL mode.
-   * `readDatabaseFile` of the package `quorumlite` reads any SQLite file into that layout.
+   * `readDatabaseFile` of `quorumlite/admin` reads any SQLite file into that layout.
    *
    * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, DISK_LOW, and the errors of
    * any write
@@ -136,17 +136,30 @@ export interface Client extends Database, AsyncDisposable {
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>
 
   /**
-   * Opens an endless stream of the cluster's commits. By default its events contain the changed
-   * pages. With `pages: false` they are notices, which only say that a database has changed.
+   * Opens an endless stream of notices, which only say that a database has changed.
    *
    * @throws QuorumliteError INVALID_NAME or OptionError for invalid options. {@link CommitStream}
    * lists the errors that occur while the stream is read.
    * @example
    * for await (const notice of client.commits({ database: 'shop', pages: false })) {
-   *   if (notice.kind === 'changed') cache.clear()
+   *   if (notice.kind === 'changed') console.log('the shop has changed')
    * }
    */
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
+  /**
+   * Opens an endless stream of the cluster's commits, whose events contain the changed pages. With
+   * `pages: false` the stream has only notices.
+   *
+   * The pages expose a stored format, so a minor release may change these events.
+   *
+   * @throws QuorumliteError INVALID_NAME or OptionError for invalid options. {@link CommitStream}
+   * lists the errors that occur while the stream is read.
+   * @example
+   * for await (const event of client.commits({ database: 'shop' })) {
+   *   console.log(event.kind, event.position)
+   * }
+   * @experimental
+   */
   commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
   /**
    * Opens a stream of the pages of databases at one log position: either all pages, or those that
@@ -154,15 +167,18 @@ export interface Client extends Database, AsyncDisposable {
    * position keeps an exact copy. Writers are not blocked. The client needs the role `admin` for
    * all databases, or for the one that the option `database` names.
    *
+   * The pages expose a stored format, so a minor release may change this method.
+   *
    * @throws QuorumliteError INVALID_NAME or OptionError for invalid options; StreamError while the
    * stream is read
    * @example
    * await using stream = client.pages({ database: 'shop' })
    * const { position } = await stream.catalog()
-   * for await (const { database, pages } of stream) await copy.write(database.id, pages)
+   * for await (const { database, pages } of stream) console.log(database.name, pages.length)
    * for await (const event of client.commits({ database: 'shop', after: position })) {
-   *   await copy.apply(event)
+   *   console.log(event.kind, event.position)
    * }
+   * @experimental
    */
   pages(options?: PageStreamOptions): PageStream
 
@@ -175,7 +191,7 @@ export interface Client extends Database, AsyncDisposable {
    * @example
    * // Both numbers are from the `details` of the OUTCOME_UNKNOWN error.
    * const outcome = await client.outcomeOf({ session, sequenceNumber })
-   * if (outcome.kind === 'not-executed') await sendPaymentAgain()
+   * if (outcome.kind === 'not-executed') console.log('the write can be sent again')
    */
   outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome>
 

@@ -67,7 +67,15 @@ export interface CommitStream<Event = CommitEvent>
    * moment. Undefined before the first event, before cluster version 4, and in a stream of notices.
    */
   readonly termStart: TermStart | undefined
-  /** Ends the stream, also on the node. A loop that waits for an event ends without an error. Idempotent. */
+  /**
+   * Ends the stream, also on the node. A loop that waits for an event ends without an error.
+   * Closing again has no further effect.
+   *
+   * @example
+   * const notices = client.commits({ pages: false })
+   * process.once('SIGTERM', () => void notices.close())
+   * for await (const notice of notices) console.log(notice.kind)
+   */
   close(): Promise<void>
 }
 

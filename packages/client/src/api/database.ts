@@ -158,7 +158,7 @@ export interface Database {
    *
    * @throws StreamError while the bytes are read
    * @example
-   * for await (const chunk of db.export()) await file.writeFile(chunk)
+   * await fs.promises.writeFile('backup.db', db.export(), { flag: 'wx' })
    */
   export(options?: ExportOptions): ExportStream
 
@@ -201,6 +201,7 @@ export interface Database {
    * @throws QuorumliteError TIMEOUT, ABORTED; TIMELINE_CHANGED if the position is from before a
    * recovery of the cluster
    * @example
+   * await using otherClient = await connect({ addresses, secret })
    * const { position } = await otherClient.execute('delete from cart')
    * await db.waitFor(position)
    */

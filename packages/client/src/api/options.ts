@@ -64,11 +64,21 @@ export interface ConnectOptions {
   /**
    * A transport to share with other clients. The client does not close it. Default: the client
    * opens its own transport, with a temporary key.
+   *
+   * @internal
    */
   readonly transport?: Dialer
-  /** The source of time and timers. Tests pass a simulated clock. Default: the system clock. */
+  /**
+   * The source of time and timers. Tests pass a simulated clock. Default: the system clock.
+   *
+   * @internal
+   */
   readonly clock?: Clock
-  /** The source of randomness. Tests pass a seeded one. Default: the system's. */
+  /**
+   * The source of randomness. Tests pass a seeded one. Default: the system's.
+   *
+   * @internal
+   */
   readonly random?: Random
 }
 
@@ -250,7 +260,7 @@ export interface BeginOptions extends ReadOptions, AttachOptions {
    * {@link ConnectOptions.concurrent}.
    *
    * @example
-   * await db.transaction((tx) => transfer(tx, from, to, 100), { concurrent: true })
+   * await db.transaction((tx) => tx.execute('delete from cart'), { concurrent: true })
    */
   readonly concurrent?: boolean
   /** Aborting this signal rolls the transaction back, with code ABORTED. */

@@ -38,8 +38,11 @@ export interface PageStreamOptions extends ChunkedReadOptions {
  * are requested. The cost depends on the pages that are sent, not on the size of the databases. The
  * node ends a stream that is not read for five minutes.
  *
+ * The pages expose a stored format, so a minor release may change this stream.
+ *
  * @throws StreamError while it is read. Once the catalog has arrived, the stream cannot move to
  * another node. Databases whose last batch has arrived are complete.
+ * @experimental
  */
 export interface PageStream extends AsyncIterable<PageBatch, undefined>, AsyncDisposable {
   /**
@@ -47,9 +50,19 @@ export interface PageStream extends AsyncIterable<PageBatch, undefined>, AsyncDi
    * loop over the pages.
    *
    * @throws StreamError
+   * @example
+   * await using stream = client.pages()
+   * const { position, databases } = await stream.catalog()
    */
   catalog(): Promise<Catalog>
-  /** Cancels the stream, also on the node. Idempotent. */
+  /**
+   * Cancels the stream, also on the node. Closing again has no further effect.
+   *
+   * @example
+   * const stream = client.pages()
+   * const { databases } = await stream.catalog()
+   * await stream.close()
+   */
   close(): Promise<void>
 }
 

@@ -35,6 +35,7 @@ export interface RowStream<T = Row> extends AsyncIterable<T, undefined>, AsyncDi
    *
    * @throws StreamError
    * @example
+   * await using stream = db.stream('select * from event')
    * const { columns } = await stream.head()
    */
   head(): Promise<StreamHead>
@@ -45,10 +46,17 @@ export interface RowStream<T = Row> extends AsyncIterable<T, undefined>, AsyncDi
    * @throws QuorumliteError INVALID_ARGUMENT if the stream was read before; StreamError while it is
    * read
    * @example
-   * for await (const rows of db.stream('select * from event').batches()) await sendAll(rows)
+   * for await (const rows of db.stream('select * from event').batches()) await send(rows)
    */
   batches(): AsyncIterable<T[], undefined>
-  /** Cancels the query, also on the node. Idempotent. */
+  /**
+   * Cancels the query, also on the node. Closing again has no further effect.
+   *
+   * @example
+   * const stream = db.stream('select * from event')
+   * const { columns } = await stream.head()
+   * await stream.close()
+   */
   close(): Promise<void>
 }
 
@@ -67,8 +75,7 @@ export interface ExportHead {
  *
  * @throws StreamError while it is read
  * @example
- * const file = await open('backup.db', 'wx')
- * for await (const chunk of db.export()) await file.writeFile(chunk)
+ * await fs.promises.writeFile('backup.db', db.export(), { flag: 'wx' })
  */
 export interface ExportStream extends AsyncIterable<Uint8Array, undefined>, AsyncDisposable {
   /**
@@ -77,10 +84,17 @@ export interface ExportStream extends AsyncIterable<Uint8Array, undefined>, Asyn
    *
    * @throws StreamError
    * @example
+   * await using stream = db.export()
    * const { bytesTotal } = await stream.head()
    */
   head(): Promise<ExportHead>
-  /** Cancels the export, also on the node. Idempotent. */
+  /**
+   * Cancels the export, also on the node. Closing again has no further effect.
+   *
+   * @example
+   * const stream = db.export()
+   * if ((await stream.head()).bytesTotal > 2 ** 30) await stream.close()
+   */
   close(): Promise<void>
 }
 

@@ -90,9 +90,11 @@ export interface Transaction {
    * calls of this transaction wait meanwhile; from within `work` they fail with INVALID_ARGUMENT.
    * SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with {@link Transaction.execute}.
    *
+   * @throws whatever `work` throws; QuorumliteError if the outer transaction has ended, as {@link
+   * Transaction} lists
    * @example
    * await tx
-   *   .transaction((nested) => redeem(nested, coupon))
+   *   .transaction((nested) => nested.execute('insert into redeemed values (?)', ['WINTER']))
    *   .catch(() => tx.execute('insert into note values (?)', ['no coupon']))
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T>

@@ -60,7 +60,7 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
  *
  * @example
  * try {
- *   await db.execute(sql`insert into payment values (${id})`)
+ *   await db.execute(sql`insert into payment values (${17})`)
  * } catch (error) {
  *   if (!(error instanceof OutcomeUnknownError)) throw error
  *   const outcome = await error.ask({ timeoutMs: 60_000 })
@@ -74,6 +74,11 @@ export class OutcomeUnknownError extends WriteError {
    *
    * @throws QuorumliteError TIMEOUT, ABORTED, CLOSED; SESSION_EXPIRED or NUMBER_TOO_OLD if the
    * cluster has deleted the outcome
+   * @example
+   * await db.execute('delete from cart').catch(async (error: unknown) => {
+   *   if (!(error instanceof OutcomeUnknownError)) throw error
+   *   if ((await error.ask()).kind !== 'executed') throw error
+   * })
    */
   readonly ask: (options?: OperationOptions) => Promise<WriteOutcome>
 

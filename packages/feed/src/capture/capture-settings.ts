@@ -1,11 +1,7 @@
 // Turns the change feed of a database on and off.
 
-import {
-  type Database,
-  type OperationOptions,
-  type QueryOptions,
-  sendCaptureRequest,
-} from '@quorumlite/client'
+import type { Database, OperationOptions, QueryOptions } from '@quorumlite/client'
+import { sendCaptureRequest } from '@quorumlite/client/internal'
 import {
   CAPTURE_BYTES_MAX,
   CAPTURE_BYTES_MIN,

@@ -1,6 +1,6 @@
 // Decodes a row of the table of changes: see "Change feed" in docs/formats.md.
 
-import { toRow } from '@quorumlite/client'
+import { toRow } from '@quorumlite/client/internal'
 import {
   CHANGE_HEADER_BYTES,
   ChangeKind,

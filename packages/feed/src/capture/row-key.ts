@@ -1,4 +1,5 @@
-import { type Row, toRow } from '@quorumlite/client'
+import type { Row } from '@quorumlite/client'
+import { toRow } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import type { TableInfo } from '../change.ts'
 

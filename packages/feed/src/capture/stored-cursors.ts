@@ -1,13 +1,8 @@
 // Reads the settings of the feed and the cursors that are stored in its database, and stores
 // cursors.
 
-import {
-  type Database,
-  type OperationOptions,
-  type QueryOptions,
-  sendCaptureRequest,
-  type Transaction,
-} from '@quorumlite/client'
+import type { Database, OperationOptions, QueryOptions, Transaction } from '@quorumlite/client'
+import { sendCaptureRequest } from '@quorumlite/client/internal'
 import {
   CAPTURE_SETTINGS_NAME,
   CAPTURE_STATE_TABLE,

@@ -28,9 +28,10 @@ interface SchemaRow {
  * batch. INVALID_ARGUMENT if its foreign keys are on. STATEMENT_REFUSED if a step `schema` has
  * another statement than CREATE, ALTER or DROP. The errors of `copy`.
  * @example
- * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false }) for await (const
- * batch of changes(db, { after: 'snapshot', lossless: true })) applyChangeset(copy,
- * toChangeset(batch))
+ * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false })
+ * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) {
+ *   applyChangeset(copy, toChangeset(batch))
+ * }
  */
 export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetStep[]): void {
   if (copy.prepare('select 1 from temp.pragma_foreign_keys where foreign_keys').all().length > 0) {

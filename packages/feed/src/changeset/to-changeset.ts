@@ -27,8 +27,10 @@ export type ChangesetStep =
  * @throws QuorumliteError INVALID_ARGUMENT for other batches; STATEMENT_REFUSED for a text of the
  * schema that is not safe to run
  * @example
- * for await (const batch of changes(db, { after: 'snapshot', lossless: true }))
- * applyChangeset(copy, toChangeset(batch))
+ * const copy = new DatabaseSync('copy.db', { enableForeignKeyConstraints: false })
+ * for await (const batch of changes(db, { after: 'snapshot', lossless: true })) {
+ *   applyChangeset(copy, toChangeset(batch))
+ * }
  */
 export function toChangeset(batches: ChangeBatch | readonly ChangeBatch[]): ChangesetStep[] {
   const steps: ChangesetStep[] = []

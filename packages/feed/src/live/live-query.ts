@@ -1,14 +1,12 @@
 import { isUint8Array } from 'node:util/types'
-import {
-  type AttachOptions,
-  type Database,
-  type ReadFrom,
-  type Row,
-  type RowOptions,
-  type Rows,
-  type StatementInput,
-  toRow,
-  toRows,
+import type {
+  AttachOptions,
+  Database,
+  ReadFrom,
+  Row,
+  RowOptions,
+  Rows,
+  StatementInput,
 } from '@quorumlite/client'
 import { onAbort } from '@quorumlite/runtime'
 import { OneTimeStream, QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
@@ -36,7 +34,15 @@ export interface LiveQueryOptions extends RowOptions, AttachOptions {
  * query.
  */
 export interface LiveQuery<T = Row> extends AsyncIterable<Rows<T>, undefined>, AsyncDisposable {
-  /** Ends the query. A loop that waits for a result ends without an error. Idempotent. */
+  /**
+   * Ends the query. A loop that waits for a result ends without an error. Closing again has no
+   * further effect.
+   *
+   * @example
+   * const results = liveQuery(db, 'select * from job')
+   * process.once('SIGTERM', () => void results.close())
+   * for await (const jobs of results) console.log(jobs)
+   */
   close(): Promise<void>
 }
 
@@ -59,7 +65,9 @@ export function liveQuery(
  * {@link Database.query}, such as STATEMENT_REFUSED for a write; later SQL_ERROR if a table was
  * dropped, DATABASE_NOT_FOUND, PERMISSION_DENIED, TIMEOUT if the query has become too slow, CLOSED
  * @example
- * for await (const jobs of liveQuery(db, 'select * from job where state = ?', ['new'])) show(jobs)
+ * for await (const jobs of liveQuery(db, 'select * from job where state = ?', ['new'])) {
+ *   console.log(jobs)
+ * }
  */
 export function liveQuery<T = Row>(
   db: Database,

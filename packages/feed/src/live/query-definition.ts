@@ -1,15 +1,13 @@
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
-import {
-  type AttachOptions,
-  checkCallOptions,
-  type Database,
-  encodeQuery,
-  originOf,
-  type QueryOptions,
-  type SqlStatement,
-  type StatementInput,
+import type {
+  AttachOptions,
+  Database,
+  QueryOptions,
+  SqlStatement,
+  StatementInput,
 } from '@quorumlite/client'
+import { checkCallOptions, encodeQuery, originOf } from '@quorumlite/client/internal'
 import {
   checkDatabaseName,
   checkOption,

@@ -10,13 +10,8 @@
 
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
-import {
-  type Client,
-  type Database,
-  type DatabaseNotice,
-  originOf,
-  type Rows,
-} from '@quorumlite/client'
+import type { Client, Database, DatabaseNotice, Rows } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { type CommitSubscription, watchCommits } from '../commit-watch.ts'

@@ -1,6 +1,7 @@
 // Reads the next rows that a consumer lacks, in one short read-only transaction.
 
-import { real, type Row, toRow, type Transaction } from '@quorumlite/client'
+import { real, type Row, type Transaction } from '@quorumlite/client'
+import { toRow } from '@quorumlite/client/internal'
 import { quoteName, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { keyOf } from '../capture/row-key.ts'

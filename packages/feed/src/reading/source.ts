@@ -1,7 +1,8 @@
 // The access to a database for consumers of the change feed, which repeats calls through failovers
 // and outages.
 
-import { type Database, originOf, type ReadFrom, type ReadOptions } from '@quorumlite/client'
+import type { Database, ReadFrom, ReadOptions } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import { type Clock, sleep } from '@quorumlite/runtime'
 import { type ErrorCode, QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 

@@ -3,7 +3,8 @@
 // begins and ends with a compare-and-set of that state, so only one process sends at a time. An
 // idle webhook writes nothing.
 
-import { type Database, originOf } from '@quorumlite/client'
+import type { Database } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import { AbortScope, backoffMs, systemRandom } from '@quorumlite/runtime'
 import { checkOptions, QuorumliteError, rule, throwIfAborted } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
@@ -26,7 +27,12 @@ export interface WebhookDelivery extends AsyncDisposable {
   readonly failed: Promise<QuorumliteError>
   /**
    * Waits for the answer to a request in progress, and leaves the webhook to other processes.
-   * Idempotent.
+   * Closing again has no further effect.
+   *
+   * @example
+   * const url = 'https://search.example.com/changes'
+   * const delivery = await deliverWebhook(db, { name: 'search', url, secret })
+   * process.once('SIGTERM', () => void delivery.close())
    */
   close(): Promise<void>
 }
@@ -59,6 +65,7 @@ const READER_OPTIONS = { exactlyOnce: false, reloadRows: true, integers: 'bigint
  * @throws QuorumliteError CHANGES_NOT_ENABLED, PERMISSION_DENIED, TIMEOUT; CURSOR_TOO_OLD or
  * CURSOR_DIVERGED for the option `after` of a new webhook
  * @example
+ * const url = 'https://search.example.com/changes'
  * await using delivery = await deliverWebhook(db, { name: 'search', url, secret })
  */
 export async function deliverWebhook(

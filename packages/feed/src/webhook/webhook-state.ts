@@ -86,8 +86,11 @@ export function parseState(text: string): WebhookState {
 }
 
 /**
- * The webhooks of a database, whether or not a process delivers them. It needs the role `read`.
+ * Lists the webhooks of a database, whether or not a process delivers them. It needs the role
+ * `read`.
  *
+ * @throws QuorumliteError the errors of a query, such as DATABASE_NOT_FOUND, PERMISSION_DENIED and
+ * TIMEOUT
  * @example
  * for (const { name, error } of await listWebhooks(db)) if (error) console.error(name,
  * error.message)
@@ -109,6 +112,8 @@ export async function listWebhooks(
  * Forgets how far a webhook has got, so that `deliverWebhook` begins anew. Deliveries that run end
  * with CURSOR_DIVERGED. Resolves with false if there is no such webhook. It needs the role `write`.
  *
+ * @throws OptionError for an invalid name
+ * @throws QuorumliteError the errors of a query and of a write, such as PERMISSION_DENIED
  * @example
  * await removeWebhook(db, 'search')
  */

@@ -5,7 +5,7 @@
 //   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
-import type { SettingChange } from '@quorumlite/client'
+import type { SettingChange } from '@quorumlite/client/internal'
 import { onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Budget, Holding } from '../budget/budget.ts'

@@ -1,4 +1,4 @@
-import { NO_RESULT } from '@quorumlite/client'
+import { NO_RESULT } from '@quorumlite/client/internal'
 import { endsClient, type SqlError } from '../http-error.ts'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { joined } from '../respond.ts'

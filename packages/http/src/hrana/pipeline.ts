@@ -1,4 +1,4 @@
-import type { ParsedSql } from '@quorumlite/client'
+import type { ParsedSql } from '@quorumlite/client/internal'
 import { firstWord } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange.ts'
 import { badRequest, endsClient, HttpError, type SqlError } from '../http-error.ts'

@@ -1,4 +1,4 @@
-import type { ParsedSql } from '@quorumlite/client'
+import type { ParsedSql } from '@quorumlite/client/internal'
 import { PARAMETERS_MAX } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
 import { HttpError } from '../http-error.ts'

@@ -1,14 +1,13 @@
 // rqlite's endpoints for SQL: `/db/execute`, `/db/query` and `/db/request`. Each HTTP request runs
 // in an SQL session of its own.
 
+import type { AttachOptions, ReadOptions } from '@quorumlite/client'
 import {
-  type AttachOptions,
   mayBeCommitted,
   type ParsedSql,
   parseSql,
-  type ReadOptions,
   type SessionStatement,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
 import { checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import { authorizedDatabase, type GatewayContext, type RequestContext } from '../context.ts'

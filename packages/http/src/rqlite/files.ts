@@ -1,6 +1,6 @@
 // rqlite's `/db/backup` and `/db/load`. Database files are streamed, and may have any size.
 
-import { mayBeCommitted } from '@quorumlite/client'
+import { mayBeCommitted } from '@quorumlite/client/internal'
 import {
   authorizedDatabase,
   databaseOf,

@@ -1,7 +1,7 @@
 // Parses the statements and parameters in a request body of rqlite: https://rqlite.io/docs/api/api/
 
 import { isNumberObject } from 'node:util/types'
-import type { SessionStatement } from '@quorumlite/client'
+import type { SessionStatement } from '@quorumlite/client/internal'
 import {
   DECODED_BYTES,
   PARAMETERS_MAX,

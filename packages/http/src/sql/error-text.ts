@@ -1,6 +1,6 @@
 // Chooses the code and the message with which both protocols report the error of a statement.
 
-import { mayBeCommitted } from '@quorumlite/client'
+import { mayBeCommitted } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { SqlError } from '../http-error.ts'
 

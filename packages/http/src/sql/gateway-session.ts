@@ -1,10 +1,10 @@
+import type { Client } from '@quorumlite/client'
 import {
-  type Client,
   NO_RESULT,
   type SessionStatement,
   type SettingChange,
   SqlSession,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'

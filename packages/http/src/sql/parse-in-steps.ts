@@ -8,7 +8,7 @@ import {
   parseStatement,
   type SplitStatement,
   StatementSplitter,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
 import type { Steps } from '../exchange.ts'
 

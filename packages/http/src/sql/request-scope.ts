@@ -1,10 +1,5 @@
-import type {
-  AttachOptions,
-  ParsedSql,
-  ReadOptions,
-  RunResult,
-  SessionCall,
-} from '@quorumlite/client'
+import type { AttachOptions, ReadOptions } from '@quorumlite/client'
+import type { ParsedSql, RunResult, SessionCall } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import type { Exchange, Steps } from '../exchange.ts'
 import type { HttpError } from '../http-error.ts'

@@ -7,7 +7,7 @@ import {
   NO_RESULT,
   type ParsedSql,
   type SessionStatement,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange.ts'
 import { endsClient, HttpError, type SqlError } from '../http-error.ts'

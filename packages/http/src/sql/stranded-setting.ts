@@ -2,7 +2,8 @@
 // such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and DROP TABLE on the
 // next. With foreign keys still on, that would delete the rows of child tables.
 
-import { type Client, type ParsedSql, parseScript, sharedClientOf } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { type ParsedSql, parseScript, sharedClientOf } from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
 import { firstWords, QuorumliteError } from '@quorumlite/wire'
 

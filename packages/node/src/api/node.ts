@@ -99,7 +99,19 @@ export interface MonitoredNode extends Node {
  * @throws the cause if the node has failed; QuorumliteError CLOSED, INVALID_ARGUMENT
  */
 export interface ReadMetrics {
+  /**
+   * Returns the metrics and the slow statements as an object.
+   *
+   * @example
+   * const { metrics, slowStatements } = await ql.metrics()
+   */
   (): Promise<NodeMetrics>
+  /**
+   * Returns the metrics in the text format of Prometheus.
+   *
+   * @example
+   * response.end(await ql.metrics('prometheus'))
+   */
   (format: 'prometheus'): Promise<string>
 }
 

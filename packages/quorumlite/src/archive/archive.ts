@@ -1,5 +1,6 @@
 // The public functions of @quorumlite/archive, extended by the features that need a node or SQLite.
-// Each loads its code when it is first called.
+// Each loads its code when it is first called, because a gateway imports this file also if it has
+// no archive.
 
 import type * as base from '@quorumlite/archive'
 import type { Client } from '@quorumlite/client'

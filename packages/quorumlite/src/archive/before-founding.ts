@@ -19,7 +19,7 @@ const RETRY_MS = 2_000
  */
 const PROGRESS_STEP_PERCENT = 10
 
-/** Returns the hook for `openNode`. `archive` has passed `checkNodeArchive`. */
+/** Returns the hook for `openNode`. `archive` has passed `prepareNodeArchive`. */
 export function checkArchiveBeforeFounding(
   archive: ArchiveOptions,
   options: StartOptions,
@@ -56,7 +56,6 @@ async function refuseIfUsed(archive: ArchiveOptions, { signal }: StartOptions): 
 }
 
 async function listTimelines(archive: ArchiveOptions, signal?: AbortSignal): Promise<string[]> {
-  const { findHistories } = await import('@quorumlite/archive')
   return findHistories(archive.url, { ...storeOptionsOf(archive), signal })
 }
 
@@ -65,7 +64,6 @@ async function restore(
   { dataDir, signal }: StartOptions,
   { onWaiting, emit, scratchDirectory }: FoundingContext,
 ): Promise<void> {
-  const { describeMoment, openArchive } = await import('@quorumlite/archive')
   const { restoreCluster } = await import('./restore-cluster.ts')
   const onProgress = ({ bytes, bytesTotal }: ArchiveProgress): void => {
     const steps = Math.floor((100 * bytes) / bytesTotal / PROGRESS_STEP_PERCENT)

@@ -2,7 +2,8 @@
 // leads.
 
 import { type ArchiveSettings, checkArchive, type DrainPlan } from '@quorumlite/archive'
-import { type Client, connect, type ConnectOptions, nodeRequestsOf } from '@quorumlite/client'
+import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
+import { nodeRequestsOf } from '@quorumlite/client/internal'
 import { AbortScope, onAbort, sleep, systemClock, whenAborted } from '@quorumlite/runtime'
 import { createIdentity } from '@quorumlite/transport'
 import {

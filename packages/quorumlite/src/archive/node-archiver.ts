@@ -3,6 +3,7 @@
 
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { parseDuration } from '@quorumlite/archive'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
 import { onAbort, sleep, systemClock, workerEntry } from '@quorumlite/runtime'
 import { failureToError, type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'
@@ -31,7 +32,7 @@ const EXIT_MS = 5_000
 
 /**
  * Starts the archiver's thread, and restarts it whenever it fails. `archive` must have passed
- * `checkNodeArchive`.
+ * `prepareNodeArchive`.
  */
 export function startNodeArchiver(
   node: MonitoredNode,

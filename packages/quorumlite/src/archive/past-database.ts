@@ -32,7 +32,14 @@ export interface OpenPastOptions extends Omit<RestoreFileOptions, 'replace'>, Sc
 export interface PastDatabase extends LocalDatabase, Disposable {
   /** Describes the restored state: its log position, time, size and checksum. */
   readonly state: RestoredDatabase
-  /** Deletes the file. Later reads throw CLOSED. Idempotent. */
+  /**
+   * Deletes the temporary file. Later reads throw CLOSED. Closing again has no further effect.
+   *
+   * @example
+   * const past = await archive.open('shop', { at: '10 minutes ago' })
+   * console.log(past.query('select * from customer'))
+   * past.close()
+   */
   close(): void
 }
 

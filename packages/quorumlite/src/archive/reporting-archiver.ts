@@ -4,7 +4,8 @@ import {
   type ArchiverStatus,
   runArchiver,
 } from '@quorumlite/archive'
-import { type Client, nodeRequestsOf } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { nodeRequestsOf } from '@quorumlite/client/internal'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import {
   type ArchiveReport,

@@ -1,11 +1,11 @@
 // Runs an SQL script of any size in this process, to create the database file that `load` sends.
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { ImportFile } from '@quorumlite/client'
 import {
-  type ImportFile,
   type SplitStatement,
   splitStatements,
   StatementSplitter,
-} from '@quorumlite/client'
+} from '@quorumlite/client/internal'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { type Connection, createEngine } from '@quorumlite/sqlite'
 import { PAGE_BYTES, parseOnOff, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'

@@ -1,10 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import {
-  type Client,
-  type Database,
-  MIGRATION_TIMEOUT_MS,
-  type OperationOptions,
-} from '@quorumlite/client'
+import type { Client, Database, OperationOptions } from '@quorumlite/client'
+import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { applyMissing, type MigrateOptions, type MigrateResult } from './migrate.ts'

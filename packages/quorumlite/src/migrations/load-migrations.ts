@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Migration } from '@quorumlite/client'
+import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
 import { readDirectory } from './read-directory.ts'

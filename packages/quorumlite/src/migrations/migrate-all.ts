@@ -1,5 +1,6 @@
 import { isPromise } from 'node:util/types'
-import { type Client, MIGRATION_TIMEOUT_MS, type OperationOptions } from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
+import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'

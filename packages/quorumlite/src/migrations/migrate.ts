@@ -1,11 +1,5 @@
-import {
-  applyMigration,
-  checkDatabase,
-  type Database,
-  MIGRATION_TIMEOUT_MS,
-  type OperationOptions,
-  sql,
-} from '@quorumlite/client'
+import { type Database, type OperationOptions, sql } from '@quorumlite/client'
+import { applyMigration, checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'

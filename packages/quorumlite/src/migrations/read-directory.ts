@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Migration } from '@quorumlite/client'
+import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { isDownFile, isFlywayFile, isUndoFile, numberOf, undoes } from './migration-name.ts'
 

@@ -1,4 +1,4 @@
-import type { Migration } from '@quorumlite/client'
+import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError, tokenize } from '@quorumlite/wire'
 
 /** The comments with which migration tools begin the section that undoes a migration. */

@@ -1,4 +1,4 @@
-import type { DatabaseOrigin } from '@quorumlite/client'
+import type { DatabaseOrigin } from '@quorumlite/client/internal'
 import { type Clock, Wakeup } from '@quorumlite/runtime'
 import type { LogPosition } from '@quorumlite/wire'
 

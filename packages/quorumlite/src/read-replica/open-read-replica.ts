@@ -1,4 +1,5 @@
-import { type Client, type OperationOptions, originOf } from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
 import { importFunctions, inspectFunctions, NODE_RULES } from '@quorumlite/node'
 import { checkDatabaseName, checkOptions, type LogPosition, rule } from '@quorumlite/wire'
 import { createLocalDatabase } from '../local-database.ts'

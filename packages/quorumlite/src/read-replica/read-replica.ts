@@ -73,6 +73,9 @@ export interface ReadReplica extends LocalDatabase, AsyncDisposable {
    * Default: the latest that the client has received, so the replica has all its writes.
    *
    * @throws QuorumliteError TIMEOUT, ABORTED, TIMELINE_CHANGED, and the error of `failed`
+   * @example
+   * const { position } = await db.execute('update item set price = 5 where id = 1')
+   * await replica.waitFor(position)
    */
   waitFor(position?: LogPosition, options?: OperationOptions): Promise<void>
   /**
@@ -80,8 +83,17 @@ export interface ReadReplica extends LocalDatabase, AsyncDisposable {
    * linearizable query would. It asks the leader; concurrent calls share a request.
    *
    * @throws QuorumliteError TIMEOUT, ABORTED, and the error of `failed`
+   * @example
+   * await replica.sync({ timeoutMs: 1000 })
+   * const item = replica.get('select * from item where id = ?', [1])
    */
   sync(options?: OperationOptions): Promise<void>
-  /** Frees the memory. Later reads throw CLOSED. The client stays open. Idempotent. */
+  /**
+   * Frees the memory of the replica. Later reads throw CLOSED, and the client stays open. Closing
+   * again has no further effect.
+   *
+   * @example
+   * await replica.close()
+   */
   close(): Promise<void>
 }

@@ -1,13 +1,9 @@
 import {
-  checkCallOptions,
   type Client,
   type CommitEvent,
-  type DatabaseOrigin,
-  Deadline,
   type OperationOptions,
   type PageBatch,
   type PageStream,
-  Semaphore,
   StreamError,
 } from '@quorumlite/client'
 import { backoffMs } from '@quorumlite/runtime'

@@ -1,4 +1,5 @@
-import type { CommitEvent, CommitStream, DatabaseOrigin, Deadline } from '@quorumlite/client'
+import type { CommitEvent, CommitStream } from '@quorumlite/client'
+import type { DatabaseOrigin, Deadline } from '@quorumlite/client/internal'
 import { isSameTimeline, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 
 /** A read replica, as the receiver of one database's commits. */

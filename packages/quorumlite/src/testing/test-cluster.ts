@@ -23,32 +23,71 @@ export interface TestCluster extends AsyncDisposable {
    */
   readonly db: Client
   /**
-   * What `open()` returns in the process of this node. A restart creates a new one. @throws
-   * QuorumliteError CLOSED if it is killed
+   * Returns what `open()` returns in the process of this node. A restart creates a new object.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if there is no such node; CLOSED after `close`, and
+   * while the node is killed
+   * @example
+   * await using cluster = await createTestCluster()
+   * await cluster.node(0).db.execute('create table job (id integer primary key)')
    */
   node(index: number): Quorumlite
   /**
-   * Waits for a leader that a majority confirms, and returns its index. @throws the errors of
-   * `query` if there is none
+   * Waits for a leader that a majority confirms, and returns its index.
+   *
+   * @throws QuorumliteError the errors of `query`, such as TIMEOUT, if there is no leader
+   * @example
+   * await using cluster = await createTestCluster()
+   * const { db } = cluster.node(await cluster.leader())
    */
   leader(options?: OperationOptions): Promise<number>
   /**
-   * Ends a node without warning, and closes its client. Its disk keeps what was synced. Idempotent.
+   * Ends a node without warning, and closes its client. Its disk keeps what was synced. Killing it
+   * again has no further effect.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if there is no such node; CLOSED after `close`
+   * @example
+   * await using cluster = await createTestCluster()
+   * await cluster.kill(await cluster.leader())
    */
   kill(index: number): Promise<void>
   /**
-   * Starts a node from its disk, after killing it if it runs. Does not wait for a leader, or until
-   * the node has caught up.
+   * Starts a node from its disk, after killing it if it runs. It does not wait for a leader, or
+   * until the node has caught up.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if there is no such node; CLOSED after `close`
+   * @example
+   * await using cluster = await createTestCluster()
+   * const { db } = await cluster.restart(0)
    */
   restart(index: number): Promise<Quorumlite>
   /**
-   * Cuts these nodes and their clients off from the other nodes. No side is notified. Adds to
-   * earlier partitions.
+   * Cuts these nodes and their clients off from the other nodes, in addition to earlier partitions.
+   * Neither side is notified.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if there is no such node; CLOSED after `close`
+   * @example
+   * await using cluster = await createTestCluster()
+   * cluster.partition(await cluster.leader())
    */
   partition(...indexes: readonly number[]): void
-  /** Ends all partitions. */
+  /**
+   * Ends all partitions.
+   *
+   * @example
+   * await using cluster = await createTestCluster()
+   * cluster.partition(0)
+   * cluster.heal()
+   */
   heal(): void
-  /** Discards all data. Until then, the cluster keeps the process running. Idempotent. */
+  /**
+   * Stops all nodes and discards their data. Until then, the cluster keeps the process running.
+   * Closing again has no further effect.
+   *
+   * @example
+   * const cluster = await createTestCluster()
+   * await cluster.close()
+   */
   close(): Promise<void>
 }
 

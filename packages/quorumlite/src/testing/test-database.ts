@@ -28,7 +28,14 @@ export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
 export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
   /** Creates, copies and imports further databases. */
   readonly client: Client
-  /** Discards all data. Until then, the database keeps the process running. Idempotent. */
+  /**
+   * Discards all data. Until then, the database keeps the process running. Closing again has no
+   * further effect.
+   *
+   * @example
+   * const db = await createTestDatabase()
+   * await db.close()
+   */
   close(): Promise<void>
 }
 

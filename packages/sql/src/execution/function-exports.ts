@@ -42,7 +42,7 @@ export interface SqlFunctionOptions {
  *
  * @example
  * // SELECT joined('a', 'b') returns 'a/b'.
- * export const joined = { varargs: true, call: (...parts) => parts.join('/') }
+ * export const joined: SqlFunction = { varargs: true, call: (...parts) => parts.join('/') }
  */
 export interface SqlFunction extends SqlFunctionOptions {
   readonly call: (...values: Arguments) => SqlParameter | undefined
@@ -56,7 +56,7 @@ export interface SqlFunction extends SqlFunctionOptions {
  *
  * @example
  * // SELECT product(factor) FROM rates
- * export const product = { start: 1, step: (total, value) => total * value }
+ * export const product: SqlAggregate<number> = { start: 1, step: (total, value) => total * value }
  */
 export interface SqlAggregate<State = unknown> extends SqlFunctionOptions {
   /** The first state of each group, or a function that returns it. Default: null. */

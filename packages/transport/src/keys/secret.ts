@@ -18,6 +18,9 @@ const FINGERPRINT_CHARS = 12
 /**
  * Returns a new cluster secret: 32 random bytes as 52 characters that need no quotes in a shell or
  * URL.
+ *
+ * @example
+ * await fs.promises.writeFile('cluster.secret', generateSecret(), { mode: 0o600, flag: 'wx' })
  */
 export function generateSecret(random: Random = systemRandom): string {
   return generateKey(SECRET, random)
@@ -53,6 +56,8 @@ export async function storeSecrets(file: string, keys: readonly Uint8Array[]): P
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, or has
  * `SECRETS_MAX` secrets
+ * @example
+ * const fingerprint = await addSecret('cluster.secret')
  */
 export async function addSecret(file: string): Promise<string> {
   const keys = await loadSecrets({ file })
@@ -67,6 +72,9 @@ export async function addSecret(file: string): Promise<string> {
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, lacks this
  * secret, or has no other
+ * @example
+ * // `quorumlite secret cluster.secret --list` prints the fingerprints.
+ * await retireSecret('cluster.secret', oldFingerprint)
  */
 export async function retireSecret(file: string, fingerprint: string): Promise<void> {
   const keys = await loadSecrets({ file })

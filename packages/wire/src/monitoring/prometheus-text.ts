@@ -11,7 +11,7 @@ export interface FlatSample {
  * Formats metrics in the text format 0.0.4 of Prometheus, for an endpoint such as `/metrics`.
  *
  * @example
- * const { metrics } = await client.metrics(nodeId)
+ * const { metrics } = await client.metrics(1)
  * response.end(toPrometheusText(metrics))
  */
 export function toPrometheusText(metrics: Metrics): string {

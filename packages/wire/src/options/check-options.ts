@@ -11,7 +11,7 @@ type Rules = Readonly<Record<string, OptionRule>>
  *
  * @example
  * try {
- *   await connect(options)
+ *   await connect({ addresses, secret, timeoutMs: -1 })
  * } catch (error) {
  *   if (error instanceof OptionError) console.error(error.option, error.expected)
  *   throw error

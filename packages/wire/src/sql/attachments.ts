@@ -19,7 +19,8 @@ const ALIAS = /^[A-Za-z_]\w{0,63}$/
 export function checkAttachments(attachments: readonly Attachment[]): void {
   if (attachments.length > ATTACHED_DATABASES_MAX) {
     const message = `a read attaches ${attachments.length} databases, more than ${ATTACHED_DATABASES_MAX}`
-    const hint = 'Read them in groups, or copy them to one place with syncToDuckDB().'
+    const hint =
+      'Read them in groups, or copy them to one place with syncToDuckDB() of @quorumlite/duckdb.'
     throw limitExceeded('INVALID_ARGUMENT', 'attachedDatabasesMax', message, { hint })
   }
   // SQLite compares the names of schemas without case.

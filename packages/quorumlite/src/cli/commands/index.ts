@@ -36,7 +36,6 @@ export const COMMANDS: readonly CommandEntry[] = [
   ['join-token', 'creates a token for one new node', () => import('./access/join-token.ts')],
   ['policy', 'manages the number of voters and standbys', () => import('./cluster/policy.ts')],
   ['role', 'makes a node a voter, standby or spare', () => import('./cluster/role.ts')],
-  ['add', 'makes a node a voter', () => import('./cluster/add.ts')],
   ['remove', 'removes a node from the cluster permanently', () => import('./cluster/remove.ts')],
   ['transfer', 'transfers the leadership to another voter', () => import('./cluster/transfer.ts')],
   ['purge', 'erases dropped data from the disks of all nodes', () => import('./cluster/purge.ts')],

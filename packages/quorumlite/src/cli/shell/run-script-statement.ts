@@ -1,4 +1,4 @@
-import type { ParsedSql } from '@quorumlite/client'
+import type { ParsedSql } from '@quorumlite/client/internal'
 import { createsTemporaryObject } from '@quorumlite/wire'
 import { type RunOptions, runStatement } from './run-statement.ts'
 

@@ -1,4 +1,4 @@
-import type { ParsedSql, RunResult } from '@quorumlite/client'
+import type { ParsedSql, RunResult } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'

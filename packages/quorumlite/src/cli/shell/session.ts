@@ -1,9 +1,5 @@
-import {
-  type AttachOptions,
-  type Client,
-  type ConsistencyLevel,
-  SqlSession,
-} from '@quorumlite/client'
+import type { AttachOptions, Client, ConsistencyLevel } from '@quorumlite/client'
+import { SqlSession } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import type { OutputMode } from './rendering/output-modes.ts'
 

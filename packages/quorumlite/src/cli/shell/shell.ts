@@ -1,4 +1,4 @@
-import { parseStatement, type SplitStatement, StatementSplitter } from '@quorumlite/client'
+import { parseStatement, type SplitStatement, StatementSplitter } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
 import { describeError } from './describe-error.ts'

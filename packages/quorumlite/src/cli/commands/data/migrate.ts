@@ -1,5 +1,6 @@
 import { Option } from '@commander-js/extra-typings'
-import { type Client, MIGRATION_TIMEOUT_MS } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { dryRunMigrations, type TableRows } from '../../../migrations/dry-run.ts'
 import {

@@ -3,9 +3,9 @@ import {
   type AttachOptions,
   connect,
   type ConnectOptions,
-  parseSql,
   type ConsistencyLevel,
 } from '@quorumlite/client'
+import { parseSql, splitStatements } from '@quorumlite/client/internal'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
 import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'

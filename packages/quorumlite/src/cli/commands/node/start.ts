@@ -9,9 +9,7 @@ import {
 } from '@quorumlite/node'
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type ArchiveOptions, checkNodeArchive } from '../../../archive/archive-options.ts'
-import { checkArchiveBeforeFounding } from '../../../archive/before-founding.ts'
-import { startNodeArchiver } from '../../../archive/node-archiver.ts'
+import type { ArchiveOptions } from '../../../archive/archive-options.ts'
 import { serveNodeGateway } from '../../../node-gateway.ts'
 import {
   EVERY_HELP,
@@ -56,12 +54,16 @@ export const define: DefineCommand = (command, io) => {
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
     const logger = createLogger(options, io)
     const archive = toArchiveOptions(options)
-    if (archive) await checkNodeArchive(archive)
+    const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
+    const nodeArchive =
+      archive &&
+      (await import('../../../archive/node-archive.ts')).prepareNodeArchive(archive, {
+        ...keys,
+        signal: io.signal,
+      })
     const http = toHttpOptions(options.http, options)
     const gateway = http && (await serveNodeGateway(http, { logger, archive }))
     await using server = gateway?.server
-    const beforeFounding =
-      archive && checkArchiveBeforeFounding(archive, { dataDir, signal: io.signal })
     const nodeOptions: NodeOptions = {
       dataDir,
       peers,
@@ -83,14 +85,15 @@ export const define: DefineCommand = (command, io) => {
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
     }
-    const node = await openNode(nodeOptions, beforeFounding).catch((cause: unknown) => {
-      if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
-      throw cause
-    })
+    const node = await openNode(nodeOptions, nodeArchive?.beforeFounding).catch(
+      (cause: unknown) => {
+        if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
+        throw cause
+      },
+    )
     if (!node) return
     await gateway?.attach(node)
-    const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
-    const archiver = archive && startNodeArchiver(node, archive, keys)
+    const archiver = nodeArchive?.startArchiver(node)
     const { nodeId, peerId, addresses, clusterId } = node.info
     io.out(
       toJson({

@@ -3,11 +3,11 @@
 // databases that are due.
 
 import { isPromise } from 'node:util/types'
-import type { Client, Deadline } from '@quorumlite/client'
+import type { Client } from '@quorumlite/client'
+import type { Deadline } from '@quorumlite/client/internal'
+import { type CommitListener, toHex, watchAllCommits, watchCommits } from '@quorumlite/feed'
 import { backoffMs, Wakeup } from '@quorumlite/runtime'
 import { type LogPosition, OptionError, QuorumliteError } from '@quorumlite/wire'
-import { type CommitListener, watchAllCommits, watchCommits } from '../commit-watch.ts'
-import { toHex } from '../row-identity.ts'
 import { DatabaseCopier } from './database-copier.ts'
 import type { DuckDBSchema } from './duckdb-schema.ts'
 import type { DuckDBSyncOptions, DuckDBSyncStatus, DuckDBSyncWarning } from './sync-options.ts'

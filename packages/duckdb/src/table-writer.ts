@@ -4,8 +4,8 @@
 // whose columns change is replaced by a copy. Among many tenants, only the first and the last to
 // run a migration cause that.
 
+import type { Change, TableChange, TableInfo } from '@quorumlite/feed'
 import { foldName, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
-import type { Change, TableChange, TableInfo } from '../change.ts'
 import type { DuckDBSchema } from './duckdb-schema.ts'
 import { PendingRows, sizeOf } from './pending-rows.ts'
 import { type SyncState, TABLE_COMMENT } from './sync-state.ts'

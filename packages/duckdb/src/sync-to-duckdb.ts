@@ -1,4 +1,5 @@
-import { checkCallOptions, type Database, Deadline, originOf } from '@quorumlite/client'
+import type { Database } from '@quorumlite/client'
+import { checkCallOptions, Deadline, originOf } from '@quorumlite/client/internal'
 import { checkOptions, foldName, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import {
   type DuckDBConnectionLike,

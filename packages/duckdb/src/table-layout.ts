@@ -6,10 +6,8 @@
 // field beside it, like `price__text`. So one odd value neither stops the sync nor changes the type
 // that reports rely on.
 
+import { InvalidText, type TableInfo, toHex } from '@quorumlite/feed'
 import { foldName, quoteName, type SqlValue } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
-import { InvalidText } from '../invalid-text.ts'
-import { toHex } from '../row-identity.ts'
 
 /** The type of a field. `bytes` holds the raw bytes of a text that is not valid UTF-8. */
 export type FieldType = 'integer' | 'real' | 'text' | 'blob' | 'bytes'

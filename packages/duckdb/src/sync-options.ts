@@ -116,7 +116,13 @@ export interface DuckDBSync extends AsyncDisposable {
   waitFor(position?: LogPosition, options?: DuckDBWaitOptions): Promise<void>
   /**
    * Rolls back what is incomplete, and resolves when DuckDB is no longer used. It closes neither
-   * DuckDB nor the client. Idempotent.
+   * DuckDB nor the client. Closing again has no further effect.
+   *
+   * @example
+   * const duckdb = await DuckDBInstance.create('reports.duckdb')
+   * const sync = await syncToDuckDB(db, duckdb, { follow: true })
+   * await sync.close()
+   * duckdb.closeSync()
    */
   close(): Promise<void>
 }

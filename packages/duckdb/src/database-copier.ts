@@ -4,11 +4,10 @@
 // its own, which it fills while it reads. A transaction ends only at a consistent batch, so readers
 // of DuckDB see only states that each database had.
 
-import { type Client, type Deadline, type OperationOptions, Semaphore } from '@quorumlite/client'
+import type { Client, OperationOptions } from '@quorumlite/client'
+import { type Deadline, Semaphore } from '@quorumlite/client/internal'
+import { type ChangeBatch, changes, enableChanges } from '@quorumlite/feed'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { ChangeBatch } from '../change.ts'
-import { changes } from '../change-stream.ts'
-import { enableChanges } from '../capture/capture-settings.ts'
 import type { DuckDBSchema } from './duckdb-schema.ts'
 import { sizeOf } from './pending-rows.ts'
 import type { DuckDBSyncOptions, DuckDBSyncWarning } from './sync-options.ts'

@@ -1,8 +1,8 @@
 // What a sync stores in DuckDB beside the rows, in the same transactions: see docs/duckdb.md.
 
 import { randomUUID } from 'node:crypto'
+import type { Cursor } from '@quorumlite/feed'
 import { foldName, QuorumliteError, quoteText, unknownFormat } from '@quorumlite/wire'
-import type { Cursor } from '../change.ts'
 import type { DuckDBSchema } from './duckdb-schema.ts'
 import { CURSORS_TABLE, LAYOUT_TABLE, type TableLayout, type TableShape } from './table-layout.ts'
 

@@ -3,9 +3,8 @@
 import { hash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
+import { identityOf, type RowChange, type TableInfo } from '@quorumlite/feed'
 import { foldName, type SqlValue } from '@quorumlite/wire'
-import type { RowChange, TableInfo } from '../change.ts'
-import { identityOf } from '../row-identity.ts'
 import type { DuckDBAppenderLike } from './duckdb-schema.ts'
 import {
   type Field,

@@ -1,0 +1,60 @@
+// @quorumlite/client/internal: the parts of the driver that the other packages of quorumlite build
+// on. They are not public API, and any release may change them.
+
+// This import comes first because it defines Symbol.dispose, which Node 20 may lack.
+import '@quorumlite/runtime'
+
+export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
+export { toRow, toRows } from './encoding/decode-result.ts'
+export { encodeQuery } from './encoding/encode-statement.ts'
+export { connectWithHooks } from './connect.ts'
+export type { ResultMeter } from './gateway-hooks.ts'
+export { MIGRATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'
+export {
+  accessRequestsOf,
+  administer,
+  type DatabaseOrigin,
+  forwarding,
+  nodeRequestsOf,
+  originOf,
+  queryInProcess,
+  sharedClientOf,
+} from './remote-client.ts'
+export { sendCaptureRequest } from './remote-database.ts'
+export {
+  type AdapterOptions,
+  type AdapterSettings,
+  checkDatabase,
+  isRead,
+  runStatement,
+  toAdapterSettings,
+} from './adapters/run-statement.ts'
+export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
+export { applyMigration, type Migration } from './migrations/apply-migration.ts'
+export {
+  type SplitStatement,
+  splitStatements,
+  StatementSplitter,
+} from './sql-text/statement-splitter.ts'
+export { Deadline } from './timing/deadline.ts'
+export { Semaphore } from './timing/semaphore.ts'
+export { trackAsyncContext } from './transactions/running-function.ts'
+export { TransactionGuard } from './transactions/transaction-guard.ts'
+export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'
+export { mayBeCommitted } from './api/write-error.ts'
+export {
+  NO_RESULT,
+  type RunResult,
+  type SessionCall,
+  type SessionStatement,
+  type SqlSessionOptions,
+} from './sql-session/session-options.ts'
+export { SqlSession } from './sql-session/sql-session.ts'
+export {
+  parseCommon,
+  type ParsedSql,
+  parseScript,
+  parseSql,
+  parseStatement,
+  type SettingChange,
+} from './sql-text/parse-sql.ts'

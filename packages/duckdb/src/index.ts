@@ -1,0 +1,19 @@
+/**
+ * Keeps a copy of quorumlite databases in DuckDB, for reports. See docs/duckdb.md.
+ *
+ * @module @quorumlite/duckdb
+ */
+
+export type {
+  DuckDBAppenderLike,
+  DuckDBConnectionLike,
+  DuckDBInstanceLike,
+} from './duckdb-schema.ts'
+export type {
+  DuckDBSync,
+  DuckDBSyncOptions,
+  DuckDBSyncStatus,
+  DuckDBSyncWarning,
+  DuckDBWaitOptions,
+} from './sync-options.ts'
+export { syncToDuckDB } from './sync-to-duckdb.ts'

@@ -1,0 +1,62 @@
+/**
+ * What operators and their tools need: members and access, the rotation of secrets, metrics,
+ * imports and exports, dry runs of migrations, and the recovery of a cluster.
+ * See docs/operations.md.
+ *
+ * @module quorumlite/admin
+ */
+
+export type {
+  ExportHead,
+  ExportOptions,
+  ExportStream,
+  ImportFile,
+  ImportOptions,
+  ImportProgress,
+  ImportSource,
+  SizeLimitOptions,
+} from '@quorumlite/client'
+export {
+  type Activity,
+  type Cluster,
+  type ClusterAccess,
+  type ClusterActivity,
+  type ClusterStatus,
+  type CreatedToken,
+  type CreateTokenOptions,
+  type FaultTolerance,
+  type MemberPurge,
+  openCluster,
+  type PrincipalInfo,
+  PurgeError,
+  type PurgeOptions,
+  type RolePolicy,
+  type TokenInfo,
+} from '@quorumlite/cluster'
+export {
+  type AuditEvent,
+  recover,
+  type RecoverOptions,
+  type RecoverResult,
+  type RecoveryPlan,
+  setDataAside,
+  type Survivor,
+} from '@quorumlite/node'
+export { addSecret, retireSecret } from '@quorumlite/transport'
+export {
+  type AccessRole,
+  type Grant,
+  type Metric,
+  type NodeMetrics,
+  type Role,
+  type RoleChange,
+  type SlowStatement,
+  toPrometheusText,
+} from '@quorumlite/wire'
+export { readDatabaseFile } from './load/read-database-file.ts'
+export {
+  dryRunMigrations,
+  type DryRunOptions,
+  type DryRunResult,
+  type TableRows,
+} from './migrations/dry-run.ts'

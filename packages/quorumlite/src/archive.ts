@@ -1,0 +1,48 @@
+/**
+ * Backups, the continuous archive, its keys, and restores from it. See docs/archive.md. To let the
+ * nodes write an archive, the option `archive` of `open` is enough.
+ *
+ * @module quorumlite/archive
+ */
+
+export {
+  addArchiveKey,
+  decryptArchive,
+  listArchiveKeys,
+  retireArchiveKey,
+} from '@quorumlite/archive'
+export {
+  type ArchivedDatabase,
+  type ArchivedState,
+  type ArchivedTimeline,
+  ArchiveError,
+  type ArchiveKeys,
+  type ArchiveProgress,
+  type ArchiverOptions,
+  type ArchiverStatus,
+  type BackupOptions,
+  type BackupResult,
+  type DecryptOptions,
+  type Duration,
+  type Moment,
+  type PruneOptions,
+  type PruneResult,
+  type RestorableRange,
+  type RestoredDatabase,
+  type RestoreFileOptions,
+  type RestoreIntoOptions,
+  type RestorePoint,
+  type RetiredKey,
+  type RetireKeyOptions,
+  type RewriteProgress,
+  type S3Credentials,
+  type StoreOptions,
+  type VerifyOptions,
+  type VerifyResult,
+  type WriterOptions,
+} from '@quorumlite/archive'
+export type { ArchiveStatus } from '@quorumlite/wire'
+export type { Archive } from './archive/archive-api.ts'
+export { backup, openArchive, runArchiver } from './archive/archive.ts'
+export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'
+export type { RestoreClusterOptions, RestoredCluster } from './archive/restore-cluster.ts'

@@ -1,0 +1,30 @@
+// What `open` does for its option `archive`. It imports this file only if that option is given.
+
+import { checkArchiveOptions } from '@quorumlite/archive'
+import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
+import type { ArchiveOptions } from './archive-options.ts'
+import { checkArchiveBeforeFounding } from './before-founding.ts'
+import { type NodeArchiver, startNodeArchiver } from './node-archiver.ts'
+
+export interface NodeArchive {
+  readonly beforeFounding: BeforeFounding
+  startArchiver(node: MonitoredNode): NodeArchiver
+}
+
+/**
+ * Checks the option, and starts nothing yet. A wrong URL is no error here: like a store that is
+ * down, it must not keep the node from serving.
+ *
+ * @throws OptionError
+ */
+export function prepareNodeArchive(
+  archive: ArchiveOptions,
+  options: Pick<NodeOptions, 'dataDir' | 'secret' | 'signal'>,
+): NodeArchive {
+  const { url } = archive
+  checkArchiveOptions({ ...archive, url: typeof url === 'string' ? '.' : url })
+  return {
+    beforeFounding: checkArchiveBeforeFounding(archive, options),
+    startArchiver: (node) => startNodeArchiver(node, archive, options),
+  }
+}

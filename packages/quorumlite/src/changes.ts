@@ -1,0 +1,60 @@
+/**
+ * Everything that follows the commits of a database: the change feed, webhooks, changesets and live
+ * queries. See docs/changes.md and docs/live-queries.md.
+ *
+ * @module quorumlite/changes
+ */
+
+export type {
+  Catalog,
+  CommitEvent,
+  CommitNotice,
+  CommitStream,
+  CommitStreamOptions,
+  Page,
+  PageBatch,
+  PageStream,
+  PageStreamOptions,
+  StoredDatabase,
+} from '@quorumlite/client'
+export {
+  applyChangeset,
+  type Change,
+  type ChangeBatch,
+  changes,
+  type ChangesetStep,
+  type ChangesetTarget,
+  type ChangeSettings,
+  changeSettings,
+  type ChangesOptions,
+  type ChangeStream,
+  type ColumnInfo,
+  type Cursor,
+  type DeleteChange,
+  deliverWebhook,
+  disableChanges,
+  enableChanges,
+  type EnableChangesOptions,
+  type InsertChange,
+  InvalidText,
+  listWebhooks,
+  type LiveQuery,
+  liveQuery,
+  type LiveQueryOptions,
+  type ReloadChange,
+  removeWebhook,
+  type ResetChange,
+  type RowChange,
+  type SchemaChange,
+  type SchemaObject,
+  type TableChange,
+  type TableInfo,
+  toChangeset,
+  trimChanges,
+  type TrimChangesOptions,
+  type UpdateChange,
+  type WebhookDelivery,
+  type WebhookError,
+  type WebhookInfo,
+  type WebhookOptions,
+} from '@quorumlite/feed'

@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest'
+import { CONTEXT, DRIZZLE_CONTEXT } from './docstring-context.ts'
+import { compile, type Example } from './examples.ts'
+import { type PublicDeclaration, readPublicApi } from './public-api.ts'
+
+const { names, declarations } = readPublicApi()
+
+/** Users never call these methods: quorumlite or an ORM calls them, on objects that users pass. */
+const NOT_CALLED_BY_USERS =
+  /^(ChangesetTarget|DuckDB\w+Like|GatewayArchive|GatewayLogger|ImportFile|PrismaQuorumlite|QuorumliteDialect|Random|Real)\./
+
+/** Adds the imports of our names. A name of two packages, like `migrate`, is taken from the example's own. */
+function withImports(code: string, { entryPoint }: PublicDeclaration): string {
+  const words = new Set(code.match(/\w+/g))
+  const imports = [entryPoint, ...names.keys()].flatMap((from) =>
+    names
+      .get(from)!
+      .filter((name) => words.delete(name))
+      .map((name) => `import { ${name} } from '${from}'; `),
+  )
+  const context = entryPoint === '@quorumlite/drizzle' ? DRIZZLE_CONTEXT : ''
+  // In a block, the example may declare a variable with the name of an import.
+  const body = /^export /m.test(code) ? code : `{ ${code}\n}`
+  return `${imports.join('')}${context}${body}\nexport {}\n`
+}
+
+test("'quorumlite' exports at most 100 names, types included", () => {
+  expect(names.get('quorumlite')).toEqual(expect.arrayContaining(['open', 'Database']))
+  expect(names.get('quorumlite')!.length).toBeLessThanOrEqual(100)
+})
+
+test('no name is exported by two entry points of quorumlite', () => {
+  const all = [...names].flatMap(([from, each]) => (from.startsWith('quorumlite') ? each : []))
+  expect(all.filter((name, i) => all.indexOf(name) !== i)).toEqual([])
+})
+
+test('every public function, class and method has an example', () => {
+  const idOf = ({ name, file }: PublicDeclaration): string => `${name} in ${file}`
+  const callable = declarations.filter(({ isCallable }) => isCallable)
+  expect(callable.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['open', 'Database.query', 'OwnedCluster.close', 'QuorumliteDialect']),
+  )
+  // One example is enough for all overloads.
+  const documented = new Set(callable.filter(({ examples }) => examples.length > 0).map(idOf))
+  const required = callable.filter(({ name }) => !NOT_CALLED_BY_USERS.test(name))
+  expect([...new Set(required.map(idOf))].filter((id) => !documented.has(id))).toEqual([])
+})
+
+test('the examples of all public docstrings compile', () => {
+  const examples: Example[] = declarations
+    .flatMap((declaration) => declaration.examples.map((code) => ({ code, declaration })))
+    .map(({ code, declaration }, i) => ({
+      name: `${declaration.name} in ${declaration.file} (example ${i})`,
+      source: withImports(code, declaration),
+    }))
+  expect(examples.length).toBeGreaterThan(100)
+  // The added imports do not say which names are types.
+  expect(compile([CONTEXT, ...examples], { verbatimModuleSyntax: false })).toEqual([])
+})

@@ -1,0 +1,58 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { ROOT } from './architecture/sources.ts'
+
+/** The files that only one feature needs. */
+const FEATURES = {
+  admin: /\/packages\/(node\/dist\/offline\/|quorumlite\/dist\/(admin\.js|load\/))/,
+  archive: /\/packages\/(archive\/|quorumlite\/dist\/archive)/,
+  changes: /\/packages\/feed\//,
+  duckdb: /duckdb\/(dist|node-api)\//,
+  http: /\/packages\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
+  testing: /\/packages\/(quorumlite\/dist\/)?testing\//,
+}
+
+/** Runs `code` in a new process, and returns the features whose files its main thread has loaded. */
+async function featuresLoadedBy(code: string): Promise<string[]> {
+  // When the debugger is enabled, it reports every script that the thread has compiled.
+  const program = `${code}
+    const session = new (await import('node:inspector')).Session()
+    session.connect()
+    session.on('Debugger.scriptParsed', ({ params }) => params.url.startsWith('file:') && console.log(params.url))
+    session.post('Debugger.enable')`
+  const args = ['--input-type=module', '--eval', program]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  expect(stdout).toContain('/packages/wire/dist/index.js')
+  return Object.entries(FEATURES).flatMap(([name, files]) => (files.test(stdout) ? [name] : []))
+}
+
+test.each([
+  ['quorumlite', []],
+  ['quorumlite/admin', ['admin']],
+  ['quorumlite/archive', ['archive']],
+  ['quorumlite/changes', ['changes']],
+  ['@quorumlite/duckdb', ['changes', 'duckdb']],
+])("importing '%s' loads only %j", async (entryPoint, features) => {
+  expect(await featuresLoadedBy(`import '${entryPoint}'`)).toEqual(features)
+})
+
+test.each([
+  ['', []],
+  ["archive: { url: join(folder, 'archive') }", ['archive']],
+])('a node that is opened with { %s } loads only %j', async (options, features) => {
+  const code = `
+    import { mkdtempSync, rmSync } from 'node:fs'
+    import { tmpdir } from 'node:os'
+    import { join } from 'node:path'
+    import { open } from 'quorumlite'
+    const folder = mkdtempSync(join(tmpdir(), 'quorumlite-entry-points-'))
+    try {
+      const ql = await open({ dataDir: join(folder, 'data'), bootstrap: true, ${options} })
+      await ql.db.execute('create table job (id)')
+      await ql.close()
+    } finally {
+      rmSync(folder, { recursive: true })
+    }`
+  expect(await featuresLoadedBy(code)).toEqual(features)
+})
