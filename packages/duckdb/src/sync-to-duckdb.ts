@@ -25,8 +25,11 @@ import { KEY_COLUMN } from './table-layout.ts'
  * @param duckdb the sync opens its own connection, so that queries do not run in its transactions
  * @throws QuorumliteError as without `follow`
  * @example
- * const duckdb = await DuckDBInstance.create('reports.duckdb') await using sync = await
- * syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-'), follow: true })
+ * const duckdb = await DuckDBInstance.create('reports.duckdb')
+ * await using sync = await syncToDuckDB(client, duckdb, {
+ *   databases: (name) => name.startsWith('tenant-'),
+ *   follow: true,
+ * })
  */
 export function syncToDuckDB(
   db: Database,
@@ -44,9 +47,10 @@ export function syncToDuckDB(
  * @throws QuorumliteError CHANGES_NOT_ENABLED, DATABASE_NOT_FOUND, DUCKDB_FAILED, ABORTED, and the
  * errors of a query
  * @example
- * const duckdb = await DuckDBInstance.create('reports.duckdb') await syncToDuckDB(client, duckdb, {
- * databases: (name) => name.startsWith('tenant-') }) const report = await (await
- * duckdb.connect()).runAndReadAll('select tenant, sum(total) from invoice group by all')
+ * const duckdb = await DuckDBInstance.create('reports.duckdb')
+ * await syncToDuckDB(client, duckdb, { databases: (name) => name.startsWith('tenant-') })
+ * const connection = await duckdb.connect()
+ * const report = await connection.runAndReadAll('select tenant, sum(total) from invoice group by all')
  */
 export function syncToDuckDB(
   db: Database,

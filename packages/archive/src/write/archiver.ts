@@ -91,8 +91,8 @@ export interface ArchiverRole {
  * WRONG_CLUSTER or CLOSED if the client cannot be used any more; ARCHIVE_INCOMPLETE at the end,
  * if the archive still lacks commits after `drainMs`
  * @example
- * await runArchiver(client, { url: 's3://backups/shop', onStatus: (status) =>
- * gauge.set(status.lagMs), signal })
+ * const onStatus = (status) => gauge.set(status.lagMs)
+ * await runArchiver(client, { url: 's3://backups/shop', onStatus, signal })
  */
 export async function runArchiver(
   client: Client,

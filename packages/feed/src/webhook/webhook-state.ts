@@ -92,8 +92,9 @@ export function parseState(text: string): WebhookState {
  * @throws QuorumliteError the errors of a query, such as DATABASE_NOT_FOUND, PERMISSION_DENIED and
  * TIMEOUT
  * @example
- * for (const { name, error } of await listWebhooks(db)) if (error) console.error(name,
- * error.message)
+ * for (const { name, error } of await listWebhooks(db)) {
+ *   if (error) console.error(name, error.message)
+ * }
  */
 export async function listWebhooks(
   db: Database,

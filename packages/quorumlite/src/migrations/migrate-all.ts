@@ -86,9 +86,10 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
  * @throws QuorumliteError INVALID_MIGRATIONS if the source is wrong for any database; ABORTED,
  *   CLOSED; the errors of `Client.databases`, such as TIMEOUT if the cluster is down
  * @example
- * const { failed } = await migrateAll(client, './migrations', { databases: (name) =>
- * name.startsWith('tenant-') }) for (const { database, error } of failed)
- * console.error(`${database}: ${error.message}`)
+ * const { failed } = await migrateAll(client, './migrations', {
+ *   databases: (name) => name.startsWith('tenant-'),
+ * })
+ * for (const { database, error } of failed) console.error(`${database}: ${error.message}`)
  */
 export async function migrateAll(
   client: Client,

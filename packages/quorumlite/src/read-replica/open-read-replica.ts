@@ -34,9 +34,11 @@ const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
  * @throws QuorumliteError DATABASE_NOT_FOUND, PERMISSION_DENIED, MEMORY_LOW above `bytesMax`,
  *   TIMEOUT, ABORTED, INVALID_ARGUMENT, INVALID_NAME
  * @example
- * await using replica = await openReadReplica(client, 'shop') const { position } = await
- * client.database('shop').execute('update item set price = 5 where id = 1') await
- * replica.waitFor(position) const item = replica.get('select * from item where id = ?', [1])
+ * await using replica = await openReadReplica(client, 'shop')
+ * const shop = client.database('shop')
+ * const { position } = await shop.execute('update item set price = 5 where id = 1')
+ * await replica.waitFor(position)
+ * const item = replica.get('select * from item where id = ?', [1])
  */
 export async function openReadReplica(
   client: Client,
