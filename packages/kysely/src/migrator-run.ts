@@ -1,13 +1,4 @@
-import type {
-  BeginOptions,
-  Database,
-  OpenTransaction,
-  OperationOptions,
-  BeginOptions,
-  Database,
-  OpenTransaction,
-  OperationOptions,
-} from '@quorumlite/client'
+import type { BeginOptions, Database, OpenTransaction, OperationOptions } from '@quorumlite/client'
 import {
   type AdapterOptions,
   fromDriverRows,

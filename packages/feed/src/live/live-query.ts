@@ -8,6 +8,7 @@ import type {
   Rows,
   StatementInput,
 } from '@quorumlite/client'
+import { toRow, toRows } from '@quorumlite/client/internal'
 import { onAbort } from '@quorumlite/runtime'
 import { OneTimeStream, QuorumliteError, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { defineQuery, type QueryDefinition } from './query-definition.ts'

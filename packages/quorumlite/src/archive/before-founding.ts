@@ -2,7 +2,12 @@
 // found an empty cluster, and the service would continue without its data. So nodes that are about
 // to found a cluster first look at their archive, and then do what its option `ifExists` says.
 
-import type { ArchiveProgress } from '@quorumlite/archive'
+import {
+  type ArchiveProgress,
+  describeMoment,
+  findHistories,
+  openArchive,
+} from '@quorumlite/archive'
 import type { BeforeFounding, FoundingContext, NodeOptions } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'

@@ -3,7 +3,6 @@
 
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { parseDuration } from '@quorumlite/archive'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
 import { onAbort, sleep, systemClock, workerEntry } from '@quorumlite/runtime'
 import { failureToError, type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'

@@ -6,6 +6,12 @@ import {
   type PageStream,
   StreamError,
 } from '@quorumlite/client'
+import {
+  checkCallOptions,
+  type DatabaseOrigin,
+  Deadline,
+  Semaphore,
+} from '@quorumlite/client/internal'
 import { backoffMs } from '@quorumlite/runtime'
 import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
 import {

@@ -1,18 +1,15 @@
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import {
-  placeRead,
-  type ReadOwner,
-  type ThreadLoad,
-} from '../../../../packages/sql/src/reader/thread-placement.ts'
+import type { RequestOwner } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import { placeRead, type ThreadLoad } from '../../../../packages/sql/src/reader/thread-placement.ts'
 import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 
-const A: ReadOwner = { stream: 1, database: 1 }
-const B: ReadOwner = { stream: 2, database: 1 }
+const A: RequestOwner = { stream: 1, database: 1 }
+const B: RequestOwner = { stream: 2, database: 1 }
 
-function thread(owners: ReadOwner[], blockedBy?: ReadOwner): ThreadLoad {
+function thread(owners: RequestOwner[], blockedBy?: RequestOwner): ThreadLoad {
   return { load: owners.length, blockedBy, hasOwner: (matches) => owners.some(matches) }
 }
 
@@ -41,7 +38,7 @@ test('after half a second, a flood of short queries of a principal goes to reade
     { tryShort: () => ++nowMs > 0 } as never,
     {
       mayBeShort: () => true,
-      query: (_: number, { principal }: ReadOwner) => moved.push(principal),
+      query: (_: number, { principal }: RequestOwner) => moved.push(principal),
     } as never,
   )
   const query = (principal: number): void =>
