@@ -13,24 +13,32 @@ const SLOW_UNIT_TESTS = [
   'test/unit/bench/peers.test.ts',
   'test/unit/client/chaos.test.ts',
   'test/unit/http/work-in-steps.test.ts',
-  'test/unit/node/page-diff.test.ts',
+  'test/unit/node/snapshot/page-diff.test.ts',
   'test/unit/raft/fuzz.test.ts',
-  'test/unit/sql/{database-import,execute-limits,requests-together,temporary-objects,write-threads}.test.ts',
+  'test/unit/sql/writer/{database-import,execute-limits,requests-together,temporary-objects,write-threads}.test.ts',
   'test/unit/sql/capture/{capture,random}.test.ts',
   'test/unit/sql/watchdog/{import-checks,stopped-writes}.test.ts',
   'test/unit/sqlite/wa-sqlite.test.ts',
   'test/unit/sqlite/watchdog/watchdog.test.ts',
-  'test/unit/storage/{contract,crash-concurrent,crash-points,damage,journal,rewrite-tables}.test.ts',
-  'test/unit/transport/{floods,process}.test.ts',
+  'test/unit/storage/{contract,damage}.test.ts',
+  'test/unit/storage/crashes/{crash-concurrent,crash-points}.test.ts',
+  'test/unit/storage/journal/journal.test.ts',
+  'test/unit/storage/leveldb/rewrite-tables.test.ts',
+  'test/unit/transport/libp2p/floods.test.ts',
+  'test/unit/transport/process.test.ts',
 ]
 
 /** Of all other tests, it runs only these. */
 const QUICK_OTHER_TESTS = [
   'test/architecture*.test.ts',
   'test/docs/{errors,formats,limits,links}.test.ts',
-  'test/integration/{driver,killed-leader,power-loss,server,transactions}.test.ts',
-  'test/integration/http/{hrana,rqlite}.test.ts',
-  'test/integration/tools/drizzle.test.ts',
+  'test/integration/client/driver.test.ts',
+  'test/integration/leadership/killed-leader.test.ts',
+  'test/integration/server/server.test.ts',
+  'test/integration/storage/power-loss.test.ts',
+  'test/integration/transactions/transactions.test.ts',
+  'test/integration/http/{libsql,rqlite}.test.ts',
+  'test/integration/adapters/drizzle.test.ts',
 ]
 
 /**
@@ -42,10 +50,16 @@ const NIGHTLY_TESTS = [
   'test/installed.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
   'test/examples/{fastify-kysely,tenants}.test.ts',
-  'test/integration/{addresses,bench,chinook,host-process,leaks,page-memory}.test.ts',
+  'test/integration/bench/suites.test.ts',
+  'test/integration/checkpoint/page-memory.test.ts',
+  'test/integration/databases/chinook.test.ts',
+  'test/integration/formation/addresses.test.ts',
+  'test/integration/lifecycle/host-process.test.ts',
+  'test/integration/server/leaks.test.ts',
   // .ci/run runs the simulator itself, with more seeds.
-  'test/integration/{simulator,simulator-regressions}.test.ts',
-  'test/integration/large-{commits,database,loads,transaction,values}.test.ts',
+  'test/integration/simulator/{regressions,seeds}.test.ts',
+  'test/integration/databases/{large-database,large-loads}.test.ts',
+  'test/integration/writes/{large-commits,large-transaction,large-values}.test.ts',
   'test/integration/archive/{hostile-objects,key-rotation,real-stores,start-and-stop}.test.ts',
   'test/integration/availability/{hung-names,relay-over-tcp}.test.ts',
   'test/integration/formation/processes.test.ts',
@@ -53,7 +67,7 @@ const NIGHTLY_TESTS = [
   'test/integration/limits/{configured-times,query-memory}.test.ts',
   'test/integration/purge/real-disks.test.ts',
   'test/integration/read-replica/random.test.ts',
-  'test/unit/sql/little-memory.test.ts',
+  'test/unit/sql/databases/little-memory.test.ts',
   'test/unit/wire/malformed.test.ts',
 ]
 

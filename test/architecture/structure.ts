@@ -6,9 +6,9 @@ import { filesBelow, importsOf, read } from './sources.ts'
 
 /**
  * A folder imports only folders below it in this list. `.` is the folder `src` itself. A file that
- * is listed has a rank of its own.
+ * is listed has a rank of its own. The folders of an inner list may import each other.
  */
-const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
+const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[])[]>> = {
   client: [
     'index.ts',
     'adapters',
@@ -16,7 +16,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'sql-session',
     '.',
     'transactions',
-    'feed',
+    'page-streams',
     'writes',
     'reads',
     'connections',
@@ -42,7 +42,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'replica/reporting',
     'replica',
     'replica/purge',
-    'replica/feed',
+    'replica/page-streams',
     'replica/snapshot',
     'replica/integrity',
     'replica/apply',
@@ -62,7 +62,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'client',
     'databases',
     'writer/threads',
-    'writer',
+    ['writer', 'writer/transactions', 'writer/long-writes'],
     'capture',
     'reader',
     'import',
@@ -105,7 +105,8 @@ export function findUpwardImports(name: string): string[] {
   if (!order) return []
   const rankOf = (path: string): number => {
     const file = path.slice(`packages/${name}/src/`.length)
-    return order.indexOf(order.includes(file) ? file : dirname(file))
+    const listed = order.includes(file) ? file : dirname(file)
+    return order.findIndex((entry) => [entry].flat().includes(listed))
   }
   return sourcesOf(name).flatMap((path) => {
     const rank = rankOf(path)

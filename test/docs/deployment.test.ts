@@ -4,7 +4,7 @@ import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { read } from '../architecture/sources.ts'
-import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../support/process-cluster.ts'
 
 const page = read('docs/deployment.md')
 const find = (pattern: RegExp): string => pattern.exec(page)![1]!

@@ -174,7 +174,7 @@ class FeedStream extends OneTimeStream<ChangeBatch> implements ChangeStream {
         const read = await this.#reader.next()
         throwIfAborted(this.#source.signal)
         if (read) yield read.batch
-        const isAtPresent = !read || (read.batch.consistent && read.place.number >= newest)
+        const isAtPresent = !read || (read.batch.consistent && read.feedPosition.number >= newest)
         if (isAtPresent && !this.#follows) return undefined
         if (!read) await this.#reader.wait(this.#timeoutMs)
       }

@@ -38,7 +38,7 @@ export async function trimChanges(db: Database, options: TrimChangesOptions = {}
   checkOptions(options, TRIM_RULE)
   const { through, ...call } = options
   const { history, number, tag, offset } =
-    through === undefined ? NEWEST : decodeCursor(through).place
+    through === undefined ? NEWEST : decodeCursor(through).feedPosition
   const value = { database: db.name, history, number, tag, keepsRow: offset !== undefined }
   await sendCaptureRequest(db, { kind: 'trimChanges', value }, call)
 }

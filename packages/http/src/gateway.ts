@@ -5,19 +5,19 @@ import { checkOptions, rule } from '@quorumlite/wire'
 import { Hono } from 'hono'
 import { cors } from 'hono/cors'
 import { createApiRoutes } from './api/routes.ts'
-import { createAuthentication } from './authenticate.ts'
+import { createAuthentication } from './auth/authenticate.ts'
 import { Budget } from './budget/budget.ts'
-import { Connection } from './connection.ts'
+import { Connection } from './server/connection.ts'
 import { createConsoleRoutes } from './console/routes.ts'
-import type { GatewayContext, GatewayEnv } from './context.ts'
-import { answerFetch } from './fetch-exchange.ts'
-import { createHranaRoutes } from './hrana/routes.ts'
-import { describeError, HttpError } from './http-error.ts'
+import type { GatewayContext, GatewayEnv } from './route-context.ts'
+import { answerFetch } from './exchange/fetch-exchange.ts'
+import { createHranaRoutes } from './libsql/routes.ts'
+import { describeError, HttpError } from './exchange/http-error.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
-import { PacedSocket } from './paced-socket.ts'
-import { respondError } from './respond.ts'
+import { PacedSocket } from './server/paced-socket.ts'
+import { respondError } from './exchange/respond.ts'
 import { createRqliteRoutes } from './rqlite/routes.ts'
-import { TokenClients } from './token-clients.ts'
+import { TokenClientPool } from './auth/token-client-pool.ts'
 
 /**
  * Answers HTTP requests with the rights of their tokens. It has no data and no rights of its own.
@@ -85,7 +85,7 @@ export function createDrainedGateway(
   const limits = limitsOf(options)
   const { trustProxy = false } = options
   const budget = new Budget(limits)
-  const clients = new TokenClients(options, limits, budget)
+  const clients = new TokenClientPool(options, limits, budget)
   const closing = new AbortController()
   const app = createApp({
     options,

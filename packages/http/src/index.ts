@@ -4,7 +4,7 @@
 import '@quorumlite/runtime'
 
 export type { GatewayArchive } from './api/gateway-archive.ts'
-export type { TlsOptions } from './certificate.ts'
+export type { TlsOptions } from './server/tls-certificate.ts'
 export { createGateway, type Gateway } from './gateway.ts'
 export type { GatewayLimits, GatewayLogger, GatewayOptions, GatewaySettings } from './options.ts'
 export {
@@ -12,9 +12,9 @@ export {
   type ListenOptions,
   type ServeGatewayOptions,
   serveGateway,
-} from './serve-gateway.ts'
+} from './server/serve-gateway.ts'
 
 // The package quorumlite uses the following exports internally, and does not offer them to users.
 export { limitsOf, SETTINGS_RULES } from './options.ts'
-export { LISTEN_RULES } from './serve-gateway.ts'
-export { tokenOf } from './token-client.ts'
+export { LISTEN_RULES } from './server/serve-gateway.ts'
+export { tokenOf } from './auth/token-client.ts'

@@ -20,7 +20,7 @@ import type { NodeServerEvents } from './lifecycle/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-directory.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
-import { withoutUsage } from './monitoring/usage.ts'
+import { withoutUsage } from './monitoring/principal-usage.ts'
 
 const BLOCKED = {
   ready: false,

@@ -43,7 +43,7 @@ const SWEPT_RATIO_MIN = 1 / 32
 // The next three constants are multiples of the fan-out, so that tests with small maps need few
 // blocks. The sizes in their comments are for the normal fan-out of 128.
 /** A pass is not due for less possible garbage than this: 1 MiB. */
-const GARBAGE_BLOCKS_MIN = 2
+const GARBAGE_FAN_OUTS_MIN = 2
 /** The map blocks that one step of marking reads. They map 128 MiB of pages. */
 const MARKED_PER_STEP = 2
 /** The blocks that one step of sweeping examines: 32 MiB. */
@@ -122,7 +122,7 @@ export class GarbageCollector {
     // the store are used again.
     if (written < 0) return true
     const dropped = Math.max(0, last.referencedPages - countReferencedPages(live))
-    const blocksMin = GARBAGE_BLOCKS_MIN * this.#blocks.fanOut
+    const blocksMin = GARBAGE_FAN_OUTS_MIN * this.#blocks.fanOut
     return written + dropped >= Math.max(blocksMin, last.liveBlocks * GARBAGE_RATIO)
   }
 

@@ -81,7 +81,7 @@ export {
 } from '@quorumlite/wire'
 export type { ArchiveOptions } from './archive/archive-options.ts'
 export { freeAddresses } from './free-addresses.ts'
-export type { LocalDatabase, LocalStatement } from './local-database.ts'
+export type { LocalDatabase, LocalStatement } from './local/local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
 export {
   type FailedDatabase,
@@ -92,7 +92,7 @@ export {
   type MigratedDatabase,
 } from './migrations/migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
-export type { HttpOptions } from './node-gateway.ts'
+export type { HttpOptions } from './gateway/node-gateway.ts'
 export {
   type CloseResult,
   type EmbeddedDatabase,
@@ -106,4 +106,9 @@ export type {
   ReadReplicaOptions,
   ReadReplicaProgress,
 } from './read-replica/read-replica.ts'
-export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'
+export type {
+  WaSqlite,
+  WaSqliteApi,
+  WaSqliteConstants,
+  WaSqliteParameters,
+} from './local/wa-sqlite.ts'

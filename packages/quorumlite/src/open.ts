@@ -37,9 +37,9 @@ import {
 import type { ArchiveOptions } from './archive/archive-options.ts'
 import type { NodeArchiver } from './archive/node-archiver.ts'
 import { InProcessReads } from './in-process-reads.ts'
-import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
-import { LocalTransport } from './local-transport.ts'
-import type { HttpOptions } from './node-gateway.ts'
+import { createLocalDatabase, type LocalDatabase } from './local/local-database.ts'
+import { InProcessTransport } from './in-process-transport.ts'
+import type { HttpOptions } from './gateway/node-gateway.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 
 export interface OpenOptions extends NodeOptions {
@@ -182,7 +182,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const nodeArchive =
     archive && (await import('./archive/node-archive.ts')).prepareNodeArchive(archive, options)
   const gateway =
-    http && (await (await import('./node-gateway.ts')).serveNodeGateway(http, options))
+    http && (await (await import('./gateway/node-gateway.ts')).serveNodeGateway(http, options))
   const opening = openNode(nodeOptions, nodeArchive?.beforeFounding)
   // The client's identity is created while the node's workers start. An error of that is thrown
   // below, where the node can be stopped.
@@ -204,7 +204,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   })
   try {
     await node.whenReady(options.signal)
-    const transport = new LocalTransport(node, await identity)
+    const transport = new InProcessTransport(node, await identity)
     // libp2p is loaded now, so that loading it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
     return await connectToNode(node, transport, options, connecting.signal, {

@@ -53,8 +53,8 @@ export class Raft {
   heartbeatElapsed = 0
   randomizedElectionTimeout = 0
   /** The last term with a known leader, or the term at the start. */
-  ledTerm: Term
-  /** The number of terms after `ledTerm` that ended without a leader. */
+  lastTermWithLeader: Term
+  /** The number of terms after `lastTermWithLeader` that ended without a leader. */
   leaderlessTerms = 0
 
   /** The target of the current leadership transfer, and the ticks since its start. */
@@ -102,7 +102,7 @@ export class Raft {
     this.id = config.id
     this.config = config
     this.term = hardState.term
-    this.ledTerm = hardState.term
+    this.lastTermWithLeader = hardState.term
     this.vote = hardState.vote
     this.log = new RaftLog({
       storage,
@@ -233,7 +233,7 @@ export class Raft {
   /** Sets the leader of this term, and returns to the normal election timeout. */
   setLeader(leader: NodeId): void {
     this.leader = leader
-    this.ledTerm = this.term
+    this.lastTermWithLeader = this.term
     if (this.leaderlessTerms > 0) {
       this.leaderlessTerms = 0
       this.drawElectionTimeout()
@@ -244,7 +244,7 @@ export class Raft {
   reset(term: Term): void {
     assert(term >= this.term, 'the term decreased')
     if (term !== this.term) {
-      this.leaderlessTerms += this.ledTerm === this.term ? 0 : 1
+      this.leaderlessTerms += this.lastTermWithLeader === this.term ? 0 : 1
       this.term = term
       this.vote = NO_NODE
       this.heartbeatRound = 0

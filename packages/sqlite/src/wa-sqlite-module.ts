@@ -6,7 +6,7 @@ import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.
 import { type Connection, WasmConnection } from './connection/connection.ts'
 import { ClosedError } from './errors.ts'
 import type { Runtime } from './module/runtime.ts'
-import { type SqlFunction, SqlFunctions } from './sql-functions.ts'
+import { type SqlFunction, SqlFunctions } from './wa-sqlite-functions.ts'
 import type { WasmStatement } from './connection/statement.ts'
 
 type Argument = number | string | undefined

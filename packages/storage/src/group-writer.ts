@@ -1,8 +1,6 @@
 // All writes of one group to LevelDB. Each batch also contains the group's superblock, so that both
 // change atomically.
 
-import assert from 'node:assert/strict'
-
 import type { BlockStore } from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
 

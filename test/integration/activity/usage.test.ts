@@ -5,7 +5,7 @@ import { connect, freeAddresses, open } from 'quorumlite'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { MetricRegistry } from '../../../packages/node/src/monitoring/metrics.ts'
-import { Usage } from '../../../packages/node/src/monitoring/usage.ts'
+import { Usage } from '../../../packages/node/src/monitoring/principal-usage.ts'
 import { quorumlite } from '../../support/command-line.ts'
 import { startTenants } from '../access/tenants.ts'
 

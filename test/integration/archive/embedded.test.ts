@@ -16,7 +16,7 @@ import {
 import { recover } from 'quorumlite/admin'
 import { openArchive } from 'quorumlite/archive'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { valuesOf } from '../disaster/support.ts'
+import { valuesOf } from '../recovery/support.ts'
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-embedded-archive-'))
 const at = (name: string): string => join(root, name)

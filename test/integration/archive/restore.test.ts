@@ -17,7 +17,7 @@ import {
 import { backup, openArchive, runArchiver, type RestoreClusterOptions } from 'quorumlite/archive'
 import { changes, enableChanges } from 'quorumlite/changes'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { BIN, quorumlite, valuesOf } from '../disaster/support.ts'
+import { BIN, quorumlite, valuesOf } from '../recovery/support.ts'
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
 const at = (...names: string[]): string => join(root, ...names)

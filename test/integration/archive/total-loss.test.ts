@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
 import { openArchive } from 'quorumlite/archive'
 import { expect, test } from 'vitest'
-import { ProcessCluster, runCommand } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster, runCommand } from '../../support/process-cluster.ts'
 
 /** The default. */
 const INTERVAL_MS = 1_000

@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Client } from '@quorumlite/client'
 import type { NodeLimits } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import type { SeededRandom } from '../../sim/random.ts'
 import { TABLE } from './archived-cluster.ts'
 
@@ -19,7 +19,7 @@ export const SMALL_LIMITS: Partial<NodeLimits> = {
 }
 
 const file = await buffer(
-  (await runScript(`${TABLE}; insert into t (v) values (randomblob(90000))`)).stream(),
+  (await scriptToFile(`${TABLE}; insert into t (v) values (randomblob(90000))`)).stream(),
 )
 
 /** One random change. It may be refused, or its outcome unknown. */

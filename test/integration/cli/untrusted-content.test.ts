@@ -5,7 +5,7 @@ import { PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ShellOutput } from '../../../packages/quorumlite/src/cli/shell/shell-output.ts'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const CLI = fileURLToPath(new URL('../../../packages/quorumlite/dist/cli/main.js', import.meta.url))
 const HOSTILE = 'evil\x1b[2J\x9b\r\u202e'

@@ -8,7 +8,7 @@ import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { ROOT } from '../../architecture/sources.ts'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 import { SEED } from '../../support/seed.ts'
 
 const FORMATION_ROUNDS = Number(process.env['QUORUMLITE_FORMATION_ROUNDS'] ?? 1)

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { dryRunMigrations } from '../../../packages/quorumlite/src/admin.ts'
 import { migrate } from '../../../packages/quorumlite/src/index.ts'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import {
   createTestDatabase,
   type TestDatabase,
@@ -164,7 +164,7 @@ describe('a schema cannot use a function', () => {
   })
 
   test('nor can a file that is loaded', async () => {
-    const file = await runScript('create view s as select twice(1)')
+    const file = await scriptToFile('create view s as select twice(1)')
     await expect(db.client.importDatabase('loaded', file)).rejects.toMatchObject({
       code: 'UNSUPPORTED_DATABASE_FILE',
       message: expect.stringContaining('twice()'),
@@ -179,7 +179,7 @@ test('describe, migrations, their dry run and loaded scripts know the functions'
   const { tables } = await dryRunMigrations(db.client, migrations)
   expect(tables).toContainEqual({ name: 'm', rowsBefore: null, rowsAfter: 1 })
   await migrate(db, migrations)
-  await db.client.importDatabase('script', await runScript(sql, functions.href))
+  await db.client.importDatabase('script', await scriptToFile(sql, functions.href))
   for (const each of [db, db.client.database('script')])
     expect(await each.query('select v from m')).toEqual([{ v: 8 }])
 })

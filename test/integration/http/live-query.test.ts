@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { recordRuns } from '../live/observer.ts'
+import { recordRuns } from '../feed/live/observer.ts'
 import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
 
 let fixture: GatewayFixture

@@ -8,7 +8,7 @@ import { open } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { NodeProcess } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { auditInserts, InsertLoad } from '../../support/insert-load.ts'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const MAIN = join(import.meta.dirname, '../../../packages/quorumlite/dist/cli/main.js')
 

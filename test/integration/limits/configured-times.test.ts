@@ -5,7 +5,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import type { NodeLimits } from '@quorumlite/node'
 import { expect, onTestFinished, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 import { tokenOf, wait } from './scene-steps.ts'
 
 const ENDLESS =

@@ -2,7 +2,7 @@
 
 import type { Client } from '@quorumlite/client'
 import { expect, test, vi } from 'vitest'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const SORT_100_MB = `with recursive n(i) as (select 1 union all select i + 1 from n limit 25000)
   select zeroblob(4000) || i from n order by -i`

@@ -3,7 +3,7 @@
 import { connect, type Client, type Database } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const COUNTING = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
 const ENDLESS = `${COUNTING} select max(i) from n`

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
 import { enableChanges, trimChanges } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 import { quorumlite } from '../../support/command-line.ts'
 import { createMarkers, findInFiles } from '../../support/find-markers.ts'
 

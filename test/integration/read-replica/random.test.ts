@@ -5,7 +5,7 @@ import type { Client } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { openReadReplica, type ReadReplica } from 'quorumlite'
 import { expect, test, vi } from 'vitest'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { DatabaseCopy } from '../../../packages/quorumlite/src/read-replica/database-copy.ts'
 import { SeededRandom } from '../../sim/random.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -30,7 +30,7 @@ const ROWS = 'select id, length(v) as bytes, hex(substr(v, -8)) as tail from t'
 /** More rows than one batch of an iterator. */
 const MANY_ROWS = `with recursive n(i) as (select 1 union all select i + 1 from n limit 300) ${ROWS} cross join n`
 const file = await buffer(
-  (await runScript(`${TABLE}; insert into t (v) values (randomblob(90000))`)).stream(),
+  (await scriptToFile(`${TABLE}; insert into t (v) values (randomblob(90000))`)).stream(),
 )
 
 function change(client: Client, random: SeededRandom): Promise<unknown> {

@@ -7,7 +7,7 @@ import { openReadReplica, type ReadReplicaOptions, type ReadReplicaProgress } fr
 import { afterEach, expect, test, vi } from 'vitest'
 import { DatabaseCopy } from '../../../packages/quorumlite/src/read-replica/database-copy.ts'
 import { InlineCluster, type InlineNodeOptions } from '../../support/inline-cluster.ts'
-import { setUp as setUpDisaster } from '../disaster/support.ts'
+import { setUp as setUpDisaster } from '../recovery/support.ts'
 
 const COUNT = 'select count(*) as n from t'
 const rows = (count: number, bytes: number): string =>

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { readImage } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
-import { exportToFile } from '../../../packages/quorumlite/src/cli/database-file.ts'
+import { exportToFile } from '../../../packages/quorumlite/src/cli/export-to-file.ts'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 36, nodes: 3 })

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { splitStatements } from '@quorumlite/client/internal'
 import { describe, expect, test } from 'vitest'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 35, nodes: 3 })
@@ -77,7 +77,7 @@ test('a dump with a virtual table is refused with a hint to `load`, which restor
     code: 'STATEMENT_REFUSED',
     hint: expect.stringContaining('quorumlite load'),
   })
-  await on.run(on.client.importDatabase(on.db.name, await runScript(dump)))
+  await on.run(on.client.importDatabase(on.db.name, await scriptToFile(dump)))
   expect(await on.rows("select * from note('red')")).toEqual([['red apples']])
 })
 
@@ -89,14 +89,14 @@ describe('a script for `load`', () => {
   ])('loses no row in the migrations of %s %s', async (tool, begin, commit) => {
     const [create, rebuild] = scriptsOf(tool)
     const script = ['pragma foreign_keys = on;', create, ROWS, begin, rebuild, commit].join('\n')
-    await on.run(on.client.importDatabase(on.db.name, await runScript(script)))
+    await on.run(on.client.importDatabase(on.db.name, await scriptToFile(script)))
     await expectAllRows()
   })
 
   test('may choose a layout and a journal, which changes nothing', async () => {
     const script = `pragma page_size = 8192; pragma auto_vacuum = full; pragma locking_mode = exclusive;
       PRAGMA journal_mode=OFF; create table t as select 1; vacuum; pragma journal_mode = delete`
-    await on.run(on.client.importDatabase(on.db.name, await runScript(script)))
+    await on.run(on.client.importDatabase(on.db.name, await scriptToFile(script)))
     expect(await on.rows('select * from t, pragma_page_size')).toEqual([[1, 4096]])
   })
 
@@ -104,7 +104,7 @@ describe('a script for `load`', () => {
     const script = `pragma synchronous = off; pragma encoding = 'UTF-8'; pragma page_size;
       create table t (id integer primary key, parent references t);
       begin; /* now */ pragma "main".[foreign_keys] ('ON'); insert into t values (1, 2); commit;`
-    await expect(runScript(script)).rejects.toThrow('FOREIGN KEY')
+    await expect(scriptToFile(script)).rejects.toThrow('FOREIGN KEY')
   })
 
   test.each([
@@ -112,7 +112,9 @@ describe('a script for `load`', () => {
     ['foreign_keys', 'of'],
     ['encoding', "'UTF-16'"],
   ])('is refused with PRAGMA %s = %s', async (name, value) => {
-    await expect(runScript(`pragma ${name} = ${value}; create table t (v)`)).rejects.toMatchObject({
+    await expect(
+      scriptToFile(`pragma ${name} = ${value}; create table t (v)`),
+    ).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',
       message: expect.stringContaining(`PRAGMA ${name}`),
     })

@@ -11,7 +11,7 @@ import {
 } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { alterColumn } from '../../../packages/http/src/sql/alter-column.ts'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { SEED } from '../../support/seed.ts'
 import { StockSqlite } from '../../support/stock-sqlite.ts'
 import { useCluster } from './support.ts'
@@ -31,7 +31,7 @@ const CRAFTED = `create table t (a, b); create table other (a); insert into t va
   update sqlite_schema set sql = sql || iif(name = 'by_a', ' /* open', char(0) || '; ${PLANT}')`
 
 async function load(script: string): Promise<void> {
-  await run(scene.client.importDatabase(scene.db.name, await runScript(script)))
+  await run(scene.client.importDatabase(scene.db.name, await scriptToFile(script)))
 }
 
 async function read(after: string): Promise<ChangeBatch[]> {

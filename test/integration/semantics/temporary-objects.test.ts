@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { splitStatements } from '@quorumlite/client/internal'
 import { dryRunMigrations } from 'quorumlite/admin'
 import { describe, expect, test } from 'vitest'
-import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
+import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { EXPECTED, IN_BLOCKS, SCRIPT, STATE } from '../../support/temporary-script.ts'
 import { useCluster } from './support.ts'
 
@@ -29,7 +29,10 @@ test.each<[string, (script: string) => Promise<unknown>]>([
   ['the shell', (script) => on.shell(script)],
   ['the shell, with BEGIN and COMMIT', () => on.shell(IN_BLOCKS)],
   ['the shell, up to .quit', (script) => on.shell(`${script}\n.quit\n`)],
-  ['load', async (script) => on.run(on.client.importDatabase(on.db.name, await runScript(script)))],
+  [
+    'load',
+    async (script) => on.run(on.client.importDatabase(on.db.name, await scriptToFile(script))),
+  ],
 ])('%s leaves that state on every node', async (_, run) => {
   await run(SCRIPT)
   for (const readFrom of on.nodeIds)

@@ -125,7 +125,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/node/page-diff.test.ts', {
+  ...mutantsOfTests('test/unit/node/snapshot/page-diff.test.ts', {
     'a receiver has the pages of the sender': {
       'a range is sent as shared although its blocks differ': [
         DIFF,
@@ -141,7 +141,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/integration/disk-damage.test.ts', {
+  ...mutantsOfTests('test/integration/integrity/disk-damage.test.ts', {
     'that forks share is repaired for all of them at once': {
       'a repair leaves a damaged block in the forks that share it': [
         DAMAGE,

@@ -2,7 +2,7 @@
 
 import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
-const LOG = 'sql/src/writer/statement-log.ts'
+const LOG = 'sql/src/writer/transactions/statement-log.ts'
 const DRIVER = 'client/src/transactions/interactive-transaction.ts'
 const ENGINE = 'sqlite/src/engine/engine-base.ts'
 
@@ -14,12 +14,12 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'true',
     ],
     'a concurrent transaction commits without its earlier statements': [
-      'sql/src/writer/concurrent-session.ts',
-      'this.#log.repeat(session.statements, timer)',
+      'sql/src/writer/transactions/concurrent-executor.ts',
+      'this.#log.repeat(executor.statements, timer)',
       'void timer',
     ],
   }),
-  ...mutantsOfTests('test/integration/concurrent-transactions.test.ts', {
+  ...mutantsOfTests('test/integration/transactions/concurrent-transactions.test.ts', {
     'conflicts when another write changes': {
       'a statement that failed may succeed when it runs again': [
         LOG,

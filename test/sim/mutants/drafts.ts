@@ -19,7 +19,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       '',
     ],
   }),
-  ...mutantsOfTests('test/unit/node/drafts.test.ts', {
+  ...mutantsOfTests('test/unit/node/state-machine/drafts.test.ts', {
     'a draft is stored, but not listed or counted': {
       'a checkpoint forgets its drafts': [
         STATE,
@@ -40,7 +40,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/node/draft-writes.test.ts', {
+  ...mutantsOfTests('test/unit/node/writes/draft-writes.test.ts', {
     'no draft is begun if the disk': {
       'a draft begins although the leader lacks the disk': [
         MEMBERS,
@@ -49,7 +49,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/node/page-diff.test.ts', {
+  ...mutantsOfTests('test/unit/node/snapshot/page-diff.test.ts', {
     'gets the adopted pages, and no others': {
       'a checkpoint with an open draft covers the pages that are adopted later': [
         'node/src/replica/snapshot/page-diff.ts',
@@ -58,7 +58,7 @@ export const DRAFT_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/integration/large-commits.test.ts', {
+  ...mutantsOfTests('test/integration/writes/large-commits.test.ts', {
     'a node that gets a snapshot with an open draft adopts it from the log': {
       'a snapshot lacks the pages of a draft': [
         'node/src/replica/snapshot/snapshot-sender.ts',

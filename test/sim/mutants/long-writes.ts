@@ -30,16 +30,16 @@ export const LONG_WRITE_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/sql/database-import.test.ts', {
+  ...mutantsOfTests('test/unit/sql/writer/database-import.test.ts', {
     'is refused with a hint, and the database stays unchanged': {
       'a load ignores the check of its file': [
-        'sql/src/writer/import-checks.ts',
+        'sql/src/writer/long-writes/import-checks.ts',
         'finish(answer.failure)',
         'finish(undefined)',
       ],
     },
   }),
-  ...mutantsOfTests('test/integration/large-loads.test.ts', {
+  ...mutantsOfTests('test/integration/databases/large-loads.test.ts', {
     'leaves no database if its file is damaged': {
       'a failed load leaves its new database': [
         'node/src/server/import-handler.ts',
@@ -55,7 +55,7 @@ export const LONG_WRITE_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/node/drafts.test.ts', {
+  ...mutantsOfTests('test/unit/node/state-machine/drafts.test.ts', {
     'survives a late drop': {
       'the end of a failed load drops a database that is in use': [
         'node/src/replica/state-machine/state-machine.ts',

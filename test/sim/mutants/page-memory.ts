@@ -51,7 +51,7 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
       'return this.#isStarved',
     ],
   }),
-  ...mutantsOfTests('test/integration/page-memory.test.ts', {
+  ...mutantsOfTests('test/integration/checkpoint/page-memory.test.ts', {
     'commits until its checkpoint has ended': {
       'the replay at a start does not pause': [
         APPLIER,
@@ -60,7 +60,7 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/sql/point-reads.test.ts', {
+  ...mutantsOfTests('test/unit/sql/reader/point-reads.test.ts', {
     'a point read leaves a page that is only on disk to the SQL worker': {
       'a point read fails at a page that is only on disk': [
         'sql/src/reader/point-reader.ts',
@@ -69,7 +69,7 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/node/local-databases.test.ts', {
+  ...mutantsOfTests('test/unit/node/host/local-databases.test.ts', {
     'a point read never reads the disk': {
       'a point read of the embedded driver reads the disk': [
         'node/src/host/local-databases.ts',

@@ -79,7 +79,7 @@ export const PAGE_TABLE_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/sqlite/misses.test.ts', {
+  ...mutantsOfTests('test/unit/sqlite/page-store/misses.test.ts', {
     'delays no eviction while it reads the disk': {
       'a reader stays in its epoch while it reads the disk': [
         'sqlite/src/engine/page-reader.ts',

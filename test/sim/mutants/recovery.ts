@@ -2,8 +2,8 @@ import { mutantsOf, type Mutant } from './mutant.ts'
 
 export const RECOVERY_MUTANTS: readonly Mutant[] = mutantsOf('recovery', {
   'a recovered node starts beside a cluster that has more': [
-    ['node/src/formation/first-start.ts', 'if (working) await', 'if (working && !own) await'],
-    ['node/src/formation/first-start.ts', 'if (better) await', 'if (better && !own) await'],
+    ['node/src/formation/recovered-start.ts', 'if (working) await', 'if (working && !own) await'],
+    ['node/src/formation/recovered-start.ts', 'if (better) await', 'if (better && !own) await'],
   ],
   'a client is not told that its writes are lost': [
     'client/src/connections/position-tracker.ts',

@@ -4,7 +4,7 @@ import { SeededRandom } from '../random.ts'
 import { BLOCK_MUTANTS } from './blocks.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
-import { FEED_MUTANTS } from './feed.ts'
+import { PAGE_STREAM_MUTANTS } from './page-streams.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
@@ -25,7 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LONG_WRITE_MUTANTS,
   ...CONCURRENT_TRANSACTION_MUTANTS,
   ...DRAFT_MUTANTS,
-  ...FEED_MUTANTS,
+  ...PAGE_STREAM_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]

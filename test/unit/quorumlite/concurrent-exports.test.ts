@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Database } from '@quorumlite/client'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { exportToFile } from '../../../packages/quorumlite/src/cli/database-file.ts'
+import { exportToFile } from '../../../packages/quorumlite/src/cli/export-to-file.ts'
 
 let directory: string
 

@@ -12,7 +12,7 @@ import { createThreadPort } from '../../../packages/runtime/src/thread-port.ts'
 import {
   createLocalDatabase,
   type LocalDatabase,
-} from '../../../packages/quorumlite/src/local-database.ts'
+} from '../../../packages/quorumlite/src/local/local-database.ts'
 import {
   arrival,
   openInline,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { createLocalDatabase } from '../../../packages/quorumlite/src/local-database.ts'
-import type { WaSqlite } from '../../../packages/quorumlite/src/wa-sqlite.ts'
+import { createLocalDatabase } from '../../../packages/quorumlite/src/local/local-database.ts'
+import type { WaSqlite } from '../../../packages/quorumlite/src/local/wa-sqlite.ts'
 import { arrival, openInline, openThreaded, type LocalCopy } from './support/local-copy.ts'
 
 let copy: LocalCopy

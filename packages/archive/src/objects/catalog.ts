@@ -30,7 +30,7 @@ import {
   TIME,
 } from './json-document.ts'
 import { TIME_MS_MAX, type CatalogName, type Layout } from './layout.ts'
-import { array, integer, object, oneOf, optional, refine, text, type Shape } from './shape.ts'
+import { array, integer, object, oneOf, optional, refine, text, type Shape } from './json-shape.ts'
 
 export interface ArchiveCatalog
   extends CatalogName, Pick<Catalog, 'databasePagesMax' | 'policy' | 'principals'> {

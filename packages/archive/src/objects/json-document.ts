@@ -15,8 +15,8 @@ import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
 import { TIME_MS_MAX } from './layout.ts'
-import * as shape from './shape.ts'
-import { ShapeError, type Shape } from './shape.ts'
+import * as shape from './json-shape.ts'
+import { ShapeError, type Shape } from './json-shape.ts'
 
 const ARCHIVE_FORMAT = 1
 /** A catalog with 10,000 databases, as many dropped ones, and 100,000 tokens has about 40 MiB. */

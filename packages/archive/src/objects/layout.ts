@@ -68,7 +68,7 @@ export class Layout {
   readonly timelineId: string
   /**
    * The number of the branch. It is 1 unless the cluster has diverged from an earlier history of
-   * this timeline: see own-history.ts.
+   * this timeline: see history-divergence.ts.
    */
   readonly branch: number
   /** The end of the cluster id, which a cluster shares with all that were restored from it. */

@@ -21,7 +21,16 @@ import {
   TIME,
 } from './json-document.ts'
 import { startOfSegment, TIME_MS_MAX } from './layout.ts'
-import { array, boolean, integer, object, oneOf, optional, refine, type Shape } from './shape.ts'
+import {
+  array,
+  boolean,
+  integer,
+  object,
+  oneOf,
+  optional,
+  refine,
+  type Shape,
+} from './json-shape.ts'
 
 /** What has happened to a database, other than a commit. */
 export type LogEvent = Moment &

@@ -15,13 +15,13 @@ import { pruneTimeline } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
 import { Condition, pause } from '../waiting.ts'
-import { checkShared, checkStore } from './check-archive.ts'
+import { checkShared, checkStore } from './check-store.ts'
 import { drain, type DrainPlan, type Writers } from './drain.ts'
 import { LogWriter } from './log-writer.ts'
-import { chooseFolder, HistoryDiverged } from './own-history.ts'
+import { chooseFolder, HistoryDiverged } from './history-divergence.ts'
 import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
-import { Verifier } from './verifier.ts'
+import { Verifier } from './background-verifier.ts'
 
 /** These errors end the archiver, because no later attempt with the same client would succeed. */
 const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([

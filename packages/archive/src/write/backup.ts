@@ -9,12 +9,12 @@ import type { Layout } from '../objects/layout.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
 import { openStore } from '../stores/open-store.ts'
 import { Condition } from '../waiting.ts'
-import { checkStore } from './check-archive.ts'
+import { checkStore } from './check-store.ts'
 import { LogWriter } from './log-writer.ts'
-import { chooseFolder, HistoryDiverged } from './own-history.ts'
+import { chooseFolder, HistoryDiverged } from './history-divergence.ts'
 import { Rounds } from './rounds.ts'
 import { probeCluster, type TimelineContext } from './timeline-context.ts'
-import { Verifier } from './verifier.ts'
+import { Verifier } from './background-verifier.ts'
 
 const LEADER_WAIT_MS = 2_000
 /**

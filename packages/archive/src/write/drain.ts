@@ -14,10 +14,10 @@ import type { ObjectStore } from '../stores/object-store.ts'
 import { collect, mapAhead, pause, type Condition } from '../waiting.ts'
 import type { LogWriter } from './log-writer.ts'
 import { findShortfall } from './missing-changes.ts'
-import { chooseFolder } from './own-history.ts'
+import { chooseFolder } from './history-divergence.ts'
 import type { Rounds } from './rounds.ts'
 import { momentOf, probeCluster } from './timeline-context.ts'
-import { databasesAfter } from './verifier.ts'
+import { databasesAfter } from './background-verifier.ts'
 
 export interface DrainPlan {
   /** How long the drain may take. With 0, nothing is uploaded or checked. */

@@ -15,7 +15,7 @@ import {
 } from '../objects/segment.ts'
 import { collect, mapAhead } from '../waiting.ts'
 import { hasChanged } from './missing-changes.ts'
-import { HistoryDiverged, isInHistory, type HistoryPoint } from './own-history.ts'
+import { HistoryDiverged, isInHistory, type HistoryPoint } from './history-divergence.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 /** What rounds need to know of a segment. */

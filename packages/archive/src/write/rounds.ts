@@ -15,7 +15,7 @@ import { collect, mapAhead } from '../waiting.ts'
 import type { LogWriter } from './log-writer.ts'
 import { LtxUpload } from './ltx-upload.ts'
 import { nextCatalog } from './next-catalog.ts'
-import { HistoryDiverged, isInHistory } from './own-history.ts'
+import { HistoryDiverged, isInHistory } from './history-divergence.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 export interface RoundOptions {

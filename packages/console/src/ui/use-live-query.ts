@@ -18,7 +18,7 @@ const RETRY_MS = 1_000
  * The error codes after which the query is started again. A later request may succeed, or, after
  * AUTHENTICATION_FAILED, leads to the sign-in page.
  */
-const PASSING =
+const RESTARTING_ERROR_CODES =
   /^(NO_RESPONSE|ERROR|CLOSED|STALE|UNAVAILABLE|NO_LEADER|NODE_STALLED|TIMEOUT|AUTHENTICATION_FAILED)$/
 
 /**
@@ -49,7 +49,9 @@ export function useLiveQuery(
           update({ result: { ...rows, timeMs: Date.now() }, isConnected: true })
       } catch (cause) {
         if (abort.signal.aborted) return
-        const error = PASSING.test((cause as GatewayError).code) ? undefined : (cause as Error)
+        const error = RESTARTING_ERROR_CODES.test((cause as GatewayError).code)
+          ? undefined
+          : (cause as Error)
         update({ isConnected: false, error })
         if (!error) timer = setTimeout(() => void follow(), RETRY_MS)
       }

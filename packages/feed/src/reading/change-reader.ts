@@ -16,7 +16,7 @@ import {
   progressAfter,
   restrict,
 } from './copy-progress.ts'
-import { decodeCursor, encodeCursor, type FeedPlace } from './cursor.ts'
+import { decodeCursor, encodeCursor, type FeedPosition } from './cursor.ts'
 import {
   type FeedHead,
   type FeedRow,
@@ -42,8 +42,8 @@ export interface ReaderOptions {
 export interface BatchLimits {
   /** Called for each change. The batch ends before the first change that does not fit. */
   readonly fits?: (change: Change) => boolean
-  /** No batch goes beyond this place. */
-  readonly until?: FeedPlace | undefined
+  /** No batch goes beyond this position. */
+  readonly until?: FeedPosition | undefined
   /**
    * If true, only batches are returned that every reader with the same cursor would get. That
    * excludes copied rows.
@@ -53,7 +53,7 @@ export interface BatchLimits {
 
 export interface ReadBatch {
   readonly batch: ChangeBatch
-  readonly place: FeedPlace
+  readonly feedPosition: FeedPosition
   /** False for copied rows, which depend on when they were read. */
   readonly isRepeatable: boolean
 }
@@ -77,7 +77,7 @@ export class ChangeReader implements Disposable {
   readonly #source: Source
   readonly #options: ReaderOptions
   readonly #waiter: CommitWaiter
-  #place: FeedPlace = { history: 0, number: 0, tag: 0 }
+  #feedPosition: FeedPosition = { history: 0, number: 0, tag: 0 }
   #progress: CopyProgress = COMPLETE
   /**
    * Whether the partially copied table has to be copied from its start, because the consumer may
@@ -99,13 +99,13 @@ export class ChangeReader implements Disposable {
     this.#waiter = new CommitWaiter(source)
     if (options.after === 'now' || options.after === 'snapshot') return
     const parts = decodeCursor(options.after)
-    this.#place = parts.place
+    this.#feedPosition = parts.feedPosition
     this.#progress = parts.progress
     this.#restartsTable = !options.exactlyOnce
   }
 
   get cursor(): Cursor {
-    return encodeCursor({ place: this.#place, progress: this.#progress })
+    return encodeCursor({ feedPosition: this.#feedPosition, progress: this.#progress })
   }
 
   /** Checks the cursor, or finds the first one. Resolves with the number of the newest row. */
@@ -130,13 +130,17 @@ export class ChangeReader implements Disposable {
   async next(limits: BatchLimits = {}): Promise<ReadBatch | undefined> {
     const first = this.#first
     this.#first = undefined
-    if (first) return { batch: first, place: this.#place, isRepeatable: false }
+    if (first) return { batch: first, feedPosition: this.#feedPosition, isRepeatable: false }
     const { repeatableOnly = false } = limits
     for (;;) {
       if (!this.#ranges && !repeatableOnly && !isComplete(this.#progress)) await this.#readRanges()
       const head = this.#ranges?.head
-      if (head && this.#place.number >= head.number && this.#place.offset === undefined) {
-        if (this.#place.tag === head.tag)
+      if (
+        head &&
+        this.#feedPosition.number >= head.number &&
+        this.#feedPosition.offset === undefined
+      ) {
+        if (this.#feedPosition.tag === head.tag)
           return repeatableOnly ? undefined : this.#takeRanges(limits)
         // The copied rows came from a node that lagged, or that has another history. They are
         // dropped, and a linearizable read reports a diverged history.
@@ -167,7 +171,7 @@ export class ChangeReader implements Disposable {
   async #readPage(isLinearizable: boolean): Promise<boolean> {
     this.#waiter.clear()
     const { rows, newest } = await this.#source.read(isLinearizable, (options) =>
-      readFeedPage(this.#source.db, this.#place, options),
+      readFeedPage(this.#source.db, this.#feedPosition, options),
     )
     this.#rows = rows
     this.#decoded = undefined
@@ -179,7 +183,7 @@ export class ChangeReader implements Disposable {
   #takeRow({ fits, until }: BatchLimits): ReadBatch | undefined {
     const row = this.#rows[0]!
     const all = (this.#decoded ??= decodeChanges(row.data, this.#options))
-    const start = this.#place.offset ?? 0
+    const start = this.#feedPosition.offset ?? 0
     const end = (until?.number === row.number ? until.offset : undefined) ?? all.length
     const changes: Change[] = []
     let offset = start
@@ -196,7 +200,7 @@ export class ChangeReader implements Disposable {
     }
     const isWhole = offset >= all.length
     if (!isWhole && offset === start) return undefined
-    this.#place = {
+    this.#feedPosition = {
       history: row.history,
       number: row.number,
       tag: row.tag,
@@ -207,7 +211,7 @@ export class ChangeReader implements Disposable {
       this.#decoded = undefined
     }
     const batch = this.#toBatch(changes, row, isWhole && row.last)
-    return { batch, place: this.#place, isRepeatable: true }
+    return { batch, feedPosition: this.#feedPosition, isRepeatable: true }
   }
 
   #follow(change: Change): void {
@@ -241,7 +245,11 @@ export class ChangeReader implements Disposable {
     steps.splice(0, count)
     if (steps.length === 0) this.#ranges = undefined
     this.#restartsTable = false
-    return { batch: this.#toBatch(changes, head, true), place: this.#place, isRepeatable: false }
+    return {
+      batch: this.#toBatch(changes, head, true),
+      feedPosition: this.#feedPosition,
+      isRepeatable: false,
+    }
   }
 
   async #beginSnapshot(): Promise<ChangeBatch> {
@@ -255,7 +263,7 @@ export class ChangeReader implements Disposable {
   }
 
   #moveTo({ history, number, tag }: FeedHead): void {
-    this.#place = { history, number, tag }
+    this.#feedPosition = { history, number, tag }
     this.#newest = number
     this.#mayHaveMore = false
   }

@@ -8,7 +8,7 @@ import { COLLATIONS, type KeyValue } from './row-order.ts'
 /**
  * A position in the change feed: a row of the feed's table, or a point within that row's changes.
  */
-export interface FeedPlace {
+export interface FeedPosition {
   /**
    * A random id of the feed, which is replaced when the feed is enabled or the database is loaded.
    */
@@ -24,7 +24,7 @@ export interface FeedPlace {
 }
 
 export interface CursorParts {
-  readonly place: FeedPlace
+  readonly feedPosition: FeedPosition
   readonly progress: CopyProgress
 }
 
@@ -39,20 +39,20 @@ type EncodedProgress = [
 const PARTIAL_CHARS_MAX = 1024
 const CURSOR = /^([\da-f]{1,14})-(\d{1,15})-([\da-f]{1,14})(?:-(\d{1,9}))?(?:_([\w-]+))?$/
 
-export function encodePlace({ history, number, tag, offset }: FeedPlace): string {
+export function encodeFeedPosition({ history, number, tag, offset }: FeedPosition): string {
   const row = `${history.toString(16)}-${number}-${tag.toString(16)}`
   return offset === undefined ? row : `${row}-${offset}`
 }
 
-export function encodeCursor({ place, progress }: CursorParts): Cursor {
-  if (isComplete(progress)) return encodePlace(place)
+export function encodeCursor({ feedPosition, progress }: CursorParts): Cursor {
+  if (isComplete(progress)) return encodeFeedPosition(feedPosition)
   const { unreadFrom = null, waiting, partial } = withoutLongKey(progress)
   const encoded: EncodedProgress = [
     unreadFrom,
     [...waiting],
     partial ? encodePartial(partial) : null,
   ]
-  return `${encodePlace(place)}_${Buffer.from(JSON.stringify(encoded)).toString('base64url')}`
+  return `${encodeFeedPosition(feedPosition)}_${Buffer.from(JSON.stringify(encoded)).toString('base64url')}`
 }
 
 /** @throws QuorumliteError INVALID_ARGUMENT */
@@ -60,13 +60,13 @@ export function decodeCursor(cursor: Cursor): CursorParts {
   let cause: unknown
   try {
     const [, history, number, tag, offset, progress] = CURSOR.exec(cursor)!
-    const place = {
+    const feedPosition = {
       history: Number(`0x${history}`),
       number: Number(number),
       tag: Number(`0x${tag}`),
       offset: offset === undefined ? undefined : Number(offset),
     }
-    const parts = { place, progress: progress ? decodeProgress(progress) : COMPLETE }
+    const parts = { feedPosition, progress: progress ? decodeProgress(progress) : COMPLETE }
     // Decoding coerces each field to its type, so the cursor is valid only if encoding it again
     // yields the same text.
     if (encodeCursor(parts) === cursor) return parts

@@ -3,10 +3,10 @@
 import type { Database, Transaction } from '@quorumlite/client'
 import { CHANGES_TABLE, type LogPosition, QuorumliteError } from '@quorumlite/wire'
 import type { Cursor } from '../change.ts'
-import { encodePlace, type FeedPlace } from './cursor.ts'
+import { encodeFeedPosition, type FeedPosition } from './cursor.ts'
 import type { SourceRead } from './source.ts'
 
-export interface FeedHead extends FeedPlace {
+export interface FeedHead extends FeedPosition {
   readonly timeMs: number
   /** The log position of the query that has read this row. */
   readonly position: LogPosition
@@ -70,25 +70,25 @@ export async function readFeedHeadIn(db: Database, tx: Transaction): Promise<Fee
  */
 export async function readFeedPage(
   db: Database,
-  place: FeedPlace,
+  feedPosition: FeedPosition,
   options: SourceRead,
 ): Promise<FeedPage> {
-  const next = place.offset === undefined ? place.number + 1 : place.number
+  const next = feedPosition.offset === undefined ? feedPosition.number + 1 : feedPosition.number
   const result = await orNotEnabled(
     db,
     db.query<StoredRow>(PAGE_SQL, [next], { ...options, integers: 'number' }),
   )
   const [head, ...stored] = result as readonly StoredRow[] as [StoredRow, ...StoredRow[]]
   const [first] = stored
-  if (head.history !== place.history) throw diverged(db, 'another history')
+  if (head.history !== feedPosition.history) throw diverged(db, 'another history')
   if (!first && head.number >= next) {
     const message = `the change feed of database '${db.name}' no longer has the changes after this cursor`
     throw new QuorumliteError('CURSOR_TOO_OLD', message)
   }
   // The tag is taken from the next row where possible, because the cursor's own row may have been
   // trimmed.
-  const tag = first && place.offset === undefined ? first.previous_tag : (first ?? head).tag
-  if (tag !== place.tag) throw diverged(db, 'a commit that it does not have')
+  const tag = first && feedPosition.offset === undefined ? first.previous_tag : (first ?? head).tag
+  if (tag !== feedPosition.tag) throw diverged(db, 'a commit that it does not have')
   const rows = stored.map((row) => ({
     ...toHead(row, result.position),
     last: row.last === 1,
@@ -114,10 +114,10 @@ export async function readFeedExtent(db: Database): Promise<FeedExtent> {
     where old.number = (select min(number) from ${CHANGES_TABLE}) and new.number = (select max(number) from ${CHANGES_TABLE})`
   const [row] = await orNotEnabled(
     db,
-    db.query<FeedPlace & FeedExtent>(sql, [], { integers: 'number' }),
+    db.query<FeedPosition & FeedExtent>(sql, [], { integers: 'number' }),
   )
   const { oldestTimeMs, batches, bytes } = row!
-  return { cursor: encodePlace(row!), oldestTimeMs, batches, bytes }
+  return { cursor: encodeFeedPosition(row!), oldestTimeMs, batches, bytes }
 }
 
 function toHead({ history, number, tag, time }: StoredRow, position: LogPosition): FeedHead {

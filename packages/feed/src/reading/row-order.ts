@@ -25,7 +25,7 @@ export type RowOrder = readonly OrderTerm[]
 /** One value of a key. Text is kept as bytes, because it need not be valid UTF-8. */
 export type KeyValue = number | bigint | { readonly isText: boolean; readonly bytes: Buffer }
 
-/** A row's place in the order: its rowid, or a value for each `OrderTerm`. */
+/** A row's position in the order: its rowid, or a value for each `OrderTerm`. */
 export type OrderKey = readonly KeyValue[]
 
 export function orderKeyOf(

@@ -10,7 +10,7 @@ import { checkOptions, QuorumliteError, rule, throwIfAborted } from '@quorumlite
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
 import { ChangeReader } from '../reading/change-reader.ts'
 import { CommitWaiter } from '../reading/commit-waiter.ts'
-import { encodePlace } from '../reading/cursor.ts'
+import { encodeFeedPosition } from '../reading/cursor.ts'
 import { readFeedHead } from '../reading/read-feed.ts'
 import { mayPass, Source } from '../reading/source.ts'
 import { nextMessage, type WebhookMessage } from './next-message.ts'
@@ -167,7 +167,7 @@ class Delivery implements WebhookDelivery {
       const head = await this.#source.read(false, (options) =>
         readFeedHead(this.#source.db, options),
       )
-      if (cursor === encodePlace(head)) await waiter.wait()
+      if (cursor === encodeFeedPosition(head)) await waiter.wait()
       else if (clock.nowMs() >= dueSinceMs + leaseMs) return
       else dueSinceMs = Math.min(dueSinceMs, clock.nowMs())
       await this.#source.sleep(STANDBY_CHECK_MS)

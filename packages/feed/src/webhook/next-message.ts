@@ -1,8 +1,8 @@
 import { systemRandom } from '@quorumlite/runtime'
 import type { Change, ChangeBatch, Cursor } from '../change.ts'
-import { batchToJson, changeToJson } from '../json.ts'
+import { batchToJson, changeToJson } from '../changes-to-json.ts'
 import type { ChangeReader } from '../reading/change-reader.ts'
-import { decodeCursor, encodePlace } from '../reading/cursor.ts'
+import { decodeCursor, encodeFeedPosition } from '../reading/cursor.ts'
 import { BODY_BYTES_MAX } from './options.ts'
 
 export interface WebhookMessage {
@@ -38,7 +38,7 @@ export async function nextMessage(
   reader: ChangeReader,
   { database, bodyBytesMax, after, repeats }: MessageOptions,
 ): Promise<WebhookMessage | undefined> {
-  const until = repeats === undefined ? undefined : decodeCursor(repeats).place
+  const until = repeats === undefined ? undefined : decodeCursor(repeats).feedPosition
   const batches: ChangeBatch[] = []
   // A repeated message ignores this process's size limit, because the process that first built it
   // may have had a higher one.
@@ -57,7 +57,7 @@ export async function nextMessage(
     const read = await reader.next({ fits, until, repeatableOnly: !!until || batches.length > 0 })
     if (!read) break
     batches.push(read.batch)
-    id = encodePlace(read.place)
+    id = encodeFeedPosition(read.feedPosition)
     isRepeatable = read.isRepeatable
   } while (isRepeatable && id !== repeats)
   const last = batches.at(-1)

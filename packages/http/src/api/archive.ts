@@ -11,7 +11,7 @@
 
 import { checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
-import { HttpError } from '../http-error.ts'
+import { HttpError } from '../exchange/http-error.ts'
 import { anyStatus } from './any-status.ts'
 import { type Call, described, endpoint, Time, toDate, toTime } from './endpoint.ts'
 

@@ -1,7 +1,7 @@
 import { batchToJson, type ChangeStream, changes } from '@quorumlite/feed'
 import * as v from 'valibot'
 import { Count, described, endpoint } from './endpoint.ts'
-import type { ServerEvent } from './event-stream.ts'
+import type { ServerEvent } from './server-sent-events.ts'
 
 const Flag = v.optional(v.picklist(['true', 'false']))
 

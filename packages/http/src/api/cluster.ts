@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises'
 import { type MemberMetrics, type NodeReport, toFigures } from '@quorumlite/cluster'
 import type { NodeStatus } from '@quorumlite/wire'
 import * as v from 'valibot'
-import { endsClient } from '../http-error.ts'
+import { endsClient } from '../exchange/http-error.ts'
 import { anyStatus, MEMBER_TIMEOUT_MS } from './any-status.ts'
 import { type Call, Count, described, Done, endpoint, Time, toTime } from './endpoint.ts'
 

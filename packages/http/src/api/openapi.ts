@@ -1,7 +1,7 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import * as v from 'valibot'
 import { type Description, FILE } from './endpoint.ts'
-import { EVENTS } from './event-stream.ts'
+import { EVENTS } from './server-sent-events.ts'
 
 const Failure = v.object({
   code: v.pipe(v.string(), v.description('Stable. docs/errors.md lists the codes.')),

@@ -2,8 +2,8 @@
 // `JSON.parse` cannot be interrupted, and for 16 MB of `[],` it needs seconds and 300 MB.
 
 import { PARAMETERS_MAX } from '@quorumlite/wire'
-import type { Exchange, Steps } from '../exchange.ts'
-import { badRequest, type HttpError } from '../http-error.ts'
+import type { Exchange, Steps } from '../exchange/exchange.ts'
+import { badRequest, type HttpError } from '../exchange/http-error.ts'
 
 /**
  * The deepest nesting of a body. Hrana's conditions need the most: they nest up to 16 deep, with

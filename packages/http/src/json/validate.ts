@@ -2,8 +2,8 @@
 // one afterwards, so that the work can be interrupted.
 
 import * as v from 'valibot'
-import type { Steps } from '../exchange.ts'
-import { badRequest } from '../http-error.ts'
+import type { Steps } from '../exchange/exchange.ts'
+import { badRequest } from '../exchange/http-error.ts'
 
 interface Deferred {
   readonly items: unknown[]

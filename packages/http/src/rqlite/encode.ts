@@ -2,7 +2,7 @@
 // their digits. Empty fields are left out.
 
 import type { SqlValue } from '@quorumlite/wire'
-import type { SqlError } from '../http-error.ts'
+import type { SqlError } from '../exchange/http-error.ts'
 import { encodeRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { codeOf, messageOf, sqliteCodeOf } from '../sql/error-text.ts'
 import { realToJson } from '../sql/json-number.ts'

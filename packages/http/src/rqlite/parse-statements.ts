@@ -10,8 +10,8 @@ import {
   type SqlParameter,
   type SqlParameters,
 } from '@quorumlite/wire'
-import type { Exchange, Steps } from '../exchange.ts'
-import { badRequest } from '../http-error.ts'
+import type { Exchange, Steps } from '../exchange/exchange.ts'
+import { badRequest } from '../exchange/http-error.ts'
 import { keyBytes, parseJson } from '../json/parse-json.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import type { RequestScope } from '../sql/request-scope.ts'

@@ -1,5 +1,5 @@
 import { Hono } from 'hono'
-import type { GatewayContext, GatewayEnv } from '../context.ts'
+import type { GatewayContext, GatewayEnv } from '../route-context.ts'
 import { answerNodes, answerReady, answerStatus } from './cluster.ts'
 import { answerStatements } from './data.ts'
 import { answerBackup, answerLoad } from './files.ts'

@@ -2,7 +2,7 @@
 
 import { mayBeCommitted } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { SqlError } from '../http-error.ts'
+import type { SqlError } from '../exchange/http-error.ts'
 
 const SQLITE_AUTH = 23
 

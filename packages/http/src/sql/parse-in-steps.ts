@@ -10,7 +10,7 @@ import {
   StatementSplitter,
 } from '@quorumlite/client/internal'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
-import type { Steps } from '../exchange.ts'
+import type { Steps } from '../exchange/exchange.ts'
 
 /**
  * One step parses this many characters. They have at most as many tokens, which take about a

@@ -9,9 +9,9 @@ import {
   type SessionStatement,
 } from '@quorumlite/client/internal'
 import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
-import { gone, type Steps } from '../exchange.ts'
-import { endsClient, HttpError, type SqlError } from '../http-error.ts'
-import { ResultRefusal } from '../token-client.ts'
+import { gone, type Steps } from '../exchange/exchange.ts'
+import { endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
+import { ResultRefusal } from '../auth/token-client.ts'
 import type { GatewaySession } from './gateway-session.ts'
 import { STEP_CHARS } from './parse-in-steps.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'

@@ -2,7 +2,7 @@ import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
 import { decodeReplicatedState, type Member, QuorumliteError, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
-import { assertNoOtherCluster } from '../formation/first-start.ts'
+import { assertNoOtherCluster } from '../formation/recovered-start.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import {
   assertFoundingVersion,

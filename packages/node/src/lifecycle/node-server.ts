@@ -21,7 +21,7 @@ import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
-import { Logins } from '../server/access/logins.ts'
+import { LoginRegistry } from '../server/access/login-registry.ts'
 import { TokenUses } from '../server/access/token-uses.ts'
 import { UploadDisk } from '../server/quotas/upload-disk.ts'
 import { StreamListener } from '../server/stream-listener.ts'
@@ -155,7 +155,7 @@ export class NodeServer implements AsyncDisposable {
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
-    const logins = new Logins(clock, resources.tokenUses)
+    const logins = new LoginRegistry(clock, resources.tokenUses)
     let replica: Replica | undefined
     let timelines: TimelineGuard | undefined
     try {

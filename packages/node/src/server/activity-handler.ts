@@ -10,7 +10,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { Principal } from '../replica/state-machine/access-table.ts'
 import { mayCancel, maySee } from './access/authorization.ts'
 import type { Login } from './access/login.ts'
-import type { Logins } from './access/logins.ts'
+import type { LoginRegistry } from './access/login-registry.ts'
 import { createRedactor } from './activity-sql.ts'
 import type { ClientTask } from './client-activity.ts'
 import type { Responder, ResponseStream } from './responder.ts'
@@ -48,10 +48,10 @@ const CANCEL_WAIT_MS = 1_000
  */
 export class ActivityHandler {
   readonly #replica: Replica
-  readonly #logins: Logins
+  readonly #logins: LoginRegistry
   readonly #clients: ReadonlySet<ActiveClient>
 
-  constructor(replica: Replica, logins: Logins, clients: ReadonlySet<ActiveClient>) {
+  constructor(replica: Replica, logins: LoginRegistry, clients: ReadonlySet<ActiveClient>) {
     this.#replica = replica
     this.#logins = logins
     this.#clients = clients

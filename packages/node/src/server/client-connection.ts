@@ -9,7 +9,7 @@ import {
 } from '@quorumlite/wire'
 import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
-import type { Usage } from '../monitoring/usage.ts'
+import type { Usage } from '../monitoring/principal-usage.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isAdministrative, type AuditLog } from './access/audit-log.ts'

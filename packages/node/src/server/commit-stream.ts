@@ -5,7 +5,7 @@ import {
   type CommitsRequest,
 } from '@quorumlite/wire'
 import { ANY_ENTRY } from '../replica/apply/commit-history.ts'
-import { CommitReader } from '../replica/feed/commit-reader.ts'
+import { CommitReader } from '../replica/page-streams/commit-reader.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'

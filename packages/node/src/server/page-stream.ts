@@ -1,7 +1,7 @@
 import type { Timer } from '@quorumlite/runtime'
 import type { PinnedCheckpoint } from '@quorumlite/storage'
 import type { PagesRequest } from '@quorumlite/wire'
-import { checkpointChunks } from '../replica/feed/checkpoint-chunks.ts'
+import { checkpointChunks } from '../replica/page-streams/checkpoint-chunks.ts'
 import type { Replica } from '../replica/replica.ts'
 import { CreditStream } from './credit-stream.ts'
 import type { Responder } from './responder.ts'

@@ -17,7 +17,7 @@ import {
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
-import type { Usage, UsageAccount } from '../monitoring/usage.ts'
+import type { Usage, UsageAccount } from '../monitoring/principal-usage.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'
 import { redact } from './access/redaction.ts'

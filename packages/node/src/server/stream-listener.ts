@@ -10,14 +10,14 @@ import { failureToError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import { RequestMetrics } from '../monitoring/request-metrics.ts'
-import { Usage } from '../monitoring/usage.ts'
+import { Usage } from '../monitoring/principal-usage.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import { Authenticator } from './access/authenticator.ts'
 import { answerJoinToken } from './access/join-tokens.ts'
 import type { Login } from './access/login.ts'
-import type { Logins } from './access/logins.ts'
+import type { LoginRegistry } from './access/login-registry.ts'
 import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
@@ -30,7 +30,7 @@ export interface StreamListenerOptions {
   readonly transport: Transport
   readonly network: PeerNetwork
   readonly replica: Replica
-  readonly logins: Logins
+  readonly logins: LoginRegistry
   readonly audit: AuditLog
   readonly files: UploadDisk
   readonly onEvent: NodeEventListener

@@ -5,7 +5,7 @@ import type { S3Credentials } from '@quorumlite/archive'
 import { openPortChannel } from '@quorumlite/node/thread-channel'
 import { errorToFailure } from '@quorumlite/wire'
 import { hostCaller } from '../host-calls.ts'
-import type { LocalNode } from '../local-transport.ts'
+import type { LocalNode } from '../in-process-transport.ts'
 import type { ArchiverRequest, ArchiverThreadData } from './archiver-messages.ts'
 import { type ArchiverStop, runLeaderArchiver } from './leader-archiver.ts'
 

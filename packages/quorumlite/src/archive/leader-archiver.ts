@@ -13,7 +13,7 @@ import {
   OptionError,
   type QuorumliteError,
 } from '@quorumlite/wire'
-import { type LocalNode, LocalTransport } from '../local-transport.ts'
+import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
 import { storeOptionsOf } from './archive-options.ts'
 import { describeFailure, runReportingArchiver, sendReport } from './reporting-archiver.ts'
 
@@ -54,7 +54,7 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
   const { node, secret, signal } = options
   const { addresses, members, nodeId } = node.info
   const others = members.filter((member) => member.nodeId !== nodeId)
-  const transport = new LocalTransport(node, await createIdentity())
+  const transport = new InProcessTransport(node, await createIdentity())
   // Connecting is aborted only after the time for the drain, because a job that opens a node and
   // closes it at once asks for the stop before this client has connected.
   const ended = new AbortScope()

@@ -18,7 +18,7 @@ import {
   rule,
   toFileError,
 } from '@quorumlite/wire'
-import { createLocalDatabase, type LocalDatabase } from '../local-database.ts'
+import { createLocalDatabase, type LocalDatabase } from '../local/local-database.ts'
 
 export interface OpenPastOptions extends Omit<RestoreFileOptions, 'replace'>, ScratchOptions {
   /** How integers are returned, as in the options of `connect`. Default: `number`. */

@@ -3,8 +3,8 @@
 import type { Command, OptionValues } from '@commander-js/extra-typings'
 import type { ProgressOptions } from '@quorumlite/archive'
 import type { CommandIo } from './command.ts'
-import { integer } from './parsers.ts'
-import { describeProgress } from './size.ts'
+import { integer } from './option-parsers.ts'
+import { describeProgress } from './parse-size.ts'
 
 export const URL_HELP = `URL is s3://BUCKET/PATH, file:///PATH or a path. For another store than AWS,
 add ?endpoint=https://HOST. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from

@@ -1,7 +1,7 @@
 import type { Command, OptionValues } from '@commander-js/extra-typings'
-import type { HttpOptions } from '../node-gateway.ts'
+import type { HttpOptions } from '../gateway/node-gateway.ts'
 import { usage } from './command.ts'
-import { commaSeparated, databaseName, repeatable } from './parsers.ts'
+import { commaSeparated, databaseName, repeatable } from './option-parsers.ts'
 
 type HttpFlags = {
   tlsCert?: string

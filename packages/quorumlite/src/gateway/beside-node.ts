@@ -3,7 +3,7 @@
 import type { GatewayOptions } from '@quorumlite/http'
 import { createIdentity } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type LocalNode, LocalTransport } from '../local-transport.ts'
+import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
 
 export interface NodeAccess extends GatewayOptions {
   readonly addresses: () => readonly string[]
@@ -26,6 +26,6 @@ export function besideNode(attached: () => LocalNode | undefined): NodeAccess {
       const others = members.filter((member) => member.nodeId !== nodeId)
       return [...addresses, ...others.flatMap((member) => member.addresses)]
     },
-    createTransport: async () => new LocalTransport(node(), await createIdentity()),
+    createTransport: async () => new InProcessTransport(node(), await createIdentity()),
   }
 }

@@ -7,7 +7,7 @@ import { connectThrough } from '@quorumlite/node/thread-channel'
 import { startBufferCollector, systemClock } from '@quorumlite/runtime'
 import { toGatewayArchive } from '../archive/gateway-archive.ts'
 import { hostCaller, toSentError } from '../host-calls.ts'
-import type { LocalNode } from '../local-transport.ts'
+import type { LocalNode } from '../in-process-transport.ts'
 import { besideNode } from './beside-node.ts'
 import { toGatewayLogger } from './gateway-logger.ts'
 import type {

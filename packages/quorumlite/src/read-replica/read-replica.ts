@@ -1,6 +1,6 @@
 import type { OperationOptions } from '@quorumlite/client'
 import type { IntegerMode, LogPosition, QuorumliteError } from '@quorumlite/wire'
-import type { LocalDatabase } from '../local-database.ts'
+import type { LocalDatabase } from '../local/local-database.ts'
 
 export interface ReadReplicaOptions {
   /**

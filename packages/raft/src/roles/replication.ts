@@ -29,7 +29,7 @@ export function catchUp(raft: Raft, progress: Progress): void {
   while (sendAppend(raft, progress, false)) {
     // Continues until the window is full or the peer has all entries.
   }
-  if (!raft.config.deferCommits || isConfCommitted(raft)) {
+  if (!raft.config.deferCommits || isConfChangeAwaitingApply(raft)) {
     shareCommitWith(raft, progress)
   }
 }
@@ -38,7 +38,7 @@ export function catchUp(raft: Raft, progress: Progress): void {
  * Whether a configuration change is committed but not applied yet. Its commit index must not be
  * deferred, because a removed member has to learn of it while it is still a peer.
  */
-function isConfCommitted(raft: Raft): boolean {
+function isConfChangeAwaitingApply(raft: Raft): boolean {
   const { log, pendingConfIndex } = raft
   return pendingConfIndex > log.applied && pendingConfIndex <= log.committed
 }
@@ -72,8 +72,8 @@ function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boole
   }
   // An empty append is sent even if the window is full, to find out whether the appends in flight
   // were lost.
-  const isProbe = progress.state !== 'replicate' || !progress.inflights.isFull()
-  const entries = isProbe
+  const maySendEntries = progress.state !== 'replicate' || !progress.inflights.isFull()
+  const entries = maySendEntries
     ? log.entriesFrom(progress.next, raft.config.maxBytesPerMessage)
     : NO_ENTRIES
   if (entries.length === 0 && !evenIfEmpty) {

@@ -6,7 +6,7 @@ import {
   type Statement as StatementText,
   type StatementDescription,
 } from '@quorumlite/wire'
-import { findReadTables } from './read-tables.ts'
+import { findReadTables } from './find-read-tables.ts'
 import { areNamesShort, namesTooLong } from './result-encoding.ts'
 
 /**

@@ -7,7 +7,7 @@ import {
 } from '@quorumlite/wire'
 import { RowError, isOrdinarySqlError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
-import { mayStoreCall, refusingStoredCalls } from './schema-functions.ts'
+import { mayStoreCall, refusingStoredCalls } from './stored-function-calls.ts'
 
 const ROWS_MAX = 0x7fff_ffff
 /**

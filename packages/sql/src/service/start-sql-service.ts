@@ -17,7 +17,7 @@ import type { ReaderSetup, StartedReader } from '../reader/reader-threads.ts'
 import { directoryScratchDisk } from '../writer/threads/directory-scratch-disk.ts'
 import type { ScratchDisk } from '../writer/threads/scratch-files.ts'
 import { startInlineWriteThread } from '../writer/threads/start-write-thread.ts'
-import type { StartedWriteThread, WriteThreadSetup } from '../writer/write-threads.ts'
+import type { StartedWriteThread, WriteThreadSetup } from '../writer/long-writes/write-threads.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 

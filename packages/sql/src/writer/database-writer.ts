@@ -24,14 +24,14 @@ import type {
   StepCommand,
 } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
-import { type ConcurrentHost, ConcurrentSession } from './concurrent-session.ts'
+import { type ConcurrentHost, ConcurrentExecutor } from './transactions/concurrent-executor.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
-import { ImportChecks } from './import-checks.ts'
-import { LongWrite, startsInThread, type LongWriteHost } from './long-write.ts'
-import { ShortSession } from './short-session.ts'
-import { WriteTransaction, type TransactionSession } from './write-transaction.ts'
+import { ImportChecks } from './long-writes/import-checks.ts'
+import { LongWrite, startsInThread, type LongWriteHost } from './long-writes/long-write.ts'
+import { ShortExecutor } from './transactions/short-executor.ts'
+import { WriteTransaction, type TransactionExecutor } from './transactions/write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
 import { WriterQueue, type BeginTask, type WriterTask, type WriteTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
@@ -50,7 +50,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   readonly #speculation: SpeculativeCommits
   #epoch = 0
   holder: WriteTransaction | undefined
-  readonly #concurrent = new Map<WriteTransaction, ConcurrentSession>()
+  readonly #concurrent = new Map<WriteTransaction, ConcurrentExecutor>()
   /**
    * The current long write, if any. It holds the writer from its start until its pages are in the
    * store, or its draft has ended.
@@ -138,8 +138,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
 
   begin(command: BeginCommand): void {
     if (!command.concurrent) return this.enqueue(command)
-    const session = new ConcurrentSession(this, command)
-    this.#concurrent.set(session.transaction, session)
+    const executor = new ConcurrentExecutor(this, command)
+    this.#concurrent.set(executor.transaction, executor)
     const { requestId, transaction } = command
     this.services.report({ kind: 'begun', requestId, transaction })
   }
@@ -307,9 +307,9 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     this.long?.stop(why)
   }
 
-  onBegun(task: BeginTask, session: TransactionSession): void {
+  onBegun(task: BeginTask, executor: TransactionExecutor): void {
     const { requestId, transaction } = task
-    this.holder = new WriteTransaction(this, task, session)
+    this.holder = new WriteTransaction(this, task, executor)
     this.services.report({ kind: 'begun', requestId, transaction })
   }
 
@@ -451,7 +451,7 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       case 'import':
         return this.reportExecuted(task.requestId, failedOutcome(task.failure!))
       case 'begin':
-        return this.onBegun(task, new ShortSession(this, task, this.#writer.connection))
+        return this.onBegun(task, new ShortExecutor(this, task, this.#writer.connection))
     }
   }
 

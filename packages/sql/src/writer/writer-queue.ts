@@ -1,6 +1,6 @@
 import type { Connection } from '@quorumlite/sqlite'
 import type { Failure, StatementBatch } from '@quorumlite/wire'
-import type { Account, Deficits } from '../execution/deficits.ts'
+import type { Account, Deficits } from '../execution/deficit-round-robin.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { Contention } from '../execution/transaction-deadline.ts'
 import type {

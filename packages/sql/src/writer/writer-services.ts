@@ -1,14 +1,14 @@
 import type { Engine } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
-import type { Deficits } from '../execution/deficits.ts'
+import type { Deficits } from '../execution/deficit-round-robin.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
-import type { ShortWriteTime } from './short-write-time.ts'
-import type { WriteThreads } from './write-threads.ts'
+import type { ShortWriteTime } from './long-writes/short-write-time.ts'
+import type { WriteThreads } from './long-writes/write-threads.ts'
 import type { UnsentResults } from './unsent-results.ts'
 
 /** Objects that the writers of all databases share. */

@@ -3,7 +3,7 @@
 // nonces and close. This file only adds the length before each Noise message.
 //
 // No other file reads private fields of these objects. The libraries' versions are pinned and
-// bundled, and test/unit/transport/libp2p-peer.test.ts runs this code against an unmodified peer.
+// bundled, and test/unit/transport/libp2p/libp2p-peer.test.ts runs this code against an unmodified peer.
 
 import assert from 'node:assert'
 import type { Socket } from 'node:net'

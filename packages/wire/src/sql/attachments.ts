@@ -5,7 +5,7 @@ import type { Attachment } from '../../generated/messages.js'
 import { QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
 import { ATTACHED_DATABASES_MAX } from '../limits.ts'
-import { checkDatabaseName } from '../names.ts'
+import { checkDatabaseName } from '../name-rules.ts'
 
 export type { Attachment }
 

@@ -37,7 +37,7 @@ import { startInlineWriteThread } from '../../../../packages/sql/src/writer/thre
 import type {
   StartedWriteThread,
   WriteThreadSetup,
-} from '../../../../packages/sql/src/writer/write-threads.ts'
+} from '../../../../packages/sql/src/writer/long-writes/write-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 

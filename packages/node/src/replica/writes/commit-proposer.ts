@@ -79,7 +79,7 @@ export class CommitProposer {
     retry: Retry,
     draft?: Omit<AdoptDraft, 'request' | 'result'>,
   ): void {
-    const { state, pending, epochs, stages } = this.#options
+    const { pending, epochs, stages } = this.#options
     const { database, term, epoch, speculation, pages, isFragmented } = executed
     const discard = (): void => this.releaseResult(executed)
     const execution: Execution = { database, term, epoch, speculation }

@@ -6,7 +6,6 @@ import {
   checksumFromHex,
   readCommitField,
   readCommitHeader,
-  sizeOf,
   type AdoptDraft,
 } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'

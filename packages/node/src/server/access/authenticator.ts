@@ -12,7 +12,7 @@ import { isExpired, isJoinToken } from '../../replica/state-machine/access-table
 import type { Quota } from '../quotas/quota.ts'
 import type { AuditLog, LoginFailure } from './audit-log.ts'
 import { SECRET_HOLDER, type Login, JOINING_NODE } from './login.ts'
-import type { Logins } from './logins.ts'
+import type { LoginRegistry } from './login-registry.ts'
 
 /**
  * A proof for an unknown token is checked against this verifier, so that its refusal takes as long
@@ -30,14 +30,14 @@ const DECOY: TokenVerifier = {
 export class Authenticator {
   readonly #replica: Replica
   readonly #network: PeerNetwork
-  readonly #logins: Logins
+  readonly #logins: LoginRegistry
   readonly #audit: AuditLog
   readonly #connections: Quota
 
   constructor(
     replica: Replica,
     network: PeerNetwork,
-    logins: Logins,
+    logins: LoginRegistry,
     audit: AuditLog,
     connections: Quota,
   ) {

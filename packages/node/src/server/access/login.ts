@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { ACCESS_ROLES, ALL_DATABASES, type AccessRole, JOIN_PRINCIPAL } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 
-/** Who is at the other end of a stream. `Logins` keeps it up to date. */
+/** Who is at the other end of a stream. `LoginRegistry` keeps it up to date. */
 export interface Login {
   /** The peer id that the connection has proven. */
   readonly peer: string

@@ -1,6 +1,6 @@
 import type { ImportFile } from '@quorumlite/client'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
-import { runScript } from '../run-script.ts'
+import { scriptToFile } from '../../load/script-to-file.ts'
 
 const CUSTOMERS = 4_000
 const PRODUCTS = 1_000
@@ -36,7 +36,7 @@ export function generateShop(seed: number): Promise<ImportFile> {
     const product = randomInteger(random, 1, PRODUCTS)
     return `(${id}, ${customer}, ${product}, ${randomInteger(random, 1, 5)})`
   })
-  return runScript(
+  return scriptToFile(
     `${SCHEMA}
      insert into customer values ${customers.join(',')};
      insert into product values ${products.join(',')};

@@ -5,7 +5,7 @@ import {
   QuorumliteError,
   storedDefinition,
 } from '@quorumlite/wire'
-import { CONSISTENCY_LEVELS } from '../connection.ts'
+import { CONSISTENCY_LEVELS } from '../connection-flags.ts'
 import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../commands/data/databases.ts'
 import { describeStatus } from '../commands/cluster/status.ts'
 import { createRowWriter, OUTPUT_MODES } from './rendering/output-modes.ts'

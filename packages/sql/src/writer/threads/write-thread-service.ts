@@ -29,7 +29,7 @@ import { checkContent } from '../../import/content-check.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
-import { TransactionStatements } from '../transaction-statements.ts'
+import { TransactionStatements } from '../transactions/transaction-statements.ts'
 import { openChangedFile } from './changed-file.ts'
 import { scratchError } from './scratch-files.ts'
 import type { ScratchSpace } from './scratch-space.ts'
@@ -39,7 +39,7 @@ import type {
   WriteThreadAnswer,
   WriteThreadCommand,
   WriteThreadReport,
-} from '../write-thread-messages.ts'
+} from '../long-writes/write-thread-messages.ts'
 
 export interface WriteThreadServiceOptions {
   readonly port: Port<WriteThreadReport, WriteThreadCommand>

@@ -1,8 +1,8 @@
 import { clusterOf, type ClusterAccess, type PrincipalInfo } from '@quorumlite/cluster'
 import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { checkedBy, databaseName, oneOf } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { checkedBy, databaseName, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 

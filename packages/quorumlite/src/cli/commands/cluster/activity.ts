@@ -1,6 +1,6 @@
 import { clusterOf, type Activity, type ClusterActivity } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { printable, toJson } from '../../output.ts'
 import { fit } from '../../shell/rendering/display-width.ts'
 import { table } from '../../shell/rendering/table-layout.ts'

@@ -1,9 +1,9 @@
 import { clusterOf, nodeOfActivity } from '@quorumlite/cluster'
 import type { CancelOutcome } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { toJson } from '../../output.ts'
-import { checkedBy } from '../../parsers.ts'
+import { checkedBy } from '../../option-parsers.ts'
 
 const OUTCOMES: Readonly<Record<CancelOutcome, string>> = {
   cancelled: 'was cancelled',

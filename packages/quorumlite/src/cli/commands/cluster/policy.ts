@@ -1,7 +1,7 @@
 import { clusterOf, type RolePolicy } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { integer, oneOf } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { integer, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 export const define: DefineCommand = (command, io) => {

@@ -1,8 +1,8 @@
 import { clusterOf, type MemberPurge, PurgeError } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { toJson } from '../../output.ts'
-import { durationMs } from '../../parsers.ts'
+import { durationMs } from '../../option-parsers.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)

@@ -1,7 +1,7 @@
 import { clusterOf, nodeIdOf } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { nodeReference, oneOf } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { nodeReference, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 const ROLES = ['voter', 'standby', 'spare', 'auto'] as const

@@ -3,7 +3,7 @@ import type { SqlValue } from '@quorumlite/wire'
 import { counted, printable } from '../../output.ts'
 import { displayWidth, fit } from '../../shell/rendering/display-width.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib } from '../../size.ts'
+import { pagesToMib } from '../../parse-size.ts'
 
 const SCREEN_COLUMNS = 100
 /** A standard terminal has 24 rows, of which the next prompt takes one. */

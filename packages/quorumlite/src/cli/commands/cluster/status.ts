@@ -6,10 +6,10 @@ import {
   describeRoleChange,
 } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib, toMib } from '../../size.ts'
+import { pagesToMib, toMib } from '../../parse-size.ts'
 import { describePolicy } from './policy.ts'
 import {
   describeArchive,

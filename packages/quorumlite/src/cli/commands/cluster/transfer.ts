@@ -1,7 +1,7 @@
 import { clusterOf } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { nodeReference } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { nodeReference } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 export const define: DefineCommand = (command, io) => {

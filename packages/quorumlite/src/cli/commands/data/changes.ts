@@ -16,11 +16,17 @@ import {
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
-import { commaSeparated, databaseName, duration, integer, repeatable } from '../../parsers.ts'
+import {
+  commaSeparated,
+  databaseName,
+  duration,
+  integer,
+  repeatable,
+} from '../../option-parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { parseSize, toMib } from '../../size.ts'
+import { parseSize, toMib } from '../../parse-size.ts'
 
 const AFTER_HELP = "a cursor, 'now', or 'snapshot' for the schema and all rows"
 

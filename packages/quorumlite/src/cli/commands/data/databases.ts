@@ -1,11 +1,11 @@
 import type { Client, DatabaseInfo, OperationOptions } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { CommandIo, DefineCommand } from '../../command.ts'
-import { connectBy, withConnection, type ConnectFlags } from '../../connection.ts'
-import { checkedBy, databaseName } from '../../parsers.ts'
+import { connectBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
+import { checkedBy, databaseName } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { pagesToMib, parseSize } from '../../size.ts'
+import { pagesToMib, parseSize } from '../../parse-size.ts'
 
 export function setSizeLimit(
   client: Client,

@@ -1,9 +1,9 @@
 import { usage, type DefineCommand } from '../../command.ts'
-import { connectBy, CONSISTENCY_LEVELS, withConnection } from '../../connection.ts'
-import { databaseName, integer, oneOf } from '../../parsers.ts'
-import { exportToFile } from '../../database-file.ts'
+import { connectBy, CONSISTENCY_LEVELS, withConnection } from '../../connection-flags.ts'
+import { databaseName, integer, oneOf } from '../../option-parsers.ts'
+import { exportToFile } from '../../export-to-file.ts'
 import { toJson } from '../../output.ts'
-import { describeProgress } from '../../size.ts'
+import { describeProgress } from '../../parse-size.ts'
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)

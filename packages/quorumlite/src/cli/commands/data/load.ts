@@ -2,13 +2,13 @@ import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
 import { isDatabaseFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { databaseName } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { databaseName } from '../../option-parsers.ts'
 import { readCommitted } from '../../../load/read-committed.ts'
 import { toImportable } from '../../../load/read-database-file.ts'
 import { toJson } from '../../output.ts'
-import { runScript } from '../../run-script.ts'
-import { describeProgress } from '../../size.ts'
+import { scriptToFile } from '../../../load/script-to-file.ts'
+import { describeProgress } from '../../parse-size.ts'
 import { readLines } from '../../utf8-lines.ts'
 
 export const define: DefineCommand = (command, io) => {
@@ -72,7 +72,7 @@ export async function readImage(
   const content = await readCommitted(file)
   if (isDatabaseFile(content.read(0, PAGE_BYTES))) return toImportable(content)
   const lines = readLines(content, file, (bytes) => onScriptProgress?.(bytes, content.size))
-  return runScript(lines, functions)
+  return scriptToFile(lines, functions)
 }
 
 async function countTables(client: Client, database: string): Promise<number> {

@@ -12,8 +12,8 @@ import {
 } from '../../../migrations/migrate-all.ts'
 import { migrate, type MigrateOptions } from '../../../migrations/migrate.ts'
 import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
-import { databaseName, integer } from '../../parsers.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
+import { databaseName, integer } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {

@@ -5,7 +5,7 @@ import {
   type ConnectOptions,
   type ConsistencyLevel,
 } from '@quorumlite/client'
-import { parseSql, splitStatements } from '@quorumlite/client/internal'
+import { parseSql } from '@quorumlite/client/internal'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
 import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'
@@ -15,8 +15,8 @@ import {
   CONSISTENCY_LEVELS,
   withConnection,
   type ConnectFlags,
-} from '../../connection.ts'
-import { attachment, databaseName, oneOf } from '../../parsers.ts'
+} from '../../connection-flags.ts'
+import { attachment, databaseName, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { historyFile } from '../../shell/history.ts'
@@ -66,7 +66,7 @@ copy.`)
       }
       if (options.connect) throw usage('give either --archive or --connect')
       if (options.attach) throw usage('--archive reads one database, and has no --attach')
-      const { withPastNode } = await import('../../past-node.ts')
+      const { withPastNode } = await import('../../time-travel-node.ts')
       const settings = { integers: 'mixed', ...(timeoutMs && { timeoutMs }) } as const
       await withPastNode(url, options, io, (target) => run({ ...target, ...settings }))
     })

@@ -9,7 +9,7 @@ import { open, type Quorumlite } from '../../../open.ts'
 import { type DefineCommand, JSON_HELP } from '../../command.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toJson } from '../../output.ts'
-import { commaSeparated, integer } from '../../parsers.ts'
+import { commaSeparated, integer } from '../../option-parsers.ts'
 
 const PRINCIPAL = 'dev'
 const HOST = '127.0.0.1'

@@ -7,7 +7,7 @@ import { type DefineCommand, usage } from '../../command.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
 import { toJson } from '../../output.ts'
-import { commaSeparated, integer } from '../../parsers.ts'
+import { commaSeparated, integer } from '../../option-parsers.ts'
 
 export const define: DefineCommand = (command, io) => {
   const declared = command

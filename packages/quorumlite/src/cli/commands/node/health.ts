@@ -3,7 +3,7 @@ import { json } from 'node:stream/consumers'
 import type { NodeHealth } from '@quorumlite/node'
 import { toHostPort, toMultiaddr } from '@quorumlite/transport'
 import { JSON_HELP, usage, type DefineCommand } from '../../command.ts'
-import { integer, oneOf } from '../../parsers.ts'
+import { integer, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 const CHECKS = ['live', 'ready', 'leader'] as const

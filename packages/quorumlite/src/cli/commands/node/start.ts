@@ -10,7 +10,7 @@ import {
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../../../archive/archive-options.ts'
-import { serveNodeGateway } from '../../../node-gateway.ts'
+import { serveNodeGateway } from '../../../gateway/node-gateway.ts'
 import {
   EVERY_HELP,
   KEEP_HELP,
@@ -30,7 +30,7 @@ import {
   integer,
   oneOf,
   repeatable,
-} from '../../parsers.ts'
+} from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 
 type StartFlags = ReturnType<ReturnType<typeof declareOptions>['opts']>

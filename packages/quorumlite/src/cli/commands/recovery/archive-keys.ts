@@ -11,7 +11,7 @@ import {
 import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
 import { usage, type CommandIo } from '../../command.ts'
 import { counted, toJson } from '../../output.ts'
-import { toMib } from '../../size.ts'
+import { toMib } from '../../parse-size.ts'
 
 export function defineKeys(command: Command, io: CommandIo, isJson: () => boolean): void {
   command.summary('creates and rotates the keys of an encrypted archive')

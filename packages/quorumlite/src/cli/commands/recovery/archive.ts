@@ -17,12 +17,12 @@ import {
   URL_HELP,
 } from '../../archive-flags.ts'
 import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
-import { connectOptions, withConnection } from '../../connection.ts'
+import { connectOptions, withConnection } from '../../connection-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { counted, printable, toJson } from '../../output.ts'
-import { databaseName, duration, durationOrNever } from '../../parsers.ts'
+import { databaseName, duration, durationOrNever } from '../../option-parsers.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
-import { toMib } from '../../size.ts'
+import { toMib } from '../../parse-size.ts'
 import { defineDecrypt, defineKeys } from './archive-keys.ts'
 
 const TIMELINE_HELP = 'only this timeline: its id, or the beginning of that'

@@ -3,10 +3,10 @@ import { describeMoment } from '@quorumlite/archive'
 import { backup } from '../../../archive/archive.ts'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, toJson } from '../../output.ts'
-import { duration, integer } from '../../parsers.ts'
-import { toMib } from '../../size.ts'
+import { duration, integer } from '../../option-parsers.ts'
+import { toMib } from '../../parse-size.ts'
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)

@@ -2,10 +2,10 @@ import { describeMoment, type RestoredDatabase } from '@quorumlite/archive'
 import { openArchive } from '../../../archive/archive.ts'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command.ts'
-import { connectBy, withConnection } from '../../connection.ts'
+import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
-import { databaseName } from '../../parsers.ts'
-import { pagesToMib } from '../../size.ts'
+import { databaseName } from '../../option-parsers.ts'
+import { pagesToMib } from '../../parse-size.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
 /**

@@ -1,0 +1,56 @@
+import type { QuorumliteError } from '@quorumlite/wire'
+import type { MiddlewareHandler } from 'hono'
+import { BodyReader } from '../exchange/body-reader.ts'
+import type { GatewayEnv } from '../route-context.ts'
+import { endsClient, HttpError } from '../exchange/http-error.ts'
+import type { GatewayLimits } from '../options.ts'
+import type { TokenClientPool } from './token-client-pool.ts'
+
+/**
+ * Creates the middleware that authenticates a request and attaches the cluster client of its token.
+ * No byte of the body is read before that.
+ */
+export function createAuthentication(
+  clients: TokenClientPool,
+  limits: GatewayLimits,
+): MiddlewareHandler<GatewayEnv> {
+  return async (c, next) => {
+    const { incoming, exchange } = c.env
+    const header = incoming ? incoming.headers.authorization : c.req.header('authorization')
+    const { user, token } = parseAuthorization(header)
+    const caller = clients.find(token) ?? (await clients.login(token, exchange))
+    caller.addUser(exchange)
+    exchange.onEnd(() => caller.removeUser(exchange))
+    if (caller.verification) await caller.verification
+    if (caller.endedBy) throw caller.endedBy
+    exchange.logIn(caller.principal)
+    // Holding 0 bytes refuses the request if its principal has used up its memory.
+    exchange.hold(0)
+    c.set('client', caller.clientFor(exchange.address))
+    c.set('caller', caller)
+    c.set('user', user)
+    c.set('body', new BodyReader(c.req.raw, incoming, limits, exchange))
+    await next()
+    if (endsClient(c.error)) caller.end(c.error as QuorumliteError)
+  }
+}
+
+function parseAuthorization(header = ''): { user: string; token: string } {
+  const space = header.indexOf(' ')
+  const scheme = header.slice(0, Math.max(space, 0)).toLowerCase()
+  const value = header.slice(space + 1).trim()
+  if (scheme === 'bearer') return { user: '', token: value }
+  if (scheme === 'basic') {
+    const pair = Buffer.from(value, 'base64').toString()
+    // The token is trimmed, because the driver ignores white space around it. Otherwise each
+    // spelling of one token would get limits of its own.
+    const colon = pair.indexOf(':')
+    return { user: pair.slice(0, Math.max(colon, 0)), token: pair.slice(colon + 1).trim() }
+  }
+  throw new HttpError(
+    401,
+    'AUTHENTICATION_FAILED',
+    'the request has no token',
+    'Send the header "Authorization: Bearer TOKEN", or the token as the password of Basic authentication.',
+  )
+}

@@ -1,0 +1,255 @@
+import type { Client, ConnectOptions } from '@quorumlite/client'
+import {
+  connectWithHooks,
+  forwarding,
+  type ResultMeter,
+  sharedClientOf,
+} from '@quorumlite/client/internal'
+import { clusterOf } from '@quorumlite/cluster'
+import { systemClock, type Timer } from '@quorumlite/runtime'
+import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
+import { anyStatus } from '../api/any-status.ts'
+import { type Budget, type Holding, STRANGERS } from '../budget/budget.ts'
+import type { ClientAddress } from '../budget/client-address.ts'
+import type { Exchange } from '../exchange/exchange.ts'
+import { endsClient, tooLittleMemory } from '../exchange/http-error.ts'
+import { ROW_COPIES } from '../json/encode-rows.ts'
+
+/** A role for a database, which a route requires before it reads a request body. */
+export type Right =
+  | { readonly role: 'read' | 'write'; readonly database: string }
+  | { readonly role: 'admin'; readonly database: typeof ALL_DATABASES }
+
+/** A request or a stream that depends on a token. */
+export interface TokenUser {
+  /** Called when the token is no longer valid, or has lost the right that this user needs. */
+  revoke(cause: QuorumliteError): void
+}
+
+/** Thrown when a result has arrived from the cluster, but the gateway has no memory for it. */
+export class ResultRefusal extends QuorumliteError {}
+
+/** Requests wait this long at most for the answer whether their token still has its rights. */
+const VERIFICATION_MS = 1000
+/**
+ * A result up to this size is never refused. The memory that is charged for its request covers it.
+ */
+const SMALL_RESULT_BYTES = 4096
+/**
+ * The address under which results are charged while the driver receives them. It has no networks,
+ * so they count for their principal, and for none of its addresses.
+ */
+const RESULTS: ClientAddress = { ip: '', networks: [] }
+
+const TOKENS = new WeakMap<Client, string>()
+
+/** Returns the token of a client that the gateway has passed to `GatewayArchive.restoreInto`. */
+export function tokenOf(client: Client): string {
+  return TOKENS.get(sharedClientOf(client))!
+}
+
+/**
+ * The cluster client of one token, and what the gateway knows of the token's rights. The nodes
+ * check each request themselves. Knowing the rights only spares the gateway the work for requests
+ * that the nodes would refuse.
+ */
+export class TokenClient {
+  principal: string = STRANGERS
+  /** Set while the nodes are asked whether the token still has its rights. Never rejects. */
+  verification: Promise<void> | undefined
+  /** Set once the client can never connect again, to the error that says why. */
+  endedBy: QuorumliteError | undefined
+  usedAtMs: number = systemClock.nowMs()
+  readonly #budget: Budget
+  readonly #onEnd: (cause: QuorumliteError) => void
+  readonly #results: Holding
+  readonly #users = new Map<TokenUser, Right | undefined>()
+  #client: Client | undefined
+  #grants = new Map<string, AccessRole>()
+  readonly #views = new WeakMap<ClientAddress, Client>()
+  /**
+   * The IP address of the latest request, which the client reports to the nodes when it connects.
+   * Cleared when a connection to a node closes.
+   */
+  #lastIp = ''
+  /**
+   * The log index at which `#grants` was read. A node that is behind this index may lack a grant,
+   * so its answer is ignored.
+   */
+  #grantsIndex = 0
+  #isDoubted = false
+  #isClosed = false
+  #retry: Timer | undefined
+
+  /** @throws the errors of `connect` */
+  static async connect(
+    options: ConnectOptions & { readonly token: string; readonly signal: AbortSignal },
+    { ip }: ClientAddress,
+    budget: Budget,
+    onEnd: (cause: QuorumliteError) => void,
+  ): Promise<TokenClient> {
+    const entry = new TokenClient(budget, onEnd)
+    entry.#lastIp = ip
+    try {
+      entry.#client = await connectWithHooks(options, {
+        forwardedFor: () => entry.#lastIp || 'unknown',
+        meter: entry.#createMeter(),
+        onConnectionClosed: () => entry.#verify(),
+      })
+      TOKENS.set(entry.#client, options.token)
+      await entry.#readRights(options.signal)
+      return entry
+    } catch (error) {
+      await entry.close(0)
+      throw error
+    }
+  }
+
+  private constructor(budget: Budget, onEnd: (cause: QuorumliteError) => void) {
+    this.#budget = budget
+    this.#onEnd = onEnd
+    this.#results = budget.open(STRANGERS, RESULTS)
+  }
+
+  get isIdle(): boolean {
+    return this.#users.size === 0
+  }
+
+  /** Returns a view of the client whose requests tell the nodes that they come from `address`. */
+  clientFor(address: ClientAddress): Client {
+    this.#lastIp = address.ip
+    let view = this.#views.get(address)
+    if (!view) this.#views.set(address, (view = forwarding(this.#client!, address.ip)))
+    return view
+  }
+
+  addUser(user: TokenUser, right?: Right): void {
+    this.#users.set(user, right)
+  }
+
+  removeUser(user: TokenUser): void {
+    this.#users.delete(user)
+    this.usedAtMs = systemClock.nowMs()
+  }
+
+  /**
+   * Checks that the token has `right`. A right that the gateway does not know of may have been
+   * granted recently, so it sends the cluster a small request that needs the same right. The
+   * cluster decides, and records a refusal as an audit event.
+   *
+   * @throws QuorumliteError PERMISSION_DENIED, and the other errors of that request
+   */
+  authorize(exchange: Exchange, right: Right): Promise<void> | undefined {
+    if (!this.#has(right)) return this.#ask(exchange, right)
+    this.addUser(exchange, right)
+    return undefined
+  }
+
+  /**
+   * Revokes all requests and streams of the token, which frees what they hold. Called with an error
+   * for which `endsClient` is true.
+   */
+  end(cause: QuorumliteError): void {
+    if (this.endedBy) return
+    this.endedBy = cause
+    for (const user of this.#users.keys()) user.revoke(cause)
+    this.#onEnd(cause)
+  }
+
+  async close(drainMs: number): Promise<void> {
+    this.#isClosed = true
+    this.#retry?.cancel()
+    try {
+      await this.#client?.close({ drainMs })
+    } finally {
+      this.#results.close()
+    }
+  }
+
+  #has({ role, database }: Right): boolean {
+    const rankOf = (name: string): number => ACCESS_ROLES.indexOf(this.#grants.get(name)!)
+    return Math.max(rankOf(database), rankOf(ALL_DATABASES)) >= ACCESS_ROLES.indexOf(role)
+  }
+
+  async #ask(exchange: Exchange, right: Right): Promise<void> {
+    const client = this.clientFor(exchange.address)
+    const options = { signal: exchange.signal }
+    if (right.role === 'admin') await clusterOf(client).access.principals(options)
+    else if (right.role === 'read')
+      await client.database(right.database).query('select 1', [], options)
+    else await (await client.database(right.database).begin(options)).rollback()
+    if (!this.#has(right)) this.#grants.set(right.database, right.role)
+    this.#grantsIndex = Math.max(this.#grantsIndex, client.position?.index ?? 0)
+    this.addUser(exchange, right)
+  }
+
+  async #readRights(signal: AbortSignal): Promise<void> {
+    const status = await anyStatus(this.#client!, signal)
+    if (status.appliedIndex < this.#grantsIndex) return
+    this.#grantsIndex = status.appliedIndex
+    // A node names the principal in each full status that a token has asked for.
+    const caller = status.caller!
+    this.principal = caller.name
+    this.#grants = new Map(caller.grants.map(({ database, role }) => [database, role]))
+    this.#budget.assign(this.#results, caller.name, RESULTS)
+  }
+
+  /**
+   * Reads the token's rights again. Called whenever a connection to a node closes, because a node
+   * closes the connections of a token when it revokes any of its rights.
+   */
+  #verify(): void {
+    this.#lastIp = ''
+    this.#isDoubted = true
+    if (this.verification || this.#isClosed || !this.#client) return
+    this.verification = this.#verifyNow().then((isAnswered) => {
+      this.verification = undefined
+      this.#retry?.cancel()
+      if (this.#isClosed || this.endedBy) return
+      if (isAnswered && this.#isDoubted) this.#verify()
+      // Requests continue until the retry, since the nodes check them anyway.
+      else if (!isAnswered)
+        this.#retry = systemClock.setTimer(VERIFICATION_MS, () => this.#verify())
+    })
+  }
+
+  /** Resolves with whether a node has answered. */
+  async #verifyNow(): Promise<boolean> {
+    this.#isDoubted = false
+    try {
+      await this.#readRights(AbortSignal.timeout(VERIFICATION_MS))
+    } catch (error) {
+      if (endsClient(error)) this.end(error as QuorumliteError)
+      return false
+    }
+    for (const [user, right] of this.#users)
+      if (right && !this.#has(right)) user.revoke(this.#lost(right))
+    return true
+  }
+
+  #lost({ role, database }: Right): QuorumliteError {
+    const scope = database === ALL_DATABASES ? 'all databases' : `database '${database}'`
+    const message = `principal '${this.principal}' no longer has the role '${role}' for ${scope}`
+    return new QuorumliteError('PERMISSION_DENIED', message)
+  }
+
+  #createMeter(): ResultMeter {
+    const { principalBytesMax, turns } = this.#budget
+    return {
+      hold: (bytes, totalBytes) => {
+        if (totalBytes <= SMALL_RESULT_BYTES) return this.#results.add(bytes * ROW_COPIES, 0)
+        if (this.#results.tryHold(bytes * ROW_COPIES)) return
+        // The threshold is below the principal's full share, because the request holds some memory
+        // too.
+        if (totalBytes * ROW_COPIES > principalBytesMax * 0.9) {
+          const message = `the rows take more than ${principalBytesMax} bytes of memory (limit memoryBytesMax)`
+          throw new ResultRefusal('RESULT_TOO_LARGE', message)
+        }
+        const { message, hint } = tooLittleMemory()
+        throw new ResultRefusal('TOO_MANY_REQUESTS', message, { hint, retryable: false })
+      },
+      release: (bytes) => this.#results.release(bytes * ROW_COPIES),
+      awaitTurn: () => (turns.isDue(this.#results) ? turns.turn(this.#results) : undefined),
+    }
+  }
+}

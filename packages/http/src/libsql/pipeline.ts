@@ -1,0 +1,187 @@
+import type { ParsedSql } from '@quorumlite/client/internal'
+import { firstWord } from '@quorumlite/wire'
+import { gone, type Steps } from '../exchange/exchange.ts'
+import { badRequest, endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
+import type { Pieces } from '../json/encode-rows.ts'
+import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
+import {
+  type Outcome,
+  refuseUnusedOff,
+  type Step,
+  StepRunner,
+  toSqlError,
+} from '../sql/step-runner.ts'
+import { encodeColumns, encodeError, encodeResult } from './encode.ts'
+import type { StreamRequest } from './messages.ts'
+import { refusalOf, type Stream } from './stream.ts'
+
+/**
+ * A request of a pipeline, after its SQL is parsed and its references to stored SQL are resolved.
+ */
+type Planned =
+  | { readonly type: 'execute' | 'batch' | 'sequence'; readonly steps: Step[] }
+  | { readonly type: 'describe'; readonly parsed: ParsedSql }
+  | { readonly type: 'store_sql' | 'close_sql' | 'close' | 'get_autocommit' }
+  | { readonly type: 'error'; readonly error: SqlError }
+
+/**
+ * The answer to one request. If `fields` is a string, it is the JSON text that follows `type` in
+ * the response.
+ */
+type Answer =
+  | { readonly type: Planned['type']; readonly fields: string | SqlResult | readonly Outcome[] }
+  | { readonly error: SqlError }
+
+/**
+ * The requests in one body of Hrana's `/pipeline`. They run in order, and one that fails does not
+ * stop the others.
+ */
+export class Pipeline {
+  readonly closesStream: boolean
+  /** All statements, in order. */
+  readonly steps: Step[] = []
+  readonly #stream: Stream
+  readonly #requests: Planned[] = []
+  readonly #answers: Answer[] = [];
+
+  /**
+   * Stores and resolves the SQL texts of all requests before any of them runs. So a statement can
+   * be refused because of what follows it, as `refuseUnusedOff` does.
+   *
+   * @throws HttpError 400, and the errors of `Exchange.hold`
+   */
+  static *plan(
+    requests: readonly StreamRequest[],
+    stream: Stream,
+    scope: RequestScope,
+  ): Steps<Pipeline> {
+    const close = requests.findIndex(({ type }) => type === 'close')
+    if (close >= 0 && close < requests.length - 1)
+      throw badRequest('close has to be the last request')
+    scope.countStatements(requests.length)
+    const pipeline = new Pipeline(stream, close >= 0)
+    for (const request of requests) {
+      let planned: Planned
+      try {
+        planned = yield* pipeline.#plan(request, scope)
+      } catch (error) {
+        // Nothing has run yet, so a lack of memory fails the whole HTTP request, not only this
+        // entry.
+        if (!(error instanceof HttpError) || error.status !== 400) throw error
+        planned = { type: 'error', error: scope.keepError(error) }
+      }
+      pipeline.#requests.push(planned)
+      if ('steps' in planned) for (const step of planned.steps) pipeline.steps.push(step)
+      yield
+    }
+    if (pipeline.closesStream) yield* refuseUnusedOff(pipeline.steps, scope)
+    return pipeline
+  }
+
+  private constructor(stream: Stream, closesStream: boolean) {
+    this.#stream = stream
+    this.closesStream = closesStream
+  }
+
+  /** @throws QuorumliteError if the token is no longer valid, or the client has gone */
+  async run(scope: RequestScope): Promise<void> {
+    const { exchange, signal } = scope
+    for (const request of this.#requests) {
+      if (exchange.isDue) await exchange.turn()
+      if (signal.aborted) throw gone()
+      try {
+        this.#answers.push({ type: request.type, fields: await this.#run(request, scope) })
+      } catch (error) {
+        if (endsClient(error) && !scope.hasWritten) throw error
+        this.#answers.push({ error: scope.keepError(toSqlError(error)) })
+      }
+    }
+  }
+
+  /** Encodes the response, after `run`. `head` is the JSON text of the fields before `results`. */
+  *encode(head: string): Pieces {
+    yield `{${head},"results":[`
+    for (const [i, answer] of this.#answers.entries()) {
+      const comma = i > 0 ? ',' : ''
+      if ('error' in answer) {
+        yield `${comma}{"type":"error","error":${encodeError(answer.error)}}`
+        continue
+      }
+      const { type, fields } = answer
+      const isText = typeof fields === 'string'
+      yield `${comma}{"type":"ok","response":{"type":"${type}"${isText ? `${fields}}}` : ',"result":'}`
+      if (isText) continue
+      yield* 'rows' in fields ? encodeResult(fields) : encodeOutcomes(fields)
+      yield '}}'
+    }
+    yield ']}'
+  }
+
+  *#plan(request: StreamRequest, scope: RequestScope): Steps<Planned> {
+    const stream = this.#stream
+    switch (request.type) {
+      case 'execute':
+        return { type: 'execute', steps: [yield* stream.toStep(request.stmt, scope)] }
+      case 'batch':
+        return { type: 'batch', steps: yield* stream.toSteps(request.batch, scope) }
+      case 'sequence':
+        return { type: 'sequence', steps: yield* stream.toScript(request, scope) }
+      case 'describe':
+        return { type: 'describe', parsed: yield* stream.resolve(request) }
+      case 'store_sql':
+        yield* stream.store(request.sql_id, request.sql)
+        return { type: 'store_sql' }
+      case 'close_sql':
+        stream.forget(request.sql_id)
+        return request
+      default:
+        return { type: request.type }
+    }
+  }
+
+  async #run(request: Planned, scope: RequestScope): Promise<string | SqlResult | Outcome[]> {
+    const { session } = this.#stream
+    if (request.type === 'error') throw request.error
+    if (request.type === 'get_autocommit') return `,"is_autocommit":${session.isAutocommit}`
+    if (request.type === 'describe')
+      return `,"result":${await this.#describe(request.parsed, scope)}`
+    if (!('steps' in request)) return ''
+    const runner = new StepRunner(request.steps, session, scope)
+    await runner.run()
+    const { outcomes } = runner
+    if (request.type === 'batch') return outcomes
+    for (const outcome of outcomes) if (outcome?.error) throw outcome.error
+    return request.type === 'execute' ? outcomes[0]!.result! : ''
+  }
+
+  async #describe(parsed: ParsedSql, scope: RequestScope): Promise<string> {
+    const refusal = refusalOf(parsed)
+    if (refusal) throw refusal
+    scope.bytesLeft()
+    // The driver has a copy of the text while it waits.
+    scope.exchange.hold(parsed.sql.length)
+    const { columns, parameters, readOnly } = await this.#stream.session
+      .describe(parsed, scope)
+      .finally(() => scope.exchange.release(parsed.sql.length))
+    const names = columns.map(({ name }) => name)
+    const columnTypes = columns.map(({ type }) => type)
+    scope.keep({ columns: names, columnTypes, rows: [[...parameters]] })
+    const cols = encodeColumns(names, columnTypes)
+    const params = JSON.stringify(parameters.map((name) => ({ name })))
+    const isExplain = firstWord(parsed.sql) === 'explain'
+    return `{"params":${params},"cols":${cols},"is_explain":${isExplain},"is_readonly":${readOnly}}`
+  }
+}
+
+function* encodeOutcomes(outcomes: readonly Outcome[]): Pieces {
+  yield '{"step_results":['
+  for (const [i, outcome] of outcomes.entries()) {
+    if (i > 0) yield ','
+    if (outcome?.result) yield* encodeResult(outcome.result)
+    else yield 'null'
+  }
+  yield '],"step_errors":['
+  for (const [i, outcome] of outcomes.entries())
+    yield (i > 0 ? ',' : '') + (outcome?.error ? encodeError(outcome.error) : 'null')
+  yield ']}'
+}

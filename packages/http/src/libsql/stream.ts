@@ -1,0 +1,142 @@
+import type { ParsedSql } from '@quorumlite/client/internal'
+import { PARAMETERS_MAX } from '@quorumlite/wire'
+import type { Steps } from '../exchange/exchange.ts'
+import { HttpError } from '../exchange/http-error.ts'
+import { keyBytes } from '../json/parse-json.ts'
+import type { GatewaySession } from '../sql/gateway-session.ts'
+import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
+import type { RequestScope } from '../sql/request-scope.ts'
+import { type Condition, type Step, toScriptSteps } from '../sql/step-runner.ts'
+import type { Batch, SqlReference, Stmt } from './messages.ts'
+
+/** The estimated memory of a session with its timers, or with a transaction of the driver. */
+const STREAM_BYTES = 16 * 1024
+const TEXT_BYTES = 128
+
+/**
+ * A stream of Hrana: an SQL session, and the SQL texts that its client has stored. All methods
+ * throw HttpError.
+ */
+export class Stream {
+  readonly session: GatewaySession
+  readonly #stored = new Map<number, ParsedSql>()
+  /**
+   * Set if this stream replaces one that was lost together with its stored texts. Statements then
+   * fail with this error.
+   */
+  readonly #loss: HttpError | undefined
+  #storedBytes = 0
+  #savepointBytes = 0
+
+  constructor(session: GatewaySession, loss?: HttpError) {
+    this.session = session
+    this.#loss = loss
+    // The lost stream may have been committed by a request whose response did not arrive.
+    if (loss) session.fail(loss, 'rollback', true)
+  }
+
+  get hasStoredSql(): boolean {
+    return this.#stored.size > 0
+  }
+
+  /**
+   * Returns the most memory that the stream can keep after these steps, or 0 if it will have no
+   * state to keep.
+   */
+  prepare(steps: readonly Step[]): number {
+    if (this.session.isAutocommit) this.#savepointBytes = 0
+    let begins = false
+    for (const { parsed } of steps) {
+      if (parsed.kind === 'savepoint') this.#savepointBytes += 2 * parsed.name.length + 32
+      begins ||= parsed.kind === 'begin' || parsed.kind === 'savepoint'
+    }
+    const mayWait = begins || this.hasStoredSql || (!this.session.isAutocommit && !this.#loss)
+    return mayWait ? STREAM_BYTES + this.#storedBytes + this.#savepointBytes : 0
+  }
+
+  *store(id: number, sql: string): Steps<void> {
+    if (this.#stored.has(id)) throw invalid('SQL_STORE_EXISTS', `SQL text ${id} is stored already`)
+    // The parsed statement may be a short slice of `sql`, which would keep the whole text in
+    // memory. In that case a copy is stored.
+    const parsed = yield* parseSqlInSteps(sql)
+    const own = parsed.sql === sql ? parsed : (structuredClone(parsed) as ParsedSql)
+    this.#stored.set(id, own)
+    this.#storedBytes += bytesOf(own)
+  }
+
+  forget(id: number): void {
+    const parsed = this.#stored.get(id)
+    if (parsed) this.#storedBytes -= bytesOf(parsed)
+    this.#stored.delete(id)
+  }
+
+  *toStep(stmt: Stmt, scope: RequestScope, condition?: Condition | null): Steps<Step> {
+    const parsed = yield* this.resolve(stmt)
+    const { args, named_args: named } = stmt
+    if (named && named.length > PARAMETERS_MAX)
+      throw invalid('ARGS_INVALID', `a statement has at most ${PARAMETERS_MAX} arguments`)
+    if (named?.length) scope.exchange.hold(named.reduce((sum, { name }) => sum + keyBytes(name), 0))
+    const params = named?.length
+      ? Object.fromEntries(named.map(({ name, value }) => [name, value]))
+      : (args ?? undefined)
+    const problem =
+      args?.length && named?.length
+        ? invalid('ARGS_BOTH_POSITIONAL_AND_NAMED', 'give the arguments by position or by name')
+        : refusalOf(parsed)
+    const refusal = problem && scope.keepError(problem)
+    return { parsed, params, condition, wantsRows: stmt.want_rows ?? true, refusal }
+  }
+
+  *toSteps({ steps }: Batch, scope: RequestScope): Steps<Step[]> {
+    scope.countStatements(steps.length)
+    const planned: Step[] = []
+    for (const [index, { stmt, condition }] of steps.entries()) {
+      if (condition && !refersBefore(condition, index))
+        throw invalid('BATCH_COND_BAD_STEP', `the condition of step ${index} names no earlier step`)
+      planned.push(yield* this.toStep(stmt, scope, condition))
+      yield
+    }
+    return planned
+  }
+
+  *toScript(reference: SqlReference, scope: RequestScope): Steps<Step[]> {
+    const { sql, sql_id: id } = reference
+    const isGiven = typeof sql === 'string' && typeof id !== 'number'
+    if (isGiven) return yield* toScriptSteps(sql, scope)
+    const stored = yield* this.resolve(reference)
+    // Each use of a stored script makes its own copies of the statements, so it is charged again.
+    scope.exchange.hold(stored.sql.length)
+    return yield* toScriptSteps(stored.sql, scope)
+  }
+
+  *resolve({ sql, sql_id: id }: SqlReference): Steps<ParsedSql> {
+    if ((typeof sql === 'string') === (typeof id === 'number'))
+      throw invalid('MALFORMED', 'give either sql or sql_id')
+    if (typeof sql === 'string') return yield* parseSqlInSteps(sql)
+    const parsed = this.#stored.get(id!)
+    if (!parsed) throw this.#loss ?? invalid('SQL_NOT_FOUND', `SQL text ${id} is not stored`)
+    return parsed
+  }
+}
+
+function bytesOf({ sql }: ParsedSql): number {
+  return TEXT_BYTES + 2 * sql.length
+}
+
+/** Returns the error for an SQL text that is not exactly one statement. */
+export function refusalOf({ kind }: ParsedSql): HttpError | undefined {
+  if (kind === 'empty') return invalid('SQL_NO_STATEMENT', 'the SQL text contains no statement')
+  if (kind !== 'script') return undefined
+  const message = 'the SQL text contains more than one statement'
+  return new HttpError(400, 'SQL_MANY_STATEMENTS', message, 'Use a batch, or executeMultiple().')
+}
+
+function refersBefore(condition: Condition, index: number): boolean {
+  if ('step' in condition) return condition.step < index
+  if ('cond' in condition) return refersBefore(condition.cond, index)
+  return !('conds' in condition) || condition.conds.every((each) => refersBefore(each, index))
+}
+
+function invalid(code: string, message: string): HttpError {
+  return new HttpError(400, code, message)
+}

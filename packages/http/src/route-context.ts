@@ -1,0 +1,79 @@
+// The types and helpers that all routes of a gateway share.
+
+import type { HttpBindings } from '@hono/node-server'
+import type { Client } from '@quorumlite/client'
+import { type AccessRole, checkDatabaseName } from '@quorumlite/wire'
+import type { Context, MiddlewareHandler } from 'hono'
+import type { BodyReader } from './exchange/body-reader.ts'
+import type { Budget } from './budget/budget.ts'
+import type { Exchange } from './exchange/exchange.ts'
+import type { GatewayLimits, GatewayOptions } from './options.ts'
+import type { TokenClient } from './auth/token-client.ts'
+
+/**
+ * Hono's environment for a request. `authenticate` sets the variables. Node's bindings (`incoming`,
+ * `outgoing`) are missing if the request came through `gateway.fetch()`.
+ */
+export interface GatewayEnv {
+  Bindings: Partial<HttpBindings> & { readonly exchange: Exchange }
+  Variables: {
+    /**
+     * The cluster client with the rights of the request's token. It returns integers as bigints
+     * only where a call asks for that. All requests with that token share it, so never change a
+     * setting on it.
+     */
+    client: Client
+    /** The user of Basic authentication; otherwise empty. */
+    user: string
+    body: BodyReader
+    /** The entry of the token in the cache of clients. */
+    caller: TokenClient
+  }
+}
+
+export type RequestContext = Context<GatewayEnv>
+
+export interface GatewayContext {
+  readonly options: GatewayOptions
+  readonly limits: GatewayLimits
+  /** The name of the default database. */
+  readonly database: string
+  /** Refuses a request without a token that the cluster accepts. */
+  readonly authenticate: MiddlewareHandler<GatewayEnv>
+  readonly budget: Budget
+  /**
+   * Aborted when the server shuts down and waits for the requests in progress. Endless responses,
+   * such as event streams, must stop then.
+   */
+  readonly draining: AbortSignal
+  /** Aborted when the gateway begins to close. */
+  readonly closing: AbortSignal
+}
+
+/**
+ * Returns the name of the request's database: from the path, else from the user name of Basic
+ * authentication (because some clients discard the path), else the default database.
+ *
+ * @throws QuorumliteError INVALID_NAME
+ */
+export function databaseOf(c: RequestContext, { database }: GatewayContext): string {
+  const name = c.req.param('database') ?? (c.get('user') || database)
+  checkDatabaseName(name)
+  return name
+}
+
+/**
+ * Checks that the token has `role` for the request's database, and returns the name of that
+ * database. A route that runs SQL calls this before it reads the body.
+ *
+ * @throws the errors of `databaseOf` and `TokenClient.authorize`
+ */
+export async function authorizedDatabase(
+  c: RequestContext,
+  context: GatewayContext,
+  role: Exclude<AccessRole, 'admin'>,
+): Promise<string> {
+  const database = databaseOf(c, context)
+  await c.var.caller.authorize(c.env.exchange, { role, database })
+  return database
+}

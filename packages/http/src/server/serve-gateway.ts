@@ -1,0 +1,226 @@
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
+import type { AddressInfo, Socket } from 'node:net'
+import { onAbort, systemClock } from '@quorumlite/runtime'
+import {
+  checkOptions,
+  OptionError,
+  type OptionRules,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import { Certificate, TLS_RULE, type TlsOptions } from './tls-certificate.ts'
+import { Connection } from './connection.ts'
+import { createDrainedGateway, type DrainedGateway } from '../gateway.ts'
+import { GATEWAY_RULES, type GatewayOptions, limitsOf } from '../options.ts'
+import { PacedSocket } from './paced-socket.ts'
+
+export interface ListenOptions {
+  /**
+   * The address to listen on: `host:port`, or `:port` for all interfaces. With port 0 the system
+   * chooses a port.
+   */
+  readonly listen: string
+  /**
+   * The certificate and key for HTTPS. Required on any address but a loopback one (unless
+   * `insecure` is set), because requests contain tokens.
+   */
+  readonly tls?: TlsOptions | undefined
+  /** Allows plain HTTP on any address, for example behind a proxy that ends TLS. Default: false. */
+  readonly insecure?: boolean | undefined
+}
+
+export interface ServeGatewayOptions extends GatewayOptions, ListenOptions {}
+
+/** A gateway with a server of its own. */
+export interface GatewayServer extends AsyncDisposable {
+  /** The URL of the server, with the port that is in use, such as `http://127.0.0.1:4180`. */
+  readonly url: string
+  /**
+   * Stops listening, and waits for requests in progress for up to `drainMs` (default: 5000). Then
+   * rolls back open transactions. Idempotent.
+   *
+   * @example
+   * const server = await serveGateway({ addresses, listen: '127.0.0.1:4180' })
+   * process.once('SIGTERM', () => void server.close({ drainMs: 10_000 }))
+   */
+  close(options?: { readonly drainMs?: number }): Promise<void>
+}
+
+const ADDRESS = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i
+const HEADERS_TIMEOUT_MS = 10_000
+/**
+ * An idle connection stays open this long. Common load balancers close theirs after 60 s, and they
+ * must be the first to close.
+ */
+const KEEP_ALIVE_MS = 65_000
+/**
+ * A connection is closed if no byte moves on it for this long, for example because its client does
+ * not read.
+ */
+const SOCKET_IDLE_MS = 120_000
+const DRAIN_MS = 5000
+/** The memory of an idle connection, with headers that are still incomplete. */
+const CONNECTION_BYTES = 12 * 1024
+const TLS_CONNECTION_BYTES = 32 * 1024
+/** The kernel queues this many new connections while the thread is busy. Node's default is 511. */
+const BACKLOG = 4096
+
+export const LISTEN_RULES: OptionRules<ListenOptions> = {
+  listen: rule.required(
+    rule.where(
+      'host:port or :port',
+      (it) => typeof it === 'string' && Number(ADDRESS.exec(it)?.[3]) <= 65_535,
+    ),
+  ),
+  tls: TLS_RULE,
+  insecure: rule.boolean,
+}
+
+/**
+ * Starts a gateway with its own HTTP or HTTPS server.
+ *
+ * @throws OptionError for a wrong option, an unusable certificate, or plain HTTP on a public
+ * address
+ * @throws QuorumliteError LISTEN_FAILED
+ * @example
+ * const server = await serveGateway({ addresses: ['db-1:4100'], listen: '127.0.0.1:4180' })
+ * console.log(server.url)
+ */
+export async function serveGateway(options: ServeGatewayOptions): Promise<GatewayServer> {
+  checkOptions(options, rule.object<ServeGatewayOptions>({ ...GATEWAY_RULES, ...LISTEN_RULES }))
+  const { listen, tls, insecure = false, ...gatewayOptions } = options
+  const [, ip6, name, port] = ADDRESS.exec(listen)!
+  const failed = (cause: Error): never => {
+    const message = `cannot listen for HTTP on ${listen}: ${cause.message}`
+    throw new QuorumliteError('LISTEN_FAILED', message, { cause })
+  }
+  const host = ip6 ?? (name ? (await lookup(name).catch(failed)).address : undefined)
+  if (!tls && !insecure && !/^(127\.|::1$|::ffff:127\.)/.test(host ?? '')) {
+    const problem = `is ${listen}, where tokens would cross the network in plain text: give tls (--tls-cert), or listen on 127.0.0.1, or set insecure (--insecure) if a proxy ends TLS`
+    throw new OptionError('listen', problem)
+  }
+  const certificate = tls && (await Certificate.load(tls, options.logger))
+  const draining = new AbortController()
+  const gateway = createDrainedGateway(gatewayOptions, draining)
+  const server = createHttpServer(gateway, certificate, options, draining.signal)
+  const stop = async (drainMs: number): Promise<void> => {
+    certificate?.close()
+    draining.abort()
+    await drain(server, drainMs)
+    server.closeAllConnections()
+    await gateway.close()
+  }
+  try {
+    await once(server.listen({ host, port: Number(port), backlog: BACKLOG }), 'listening')
+  } catch (cause) {
+    await stop(0)
+    failed(cause as Error)
+  }
+  server.on('error', (err) => options.logger?.error({ err }, 'cannot accept an HTTP connection'))
+  const shown = ip6 ? `[${ip6}]` : name || 'localhost'
+  let closing: Promise<void> | undefined
+  const close: GatewayServer['close'] = ({ drainMs = DRAIN_MS } = {}) => (closing ??= stop(drainMs))
+  return {
+    url: `${tls ? 'https' : 'http'}://${shown}:${(server.address() as AddressInfo).port}`,
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  }
+}
+
+function createHttpServer(
+  gateway: DrainedGateway,
+  certificate: Certificate | undefined,
+  options: GatewayOptions,
+  draining: AbortSignal,
+): Server {
+  const limits = limitsOf(options)
+  const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
+  const settings = {
+    headersTimeout,
+    // Node's timeout is off, because `BodyReader` has time limits that let a large file take long.
+    requestTimeout: 0,
+    keepAliveTimeout: KEEP_ALIVE_MS,
+    connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
+  }
+  const listener: DrainedGateway['listener'] = (request, response) => {
+    const socket = request.socket as unknown as PacedSocket
+    socket.expectBody(Number(request.headers['content-length']))
+    gateway.listener(request, response)
+  }
+  let server: Server
+  if (certificate) {
+    const tls = { ...settings, ...certificate.current, handshakeTimeout: headersTimeout }
+    const secure = (server = createSecureServer(tls, listener))
+    certificate.watch((next) => secure.setSecureContext(next))
+  } else server = createServer(settings, listener)
+  paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false, draining)
+  return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
+}
+
+/**
+ * Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket`
+ * for it when its first bytes arrive. A connection that sends nothing then costs half as much, so a
+ * flood of them leaves the kernel's backlog sooner.
+ */
+function paceConnections(
+  server: Server,
+  { budget }: DrainedGateway,
+  isSecure: boolean,
+  trustsProxy: boolean,
+  draining: AbortSignal,
+): void {
+  const event = isSecure ? 'secureConnection' : 'connection'
+  const [parse] = server.listeners(event) as [(socket: PacedSocket) => void]
+  server.off(event, parse)
+  const silent = new Set<Connection>()
+  onAbort(draining, () => silent.forEach((each) => each.abort()))
+  const parseOnInput = (socket: Socket, connection: Connection): void => {
+    const abort = (): void => connection.abort()
+    silent.add(connection)
+    socket.setTimeout(server.headersTimeout)
+    socket.on('timeout', abort).on('end', abort).on('error', abort)
+    socket.on('close', () => silent.delete(connection))
+    socket.once('data', (input: Buffer) => {
+      silent.delete(connection)
+      socket.off('timeout', abort).off('end', abort)
+      parse.call(server, new PacedSocket(socket, connection, budget.turns, input))
+    })
+  }
+  // Node has no public way to get from a TLS socket to its TCP socket, so the two are matched by
+  // their addresses and port.
+  const inHandshake = new Map<string, Connection>()
+  const endsOf = (socket: Socket): string =>
+    `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
+  server.prependListener('connection', (socket: Socket) => {
+    const connection = new Connection(budget, socket, trustsProxy)
+    connection.holding.count(isSecure ? TLS_CONNECTION_BYTES : CONNECTION_BYTES)
+    budget.addConnection(connection.holding)
+    if (!isSecure) return parseOnInput(socket, connection)
+    const ends = endsOf(socket)
+    inHandshake.set(ends, connection)
+    socket.once('close', () => inHandshake.get(ends) === connection && inHandshake.delete(ends))
+  })
+  server.on('secureConnection', (socket: Socket) => {
+    const connection = inHandshake.get(endsOf(socket))
+    if (!connection || connection.signal.aborted) socket.destroy()
+    else parseOnInput(socket, connection)
+  })
+}
+
+/** Stops listening. Resolves when no request is in progress any more, or after `drainMs`. */
+function drain(server: Server, drainMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    // Node closes only the connections that are idle at the moment of the call, so it is repeated.
+    const closer = setInterval(() => server.closeIdleConnections(), 20)
+    const end = (): void => {
+      clearInterval(closer)
+      timer.cancel()
+      resolve()
+    }
+    const timer = systemClock.setTimer(drainMs, end)
+    server.close(end)
+  })
+}

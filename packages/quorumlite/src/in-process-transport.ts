@@ -1,0 +1,72 @@
+import type { Node } from '@quorumlite/node'
+import {
+  CLIENT_PROTOCOL,
+  type Channel,
+  type Dialer,
+  type Identity,
+  openLibp2pTransport,
+  type OpenOptions,
+  type Transport,
+} from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+
+export type LocalNode = Pick<Node, 'info' | 'failed' | 'connect'>
+
+/**
+ * Whether each node has failed. `node.failed` gets only one callback for each node: one for each
+ * transport would keep alive all transports that a gateway has ever made for its logins.
+ */
+const HAS_FAILED = new WeakMap<LocalNode, boolean>()
+
+function watchFailure(node: LocalNode): void {
+  if (HAS_FAILED.has(node)) return
+  HAS_FAILED.set(node, false)
+  void node.failed.then(() => HAS_FAILED.set(node, true))
+}
+
+/**
+ * Connects a client to the node in its own process directly, and to all other nodes over the
+ * network. libp2p is loaded when it is first needed, which is never in a cluster of one node.
+ */
+export class InProcessTransport implements Dialer {
+  readonly #node: LocalNode
+  readonly #identity: Identity
+  #network: Promise<Transport> | undefined
+  #isClosed = false
+
+  constructor(node: LocalNode, identity: Identity) {
+    this.#node = node
+    this.#identity = identity
+    watchFailure(node)
+  }
+
+  get peerId(): string {
+    return this.#identity.peerId
+  }
+
+  get inProcessNodeId(): number | undefined {
+    return HAS_FAILED.get(this.#node) ? undefined : this.#node.info.nodeId
+  }
+
+  /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */
+  async network(): Promise<Transport> {
+    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the transport was closed')
+    return (this.#network ??= openLibp2pTransport({ identity: this.#identity }))
+  }
+
+  async open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
+    const { nodeId, peerId, members } = this.#node.info
+    // After a rotation of the node key, the list of members has this node's old key until the
+    // leader has recorded the new one.
+    const recorded = members.find((member) => member.nodeId === nodeId)?.peerId ?? peerId
+    const own = [peerId, recorded].some((id) => address.endsWith(`/p2p/${id}`))
+    if (own && protocol === CLIENT_PROTOCOL) return this.#node.connect(this.peerId)
+    return (await this.network()).open(address, protocol, options)
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    const network = await this.#network?.catch(() => undefined)
+    await network?.close()
+  }
+}

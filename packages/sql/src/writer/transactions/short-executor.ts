@@ -1,0 +1,64 @@
+import type { Connection } from '@quorumlite/sqlite'
+import type { Statement } from '@quorumlite/wire'
+import { RequestTimer } from '../../execution/request-timer.ts'
+import type { FromStream } from '../../protocol/request-messages.ts'
+import { needsThread, type WriteOutcome } from '../batch-execution.ts'
+import { type StepOutcome, TransactionStatements } from './transaction-statements.ts'
+import type { TransactionHost, TransactionExecutor } from './write-transaction.ts'
+
+const LONG_HINT =
+  'Begin the transaction with `long: true` and the `timeoutMs` that it needs (in the shell: `--timeout-ms` above 10000), or send the statement outside a transaction: it then runs in a write thread, for as long as you wait.'
+
+/** A transaction that is open on the writer connection of the SQL worker. */
+export class ShortExecutor implements TransactionExecutor {
+  readonly statements: TransactionStatements
+  readonly #host: TransactionHost
+  readonly #owner: FromStream
+  readonly #writer: Connection
+
+  /** Begins the transaction. */
+  constructor(host: TransactionHost, owner: FromStream, writer: Connection) {
+    const { running, limits } = host.services
+    const rules = { temporaryBytesMax: limits.temporaryBytesMax, capacity: host.growth }
+    this.statements = new TransactionStatements(writer, running, rules)
+    this.#host = host
+    this.#owner = owner
+    this.#writer = writer
+  }
+
+  step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void {
+    const budget = this.#host.services.unsentResults.budgetFor(this.#owner, statement)
+    done(this.run(requestId, (timer) => this.statements.step(statement, budget, timer)))
+  }
+
+  /**
+   * Runs statements on behalf of a request: within its time limit, cancellable, and charged to its
+   * owner.
+   */
+  run<T extends StepOutcome | undefined>(requestId: number, work: (timer: RequestTimer) => T): T {
+    const { services, database, growth } = this.#host
+    const { scheduler, running, limits, deficits } = services
+    const startedMs = scheduler.clock.nowMs()
+    growth.refresh()
+    running.begin(requestId, database, this.#owner.principal)
+    const timeLimit = { ms: limits.batchTimeLimitMs, name: 'batchTimeLimitMs' } as const
+    const outcome = work(new RequestTimer(scheduler.clock, running, timeLimit))
+    running.end()
+    const failure = outcome && 'failure' in outcome ? outcome.failure : undefined
+    deficits.chargeWrite(this.#owner, startedMs, failure?.code === 'ENGINE_FAILED')
+    const isLong = failure && (needsThread(failure) || failure.code === 'MEMORY_LOW')
+    return isLong ? { ...outcome, failure: { ...failure, hint: LONG_HINT } } : outcome
+  }
+
+  commit(requestId: number, done: (outcome: WriteOutcome) => void): void {
+    const { services, database } = this.#host
+    services.running.begin(requestId, database, this.#owner.principal)
+    services.running.protect()
+    done(this.statements.commit())
+    services.running.end()
+  }
+
+  rollback(): void {
+    this.#writer.rollback()
+  }
+}

@@ -1,0 +1,128 @@
+import type { Connection } from '@quorumlite/sqlite'
+import {
+  type Failure,
+  QuorumliteError,
+  type Statement,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { ChangeCapture } from '../../capture/change-capture.ts'
+import {
+  type CapacityErrors,
+  failure,
+  toStatementFailure,
+  wasStopped,
+} from '../../execution/errors.ts'
+import type { RequestTimer } from '../../execution/request-timer.ts'
+import {
+  encodeDone,
+  encodeFailed,
+  encodeStepped,
+  type ResultBudget,
+} from '../../execution/result-encoding.ts'
+import type { RunningRequest } from '../../execution/running-request.ts'
+import { prepareOrNot } from '../../execution/statement-execution.ts'
+import { StatementRunner } from '../../execution/statement-runner.ts'
+import type { WriteOutcome, WriteRules } from '../batch-execution.ts'
+
+export type StepOutcome =
+  /** `result` is an encoded StatementResult. */
+  { readonly result: Uint8Array } | { readonly failure: Failure; readonly endsTransaction: boolean }
+
+/**
+ * A wrapper around the run of a statement. It calls `run` once, and its own errors count as those
+ * of the statement.
+ */
+export type AroundStatement = (run: () => StatementResult) => StatementResult
+
+/** The codes of the errors that `ResultBudget` throws. */
+const RESULT_REFUSALS: ReadonlySet<string> = new Set(['RESULT_TOO_LARGE', 'TOO_MANY_REQUESTS'])
+const DISK_FAULTS: ReadonlySet<string> = new Set(['DISK_LOW', 'STORAGE_DAMAGED'])
+
+/**
+ * Runs the statements of an interactive transaction on a connection, in the SQL worker or in a
+ * write thread.
+ */
+export class TransactionStatements {
+  readonly #writer: Connection
+  readonly #running: RunningRequest
+  readonly #capacity: CapacityErrors
+  readonly #runner: StatementRunner
+  readonly #capture: ChangeCapture
+  /**
+   * Whether change capture has begun. That happens with the first statement, so that there is a
+   * request to report a failure to.
+   */
+  #isCapturing = false
+
+  /** Begins the transaction. */
+  constructor(
+    writer: Connection,
+    running: RunningRequest,
+    { temporaryBytesMax, capacity }: Pick<WriteRules, 'temporaryBytesMax' | 'capacity'>,
+  ) {
+    this.#writer = writer
+    this.#running = running
+    this.#capacity = capacity
+    this.#capture = ChangeCapture.of(writer)
+    this.#runner = new StatementRunner(writer, 'interactive', false, this.#capture)
+    writer.begin()
+    writer.allowTemporaryObjects(temporaryBytesMax)
+  }
+
+  /**
+   * Runs one request of the transaction. As in SQLite, a failed statement leaves the transaction
+   * open, unless the error has ended it.
+   */
+  step(
+    statement: Statement,
+    budget: ResultBudget,
+    timer: RequestTimer,
+    around?: AroundStatement,
+  ): StepOutcome {
+    const writer = this.#writer
+    try {
+      if (!this.#isCapturing) this.#capture.begin()
+      this.#isCapturing = true
+      const run = (): StatementResult => this.#runner.step(statement, budget, timer)
+      const result = encodeStepped(around ? around(run) : run(), budget)
+      if (writer.autocommit) throw endedByStatement()
+      return { result }
+    } catch (error) {
+      this.#running.protect()
+      const failure = toStatementFailure(error, { sql: statement.sql, capacity: this.#capacity })
+      const isIncomplete = RESULT_REFUSALS.has(failure.code) && !this.#readsOnly(statement.sql)
+      const isBroken = wasStopped(failure) || DISK_FAULTS.has(failure.code) || writer.closed
+      return { failure, endsTransaction: isIncomplete || isBroken || writer.autocommit }
+    }
+  }
+
+  commit(): WriteOutcome {
+    try {
+      const result = encodeDone()
+      if (this.#isCapturing) this.#capture.commit()
+      else this.#writer.commit()
+      return { result, failed: false }
+    } catch (error) {
+      // A commit can fail, for example if a deferred constraint is violated.
+      this.#writer.rollback()
+      const why = toStatementFailure(error, { capacity: this.#capacity })
+      const isLost = why.code === 'STORAGE_DAMAGED'
+      return {
+        result: encodeFailed(isLost ? failure('TRANSACTION_LOST', why.message) : why),
+        failed: true,
+      }
+    }
+  }
+
+  /**
+   * Whether the statement only reads. If a writing statement returns too many rows, SQLite keeps
+   * its changes until a rollback, so the transaction has to end.
+   */
+  #readsOnly(sql: string): boolean {
+    return prepareOrNot(this.#writer, sql)?.readonly ?? false
+  }
+}
+
+function endedByStatement(): QuorumliteError {
+  return new QuorumliteError('STATEMENT_REFUSED', 'the statement ended the transaction it was in')
+}

@@ -1,0 +1,129 @@
+import type { PageStore } from '@quorumlite/sqlite'
+import type { Failure, Statement } from '@quorumlite/wire'
+import { failure } from '../../execution/errors.ts'
+import type { OpenTransaction } from '../../execution/open-transactions.ts'
+import { transferable } from '../../execution/result-encoding.ts'
+import { type Contention, TransactionDeadline } from '../../execution/transaction-deadline.ts'
+import type { FromStream } from '../../protocol/request-messages.ts'
+import type { WriteOutcome } from '../batch-execution.ts'
+import type { GrowthLimits } from '../growth-limits.ts'
+import type { StepOutcome } from './transaction-statements.ts'
+import type { BeginTask } from '../writer-queue.ts'
+import type { WriterServices } from '../writer-services.ts'
+
+/** The database writer that a transaction holds. */
+export interface TransactionHost {
+  readonly services: WriterServices
+  readonly database: number
+  readonly store: PageStore
+  readonly growth: GrowthLimits
+  readonly contention: Contention
+  /** The transaction that holds the writer. */
+  readonly holder: WriteTransaction | undefined
+  /** Refuses a request that waits for the writer. Returns false if there is no such request. */
+  cancel(requestId: number, why: Failure): boolean
+  /** Called when a transaction has ended. If it held the writer, the next request may use it. */
+  onTransactionEnd(transaction: WriteTransaction): void
+  reportExecuted(requestId: number, outcome: WriteOutcome): void
+}
+
+/**
+ * Runs the statements of a transaction, in the SQL worker or in a write thread. After `rollback`,
+ * it no longer calls `done`.
+ */
+export interface TransactionExecutor {
+  /** True if the executor gives up the writer for other requests. Default: false. */
+  readonly canYield?: boolean
+  step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
+  commit(requestId: number, done: (outcome: WriteOutcome) => void): void
+  rollback(): void
+}
+
+/**
+ * An interactive transaction. Unless it is concurrent, it holds the writer of its database until it
+ * ends.
+ */
+export class WriteTransaction implements OpenTransaction {
+  readonly transaction: number
+  readonly #host: TransactionHost
+  readonly #owner: FromStream
+  readonly #executor: TransactionExecutor
+  readonly #deadline: TransactionDeadline
+
+  constructor(
+    host: TransactionHost,
+    { transaction, stream, principal, time }: BeginTask,
+    executor: TransactionExecutor,
+  ) {
+    this.#owner = { stream, principal }
+    this.transaction = transaction
+    this.#host = host
+    this.#executor = executor
+    const { scheduler, limits, transactions } = host.services
+    this.#deadline = new TransactionDeadline(
+      scheduler,
+      limits,
+      time ?? { durationMs: limits.transactionTotalMs, limit: 'transactionTotalMs' },
+      () => (host.holder === this ? host.contention : 'nobody'),
+      (error) => transactions.end(this, error),
+    )
+    transactions.add(this)
+  }
+
+  step(requestId: number, statement: Statement): void {
+    const { unsentResults, report } = this.#host.services
+    this.#executor.step(requestId, statement, (outcome) => {
+      this.touch(false)
+      if ('result' in outcome) {
+        const { result } = outcome
+        unsentResults.add(requestId, this.#owner, result)
+        const yields = this.#executor.canYield && { yields: true }
+        return report({ kind: 'stepped', requestId, result, ...yields }, transferable(result))
+      }
+      if (outcome.endsTransaction) this.#endRolledBack(outcome.failure)
+      // The refusal is reported after the end of the transaction, so that the node knows why it
+      // ended when the next request arrives.
+      report({ kind: 'refused', requestId, failure: outcome.failure })
+    })
+  }
+
+  touch(isKeepAlive: boolean): void {
+    this.#deadline.touch(isKeepAlive)
+  }
+
+  withdrawBlocked(requestId: number): boolean {
+    if (this.#host.holder !== this) return false
+    const message = `it waited for a transaction that has held the writer of the database for ${Math.round(this.#deadline.openMs)} ms; \`quorumlite activity\` shows it`
+    return this.#host.cancel(requestId, failure('NOT_EXECUTED', message))
+  }
+
+  commit(requestId: number): void {
+    this.#unregister()
+    this.#executor.commit(requestId, (outcome) => {
+      this.#host.reportExecuted(requestId, outcome)
+      this.#host.onTransactionEnd(this)
+    })
+  }
+
+  rollback(): void {
+    this.#executor.rollback()
+    this.#unregister()
+    this.#host.onTransactionEnd(this)
+  }
+
+  #endRolledBack(cause: Failure): void {
+    const { transactions } = this.#host.services
+    if (cause.code === 'TRANSACTION_CONFLICT') return transactions.end(this, cause)
+    const message = `a statement that failed has rolled the transaction back: ${cause.message}`
+    // The driver may run the transaction again after TRANSACTION_LOST, but not after
+    // TRANSACTION_ROLLED_BACK.
+    const mayRunAgain = cause.code === 'TOO_MANY_REQUESTS' || cause.code === 'STORAGE_DAMAGED'
+    const code = mayRunAgain ? 'TRANSACTION_LOST' : 'TRANSACTION_ROLLED_BACK'
+    transactions.end(this, failure(code, message))
+  }
+
+  #unregister(): void {
+    this.#deadline.cancel()
+    this.#host.services.transactions.remove(this)
+  }
+}

@@ -1,0 +1,76 @@
+// Every place that takes a duration accepts the same spellings, and gives them the same meaning.
+
+import { parseRestorePoint } from '@quorumlite/archive'
+import { changeSettings, enableChanges } from '@quorumlite/feed'
+import { checkOptions } from '@quorumlite/wire'
+import { afterAll, expect, test } from 'vitest'
+import { intervalsOf, RULES } from '../../../packages/archive/src/check-options.ts'
+import { COMMANDS } from '../../../packages/quorumlite/src/cli/commands/index.ts'
+import { durationMs } from '../../../packages/quorumlite/src/cli/option-parsers.ts'
+import { quorumlite } from '../../support/command-line.ts'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+
+const DAY = 86_400_000
+/** The milliseconds of each text; undefined if it is no duration. */
+const SPELLINGS: readonly (readonly [string, number | undefined])[] = [
+  ['1500ms', 1500],
+  ['90s', 90_000],
+  ['2 secs', 2000],
+  ['90min', 5_400_000],
+  ['1.5h', 5_400_000],
+  ['1 hour', 3_600_000],
+  ['7d', 7 * DAY],
+  ['7 days', 7 * DAY],
+  [' 1w ', 7 * DAY],
+  ['2 weeks', 14 * DAY],
+  ['7', undefined],
+  ['-1d', undefined],
+  ['1 fortnight', undefined],
+  ['1 constructor', undefined],
+  ['1h30m', undefined],
+]
+
+const cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
+const client = await cluster.connect()
+afterAll(() => cluster.close())
+
+const PLACES: Record<string, (text: string) => number | Promise<number | undefined>> = {
+  'keep of the change feed': async (keep) => {
+    await cluster.run(enableChanges(client, { keep }))
+    return (await cluster.run(changeSettings(client)))?.keepMs
+  },
+  'keep of the archive': (keep) => {
+    checkOptions({ keep }, RULES.prune)
+    return intervalsOf({ url: '/archive', keep }).keepMs
+  },
+  'a restore point': (text) => 100 * DAY - Number(parseRestorePoint(`${text} ago`, 100 * DAY)),
+  'an expiry on the command line': durationMs,
+}
+
+test.each(Object.entries(PLACES))('%s', async (_name, parse) => {
+  for (const [text, ms] of SPELLINGS) {
+    const parsing = (async () => parse(text))()
+    if (ms !== undefined) expect(await parsing, text).toBe(ms)
+    else await expect(parsing, text).rejects.toThrow(/a duration|neither a time/)
+  }
+})
+
+test('every flag that takes a duration', async () => {
+  const flags = [
+    ['archive', 'prune', '--keep'],
+    ['archive', 'run', '--verify-every'],
+    ['changes', 'enable', '--keep'],
+  ]
+  for (const [name] of COMMANDS) {
+    const { out } = await quorumlite(name, '--help')
+    for (const [, flag] of out.matchAll(/^ {2}(--[\w-]+) <DURATION>/gm)) flags.push([name, flag!])
+  }
+  expect(flags.length).toBeGreaterThan(10)
+  for (const flag of flags) {
+    for (const [text, ms] of SPELLINGS) {
+      // The unknown flag keeps the command from running.
+      const { err } = await quorumlite(...flag, text, '--unknown')
+      expect(err.includes('must be a duration'), `${flag.join(' ')} ${text}`).toBe(ms === undefined)
+    }
+  }
+})

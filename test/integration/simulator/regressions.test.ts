@@ -1,0 +1,25 @@
+// Seeds that have found a bug before. A change of the simulator changes what they do, but they are
+// cheap.
+
+import { expect, test } from 'vitest'
+import { loadLayer } from '../../sim/layers.ts'
+
+test.each([
+  // A snapshot arrived while configuration changes were handed out and not applied.
+  ['core', [2078452999, 2078457005]],
+  // A stale read at a node that had not applied the schema yet was reported as a violation.
+  ['full', [73_003, 795_835_972]],
+  // After a hung disk had recovered, the apply loop that had waited for it was called stalled.
+  ['full', [301_377]],
+  // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
+  ['formation', [2081250814, 2081251257, 2081251454]],
+  // `status` reported no leader and no conflict if it had connected to a node that was joining.
+  ['recovery', [500_542, 500_772, 500_829, 501_136]],
+  // A recovered node without writes gave way to one old node, and ended another that knew no leader.
+  ['recovery', [501_444]],
+  // Of two recoveries without writes, the one with the worse log continued, until an old node ended it.
+  ['recovery', [500_394]],
+] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
+  const layer = await loadLayer(name)
+  for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()
+})

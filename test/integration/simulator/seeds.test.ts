@@ -1,0 +1,16 @@
+// A few seeds of each layer. `npm run sim -- --layer NAME --seed SEED --trace` shows a failed one.
+
+import { expect, test } from 'vitest'
+import { runChunk } from '../../sim/chunk.ts'
+import { loadLayer } from '../../sim/layers.ts'
+import { SEED } from '../../support/seed.ts'
+
+test.each([
+  [200, 'core'],
+  [3, 'full'],
+  [2, 'formation'],
+  [1, 'recovery'],
+] as const)('%i seeds of the %s layer are clean', async (seeds, name) => {
+  const chunk = { first: SEED, seeds, batchFirst: SEED }
+  expect((await runChunk(await loadLayer(name), chunk)).failures).toEqual([])
+})

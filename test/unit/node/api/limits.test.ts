@@ -1,0 +1,117 @@
+import {
+  DEFAULT_NODE_LIMITS,
+  type LimitOptions,
+  type NodeLimits,
+  parseLimit,
+  resolveNodeOptions,
+} from '@quorumlite/node'
+import {
+  CONSTANT_LIMITS,
+  databaseFull,
+  describeLimit,
+  EXPERIMENTAL_LIMITS,
+  FIXED_LIMITS,
+  STABLE_LIMITS,
+} from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { filesBelow, read } from '../../../architecture/sources.ts'
+
+const resolve = (limits: LimitOptions): NodeLimits =>
+  resolveNodeOptions({ dataDir: 'data', limits }, 'host').limits
+
+test.each(Object.entries({ ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS }))(
+  '%s can be set within its range, under the name that errors give',
+  (name, [, min, max = Number.MAX_SAFE_INTEGER]) => {
+    const given = describeLimit(name).replace('limit ', '')
+    const set = (value: number): NodeLimits => resolve(parseLimit(`${given}=${value}`))
+    const lowest = name === 'pendingBytesMax' ? DEFAULT_NODE_LIMITS.importBytesMax + 1 : min
+    for (const value of [lowest, max]) expect(set(value)).toHaveProperty(name, value)
+    expect(set(DEFAULT_NODE_LIMITS[name as keyof NodeLimits])).toEqual(DEFAULT_NODE_LIMITS)
+    for (const value of [lowest - 1, lowest + 0.5, max === Infinity ? NaN : max + 1]) {
+      expect(() => set(value)).toThrow(`${given} must be`)
+    }
+  },
+)
+
+test.each([...Object.keys(FIXED_LIMITS), ...CONSTANT_LIMITS])('%s is said to be fixed', (name) => {
+  expect(describeLimit(name)).toContain(`limit ${name}, fixed`)
+  for (const given of [name, `experimental.${name}`]) {
+    expect(() => parseLimit(`${given}=1`)).toThrow(describeLimit(name))
+  }
+})
+
+test('a text names a limit without describeLimit only if that is a stable one', () => {
+  const others = [...Object.keys({ ...EXPERIMENTAL_LIMITS, ...FIXED_LIMITS }), ...CONSTANT_LIMITS]
+  const inSentence = `(?:limits?|[Rr]aise|[Ll]ower|the|of|than) \`?(?:limits\\.)?`
+  const forSqlite = `setTimeLimit\\(.*'`
+  const named = new RegExp(`(?:${inSentence}|${forSqlite})(?:${others.join('|')})\\b|\\(limit \\$`)
+  const files = filesBelow('packages', '.ts')
+    .filter((path) => /^packages\/[^/]+\/src\//.test(path))
+    .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
+  expect(files.toSorted()).toEqual([
+    // `failureToError` completes the text that the state machine records.
+    'packages/node/src/replica/state-machine/access-table.ts',
+    // It repeats the name that `setTimeLimit` has got.
+    'packages/sqlite/src/module/interrupts.ts',
+    'packages/wire/src/failure.ts',
+  ])
+})
+
+test('the error for transactionIdleMs says what replaces it', () => {
+  expect(() => parseLimit('transactionIdleMs=60000')).toThrow(/timeoutMs.*transactionTotalMs/)
+})
+
+test('the error for a full database, which the state machine records, is that of 0.2.0', () => {
+  expect(databaseFull('a', 512, 256)).toMatchObject({
+    message:
+      "database 'a' has reached its limit: 2.0 MiB (512 pages) of at most 1.0 MiB (256 pages) (limit databaseBytesMax)",
+    hint: "Delete rows (then VACUUM makes it smaller), or raise the limit: 'quorumlite databases limit SIZE a', or setSizeLimit() of a client.",
+  })
+})
+
+test('every default is a positive integer', () => {
+  const isValid = (value: number): boolean => Number.isSafeInteger(value) && value > 0
+  expect(Object.entries(DEFAULT_NODE_LIMITS).filter(([, value]) => !isValid(value))).toEqual([])
+})
+
+test('ratios follow the limit that is set, and undefined is the default', () => {
+  const experimental = { openReadsMax: 10, sessionsMax: undefined as never }
+  expect(resolve({ memoryBytesMax: 256 << 20, experimental })).toMatchObject({
+    uploadBytesMax: 16 << 20,
+    uploadBytesPerPrincipalMax: 8 << 20,
+    requestBytesMax: 32 << 20,
+    openReadsPerStreamMax: 5,
+    sessionsMax: 65_536,
+  })
+  expect(describeLimit('openReadsPerStreamMax')).toBe(
+    'limit openReadsPerStreamMax, fixed at 0.5 times the limit experimental.openReadsMax',
+  )
+})
+
+test('fragments leave space for other entries', () => {
+  const { fragmentBytesMax, fragmentsInFlightMax } = EXPERIMENTAL_LIMITS
+  const { uncommittedBytesMax } = DEFAULT_NODE_LIMITS
+  expect(fragmentBytesMax[2]! * fragmentsInFlightMax[2]!).toBeLessThanOrEqual(
+    uncommittedBytesMax / 2,
+  )
+})
+
+test('--limit adds to the earlier ones', () => {
+  const earlier = { diskReserveBytes: 1, experimental: { openReadsMax: 2 } }
+  expect(parseLimit('experimental.sessionsMax=3', earlier)).toEqual({
+    diskReserveBytes: 1,
+    experimental: { openReadsMax: 2, sessionsMax: 3 },
+  })
+})
+
+test.each([
+  ['transactionTotalMs', 'must be NAME=VALUE'],
+  ['diskReserveBytes=', "must be an integer from 0, not ''"],
+  ['diskReserveBytes=Infinity', 'must be an integer from 0, not Infinity'],
+  ['experimental=1', 'must be a plain object'],
+  ['__proto__=1', 'is unknown'],
+  ['sessionMax=1', 'the nearest known one is experimental.sessionsMax'],
+  ['databaseBytesMax=1', 'set by setSizeLimit'],
+])('--limit %s is refused', (setting, message) => {
+  expect(() => parseLimit(setting)).toThrow(message)
+})
