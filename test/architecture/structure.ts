@@ -11,6 +11,7 @@ import { filesBelow, importsOf, read } from './sources.ts'
 const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[])[]>> = {
   client: [
     'index.ts',
+    'internal.ts',
     'adapters',
     'migrations',
     'sql-session',

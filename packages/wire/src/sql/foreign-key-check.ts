@@ -60,7 +60,7 @@ const SQLITE_ERROR = 1
  * table could hide a table of the same name.
  */
 export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
-  const names = yield "SELECT foldName(name) FROM sqlite_schema WHERE type = 'table'"
+  const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
   const tables = new Set(names.map(([name]) => String(name)))
   const orphans: Orphans[] = []
   const mismatches: Mismatch[] = []
@@ -184,7 +184,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
     conditions.push(`${to[0]} IS NULL`)
   }
   const text = from
-    .map((column) => `iif(typeof(${column}) = 'blob', quoteName(${column}), ${column})`)
+    .map((column) => `iif(typeof(${column}) = 'blob', quote(${column}), ${column})`)
     .join(" || ', ' || ")
   const groups =
     yield `SELECT substr(${text}, 1, ${KEY_CHARS_MAX}), count(*), sum(count(*)) OVER (),

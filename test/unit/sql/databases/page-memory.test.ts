@@ -56,12 +56,12 @@ test('a checkpoint is due at a quarter of the page memory, and writes wait for i
 
 test('a write that lacks memory waits for a checkpoint, and is refused only if that frees none', async () => {
   await open({ memoryLimitBytes: 8 * MIB })
-  const refused = await fill(insertOf(100))
+  const refused = await fill(insertOf(200))
   expect(levels()).toEqual(['full'])
   worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
   await worker.runPending()
   expect(errorOf(refused)).toBe('MEMORY_LOW')
-  const write = await fill(insertOf(100))
+  const write = await fill(insertOf(200))
   await disk.checkpoint(worker)
   expect(errorOf(write)).toBeUndefined()
 })
