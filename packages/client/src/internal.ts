@@ -51,6 +51,7 @@ export {
 } from './sql-session/session-options.ts'
 export { SqlSession } from './sql-session/sql-session.ts'
 export {
+  addKnownText,
   parseCommon,
   type ParsedSql,
   parseScript,

@@ -90,7 +90,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     CLIENTS.set(options, shared ?? this)
   }
 
-  forwarding(forwardedFor: string): Client {
+  forwarding(forwardedFor: string): RemoteClient {
     return new RemoteClient(this.name, { ...this.#options, forwardedFor }, this)
   }
 
@@ -412,6 +412,8 @@ export interface BackgroundReads {
 /** The client that a database handle belongs to, with that client's settings. */
 export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
   readonly client: Client
+  /** The client itself, or the view of it from `forwarding` that has made the handle. */
+  readonly view: Client
   readonly background: BackgroundReads
   /** Ends when the client begins to close. */
   readonly closing: Deadline
@@ -430,10 +432,12 @@ export function originOf(database: Database): DatabaseOrigin {
     const message = 'expected a database of open() or connect(), such as ql.db or a client'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
-  const { clock, integers, timeoutMs } = context
+  const { clock, integers, timeoutMs, forwardedFor } = context
+  const view = forwardedFor ? client.forwarding(forwardedFor) : client
   return {
     client,
-    background: client.background(),
+    view,
+    background: view.background(),
     closing: client.closeBegun,
     clock,
     integers,

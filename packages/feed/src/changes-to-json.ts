@@ -10,9 +10,19 @@ import { valueToJson } from './value-json.ts'
  * Encodes a batch as one line of JSON. The batch's integers have to be bigints, so that they differ
  * from reals.
  */
-export function batchToJson({ cursor, timeMs, last, consistent, changes }: ChangeBatch): string {
-  const head = JSON.stringify({ cursor, timeMs, last, consistent }).slice(0, -1)
-  return `${head},"changes":[${changes.map(changeToJson).join()}]}`
+export function batchToJson(batch: ChangeBatch): string {
+  return [...batchToJsonPieces(batch)].join('')
+}
+
+/**
+ * Yields the text of `batchToJson` one change at a time. The text can be thousands of times larger
+ * than the batch, because each change repeats the names of its columns.
+ */
+export function* batchToJsonPieces(batch: ChangeBatch): Generator<string, void> {
+  const { cursor, timeMs, last, consistent, changes } = batch
+  yield `${JSON.stringify({ cursor, timeMs, last, consistent }).slice(0, -1)},"changes":[`
+  for (const [i, change] of changes.entries()) yield (i > 0 ? ',' : '') + changeToJson(change)
+  yield ']}'
 }
 
 /**

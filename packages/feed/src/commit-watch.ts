@@ -65,11 +65,13 @@ function watchOf(db: Database): CommitWatch {
   const { client } = origin
   let watch = watches.get(client)
   if (!watch) watches.set(client, (watch = new CommitWatch(origin)))
+  watch.origin = origin
   return watch
 }
 
 class CommitWatch {
-  readonly #origin: DatabaseOrigin
+  /** The origin of the latest listener, in whose name the next stream is opened. */
+  origin: DatabaseOrigin
   readonly #listeners = new Map<string, Set<CommitListener>>()
   #stream: CommitStream<CommitNotice> | undefined
   /** The database to which the stream is limited, or undefined if it covers all databases. */
@@ -77,7 +79,7 @@ class CommitWatch {
   #heardAtMs: number | undefined
 
   constructor(origin: DatabaseOrigin) {
-    this.#origin = origin
+    this.origin = origin
   }
 
   add(name: string, listener: CommitListener): CommitSubscription {
@@ -113,7 +115,7 @@ class CommitWatch {
   }
 
   async #read(): Promise<void> {
-    const { background, clock } = this.#origin
+    const { background, clock } = this.origin
     let hasBegun = false
     let isGap = true
     const onResume = (): void => void (isGap = true)

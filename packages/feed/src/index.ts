@@ -2,7 +2,7 @@
 
 export type * from './change.ts'
 export { changes, type ChangesOptions, type ChangeStream } from './change-stream.ts'
-export { batchToJson, changesetToJson } from './changes-to-json.ts'
+export { batchToJsonPieces, changesetToJson } from './changes-to-json.ts'
 export { readFeedExtent } from './reading/read-feed.ts'
 export { deliverWebhook, type WebhookDelivery } from './webhook/deliver-webhook.ts'
 export type { WebhookOptions } from './webhook/options.ts'

@@ -4,7 +4,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { StatementSplitter } from '@quorumlite/client/internal'
 import { generateToken } from '@quorumlite/transport'
+import { enableChanges } from 'quorumlite/changes'
 import { createGateway, type GatewayLimits, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Budget, type Holding } from '../../../packages/http/src/budget/budget.ts'
@@ -100,6 +102,28 @@ describe('strangers', () => {
     socket.write(`${pair.repeat(600)}GET /v2 HTTP/1.1\r\nhost:x\r\nconnection: close\r\n\r\n`)
     const statuses = (await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)!
     expect(statuses.join('')).toBe(`${'200404'.repeat(600)}200`)
+  })
+
+  test.each([
+    ['an unknown expectation', 'host:x\r\nexpect:x', 200],
+    ['no host', 'a:b', 400],
+    ['too many headers', `host:x${'\r\na:b'.repeat(128)}`, 431],
+    ['the most headers', `host:x${'\r\na:b'.repeat(127)}`, 200],
+  ])('pay for a request with %s', async (_, headers, status) => {
+    const { budget, open } = await serve()
+    const socket = open()
+    const opened = vi.spyOn(budget, 'open')
+    onTestFinished(() => opened.mockRestore())
+    socket.write(`GET /v2 HTTP/1.1\r\n${headers}\r\n\r\n`)
+    expect(String(await once(socket, 'data'))).toContain(`HTTP/1.1 ${status} `)
+    expect(opened.mock.calls.map(([, , holder]) => holder?.constructor.name)).toContain('Exchange')
+  })
+
+  test('pay for headers that they do not finish', async () => {
+    const { budget, open } = await serve()
+    const before = budget.bytes
+    for (let i = 0; i < 10; i++) open().write(`GET /v2 HTTP/1.1\r\na:${'b'.repeat(15_000)}`)
+    await expect.poll(() => budget.bytes - before, POLL).toBeGreaterThan(10 * 30_000)
   })
 
   test('count as one network after their first answer, so that they do not delay new connections', async () => {
@@ -417,6 +441,47 @@ test('createGateway lets the event loop turn while it works through a body', asy
   clearImmediate(next)
   expect(status).toBe(400)
   expect(turns).toBeGreaterThan(5)
+})
+
+test.each([
+  ['a query', '/db/query', (sql: string) => [sql]],
+  ['a script', '/db/execute', (sql: string) => [`pragma defer_foreign_keys = 1; ${sql}`]],
+  ['a transaction', '/db/request?transaction', (sql: string) => ['delete from t where 0', sql]],
+  ['a cursor', '/v3/cursor', cursorOf],
+  ['a live query', '/api/databases/main/live', (sql: string) => ({ sql })],
+])('the tokens of %s are read in steps', async (_, path, toBody) => {
+  const { url, token } = await serve()
+  const pushed = vi.spyOn(StatementSplitter.prototype, 'push')
+  onTestFinished(() => pushed.mockRestore())
+  const response = await send(url + path, token, toBody(`select changes ${'('.repeat(100_000)}`))
+  expect(await response.text()).toMatch(/overflow|syntax|too large|Recursion/)
+  expect(Math.max(...pushed.mock.calls.map(([text]) => text.length))).toBeLessThan(10_000)
+})
+
+test('ALTER COLUMN does not tokenize a very long definition', async () => {
+  const { url, token } = await serve()
+  await fixture.ql.db.execute(
+    `create table long (a); create index i on long (${'--\n'.repeat(30_000)} a)`,
+  )
+  const response = await send(`${url}/db/execute`, token, ['alter table long alter column a to a'])
+  expect(await response.text()).toContain('has more than 65536 characters')
+})
+
+test('changes with long names of columns are encoded as the client reads them', async () => {
+  const { url, budget } = await serve()
+  await fixture.ql.client.createDatabase('wide')
+  const db = fixture.ql.client.database('wide')
+  await db.execute(`create table t ("${'a'.repeat(100_000)}"); insert into t ${rowsOf(300, 'i')}`)
+  await enableChanges(db)
+  const headers = { authorization: `Bearer ${await fixture.tokenFor('read', 'wide')}` }
+  const path = '/api/databases/wide/changes?after=snapshot&follow=false'
+  let [bytes, heldBytesMax] = [0, 0]
+  for await (const chunk of (await fetch(url + path, { headers })).body!) {
+    bytes += (chunk as Uint8Array).length
+    heldBytesMax = Math.max(heldBytesMax, budget.bytes)
+  }
+  expect(bytes).toBeGreaterThan(300 * 100_000)
+  expect(heldBytesMax).toBeLessThan(5 * MIB)
 })
 
 test.each([

@@ -74,6 +74,11 @@ test('audit events and the last use of a token have the address of the HTTP clie
       'authenticate 10.0.0.5 via gateway (in process)',
       'listAccess 127.0.0.1 via gateway (in process)',
     ])
+  audits.length = 0
+  const attaching = { sql: 'select 1', attach: { other: 'first' } }
+  await from('10.0.0.6', reader, '/api/databases/main/live', attaching)
+  await expect.poll(shown, POLL).not.toEqual([])
+  for (const line of shown()) expect(line).toContain(' 10.0.0.6 via gateway')
   const uses = (await fixture.ql.cluster.access.tokens()).map(({ lastUse }) => lastUse?.address)
   expect(uses).toContain('2001:db8::2 via gateway (in process)')
 })

@@ -10,6 +10,10 @@ import {
   toChangeset,
 } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
+import { Budget } from '../../../packages/http/src/budget/budget.ts'
+import { toClientAddress } from '../../../packages/http/src/budget/client-address.ts'
+import { Exchange } from '../../../packages/http/src/exchange/exchange.ts'
+import { limitsOf } from '../../../packages/http/src/options.ts'
 import { alterColumn } from '../../../packages/http/src/sql/alter-column.ts'
 import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { SEED } from '../../support/seed.ts'
@@ -117,7 +121,10 @@ test('ALTER COLUMN rebuilds a table, and runs nothing else', async () => {
       transaction: (work: (tx: Transaction) => Promise<void>) =>
         tx.transaction((inner) => work(asOnOlderNode(inner))),
     }) as unknown as Transaction
-  await run(scene.db.transaction((tx) => alterColumn(asOnOlderNode(tx), sql, true)))
+  const budget = new Budget(limitsOf({}))
+  const carrier = { signal: new AbortController().signal, hasUnread: false, abort: () => undefined }
+  const exchange = new Exchange(budget, carrier, toClientAddress(undefined), 0)
+  await run(scene.db.transaction((tx) => alterColumn(asOnOlderNode(tx), sql, true, exchange)))
   expect((await rows(NAMES)).flat()).toEqual(OBJECTS)
   expect(await rows('select * from t')).toEqual([['1', 2]])
 })

@@ -2,8 +2,8 @@
 // connection, these functions report on the previous call. Nodes share their connections among
 // clients, so both are 0 at the start of each request.
 
-import { firstTokens, QuorumliteError, type Statement } from '@quorumlite/wire'
-import { splitStatements } from './statement-splitter.ts'
+import { QuorumliteError, type Statement } from '@quorumlite/wire'
+import { statementsOf } from './parse-sql.ts'
 
 /** The two SQL functions, each with the kinds of statements that set its value. */
 const COUNTERS: ReadonlyMap<string, readonly string[]> = new Map([
@@ -29,8 +29,8 @@ export function checkCounters(statements: readonly Pick<Statement, 'sql'>[]): vo
   if (!statements.some(({ sql }) => MENTIONS_COUNTER.test(sql))) return
   const unset = new Map(COUNTERS)
   for (const { sql } of statements) {
-    for (const { text, verb } of splitStatements(sql)) {
-      const name = CALLS_NOTHING.has(verb) ? undefined : findCall(text, unset)
+    for (const { verb, counters } of statementsOf(sql)) {
+      const name = CALLS_NOTHING.has(verb) ? undefined : counters?.find((it) => unset.has(it))
       if (name) throw refused(name)
       for (const [counter, verbs] of unset) if (verbs.includes(verb)) unset.delete(counter)
       if (unset.size === 0) return
@@ -50,16 +50,6 @@ export class CounterCheck {
     checkCounters([{ sql }])
     this.#mayBeSet = MENTIONS_WRITE.test(sql)
   }
-}
-
-/**
- * Returns the first of the functions in `names` that the statement calls. A RETURNING clause is
- * skipped, because calls there see the row of their own statement.
- */
-function findCall(sql: string, names: ReadonlyMap<string, unknown>): string | undefined {
-  const tokens = firstTokens(sql, Infinity).map(({ text }) => text.toLowerCase())
-  if (tokens.includes('returning')) tokens.length = tokens.indexOf('returning')
-  return tokens.find((name, i) => names.has(name) && tokens[i + 1] === '(' && tokens[i + 2] === ')')
 }
 
 function refused(name: string): QuorumliteError {

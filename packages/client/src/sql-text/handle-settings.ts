@@ -125,16 +125,17 @@ export function settingsAfterScript(script: string): SettingChange[] {
 
 /** Finds the settings among the pragmas at the end of a request, after its last other statement. */
 function findTrailingPragmas(statements: readonly Statement[]): LastingSettings {
-  const changes: SettingChange[] = []
+  const lastFirst: SettingChange[] = []
   let rest: LastingSettings['rest'] = 'nothing'
   for (const { sql, parameters } of statements.toReversed()) {
-    if (parameters.cells.length > 0) return { changes, rest: 'statements' }
+    if (parameters.cells.length > 0) return { changes: lastFirst.reverse(), rest: 'statements' }
     for (const parsed of parseScript(sql).toReversed()) {
-      if (parsed.kind === 'setting') changes.unshift(parsed)
+      if (parsed.kind === 'setting') lastFirst.push(parsed)
       else if (parsed.verb === 'pragma') rest = 'pragmas'
-      else return { changes, rest: 'statements' }
+      else return { changes: lastFirst.reverse(), rest: 'statements' }
     }
   }
+  const changes = lastFirst.reverse()
   return changes.length === 0 && rest === 'nothing' ? NO_PRAGMAS : { changes, rest }
 }
 

@@ -11,7 +11,7 @@ import {
   type SqlToken,
   unquoteName,
 } from '@quorumlite/wire'
-import { splitStatements } from './statement-splitter.ts'
+import { type SplitStatement, splitStatements } from './statement-splitter.ts'
 
 /** `immediate` also stands for EXCLUSIVE. */
 export type BeginMode = 'deferred' | 'immediate' | 'concurrent' | 'readOnly'
@@ -36,6 +36,30 @@ export type ParsedSql = { readonly sql: string } & (
     /** Set for the reads and writes that callers treat specially. `vacuum` is not VACUUM INTO. */
     readonly verb?: 'pragma' | 'drop' | 'vacuum'
   }
+
+/** The statements of a text, from the splitter and as parsed. */
+export interface KnownText {
+  readonly split: readonly SplitStatement[]
+  readonly parsed: readonly ParsedSql[]
+}
+
+const knownTexts = new Map<string, KnownText & { users: number }>()
+
+/**
+ * Until the result is disposed, the driver does not tokenize `sql`, but uses these statements. The
+ * gateway parses long texts in small steps, whereas the driver would block the thread for them.
+ */
+export function addKnownText(sql: string, text: KnownText): Disposable {
+  const known = knownTexts.get(sql) ?? { ...text, users: 0 }
+  knownTexts.set(sql, known)
+  known.users++
+  return { [Symbol.dispose]: () => void (--known.users === 0 && knownTexts.delete(sql)) }
+}
+
+/** As `splitStatements`, without any work for a known text. */
+export function statementsOf(sql: string, limit?: number): readonly SplitStatement[] {
+  return knownTexts.get(sql)?.split ?? splitStatements(sql, limit)
+}
 
 /** The settings of docs/pragmas.md, with their initial values. */
 export const INITIAL_SETTINGS: ReadonlyMap<string, boolean> = new Map([
@@ -74,7 +98,7 @@ const ALTER_COLUMN = /^alter table (?:[^ ]+ \. )?[^ ]+ alter column [^ ]+ to /
 export function parseSql(sql: string): ParsedSql {
   const common = parseCommon(sql)
   if (common) return common
-  const [first, second] = splitStatements(sql, 2)
+  const [first, second] = statementsOf(sql, 2)
   if (!first || second) return { sql, kind: first ? 'script' : 'empty' }
   return parseStatement(first.text, first.verb)
 }
@@ -86,8 +110,11 @@ export function parseCommon(sql: string): ParsedSql | undefined {
 }
 
 /** Parses each statement of a text. */
-export function parseScript(sql: string): ParsedSql[] {
-  return splitStatements(sql).map(({ text, verb }) => parseStatement(text, verb))
+export function parseScript(sql: string): readonly ParsedSql[] {
+  return (
+    knownTexts.get(sql)?.parsed ??
+    splitStatements(sql).map(({ text, verb }) => parseStatement(text, verb))
+  )
 }
 
 /** Parses the `text` and `verb` of a statement from the splitter. Reads only its first tokens. */

@@ -8,6 +8,11 @@ export interface SplitStatement {
    * `select`, `insert` and others.
    */
   readonly verb: string
+  /**
+   * Set if the statement calls `last_insert_rowid()` or `changes()`. Calls in a RETURNING clause do
+   * not count, because they see the row of their own statement.
+   */
+  readonly counters?: readonly string[]
 }
 
 /**
@@ -39,6 +44,10 @@ export class StatementSplitter {
   #verb = ''
   #parentheses = 0
   #trigger: TriggerState = 'none'
+  /** The last two tokens: words in lower case, and parentheses. */
+  #lastTwo: readonly [string, string] = ['', '']
+  #isReturning = false
+  #counters: string[] | undefined
 
   /** Whether a statement has begun and not ended. */
   get isPending(): boolean {
@@ -82,6 +91,13 @@ export class StatementSplitter {
     return isBroken ? 'broken' : statement
   }
 
+  /** As `end`, but an incomplete statement is returned too, so that SQLite reports its error. */
+  finish(): SplitStatement[] {
+    const broken = this.#toStatement('')
+    const last = this.end()
+    return last === 'broken' ? [broken] : last ? [last] : []
+  }
+
   /** Discards the incomplete statement. */
   clear(): void {
     this.#reset()
@@ -103,6 +119,20 @@ export class StatementSplitter {
     if (this.#words.length === 1 && this.#verb === '') this.#verb = word
     const isAfterWith = this.#verb === 'with' && this.#parentheses === 0
     if (isAfterWith && MAIN_VERBS.has(word)) this.#verb = word
+    this.#findCounter(word || text)
+  }
+
+  #findCounter(token: string): void {
+    const [name, opening] = this.#lastTwo
+    this.#lastTwo = [opening, token]
+    this.#isReturning ||= token === 'returning'
+    if (token !== ')' || opening !== '(' || this.#isReturning) return
+    if ((name === 'changes' || name === 'last_insert_rowid') && !this.#counters?.includes(name))
+      (this.#counters ??= []).push(name)
+  }
+
+  #toStatement(verb: string): SplitStatement {
+    return { text: this.#text.trim(), verb, ...(this.#counters && { counters: this.#counters }) }
   }
 
   get #isInTrigger(): boolean {
@@ -110,7 +140,7 @@ export class StatementSplitter {
   }
 
   #reset(): SplitStatement | undefined {
-    const statement = { text: this.#text.trim(), verb: this.#verb }
+    const statement = this.#toStatement(this.#verb)
     const isEmpty = this.#words.length === 0
     this.#unclosed = ''
     this.#text = ''
@@ -118,6 +148,9 @@ export class StatementSplitter {
     this.#verb = ''
     this.#parentheses = 0
     this.#trigger = 'none'
+    this.#lastTwo = ['', '']
+    this.#isReturning = false
+    this.#counters = undefined
     return isEmpty ? undefined : statement
   }
 }
@@ -127,12 +160,7 @@ export class StatementSplitter {
  */
 export function splitStatements(text: string, limit: number = Infinity): SplitStatement[] {
   const splitter = new StatementSplitter()
-  const statements = splitter.push(`${text}\n`, limit)
-  const rest = splitter.pending.trim()
-  const last = splitter.end()
-  // An incomplete statement is passed on, so that SQLite reports its syntax error.
-  if (last === 'broken') return [...statements, { text: rest, verb: '' }]
-  return last ? [...statements, last] : statements
+  return [...splitter.push(`${text}\n`, limit), ...splitter.finish()]
 }
 
 /**

@@ -105,14 +105,14 @@ class SharedQuery {
 
   constructor(definition: QueryDefinition, onEnd: () => void) {
     const { db, options, maxStalenessMs } = definition
-    const { client, background, clock } = originOf(db)
+    const { view, background, clock } = originOf(db)
     this.#definition = definition
     this.#onEnd = onEnd
     this.#db = background.database(db.name)
     this.#clock = clock
     const names = new Set([db.name, ...Object.values(options.attach ?? {})])
     this.#subscriptions = [...names].map((name) =>
-      watchCommits(client.database(name), {
+      watchCommits(view.database(name), {
         notice: (notice) => this.#onNotice(notice),
         gap: () => this.#onGap(),
         failed: (error) => this.#fail(error),

@@ -1,5 +1,6 @@
-import { batchToJson, type ChangeStream, changes } from '@quorumlite/feed'
+import { batchToJsonPieces, type ChangeBatch, type ChangeStream, changes } from '@quorumlite/feed'
 import * as v from 'valibot'
+import { lengthOf } from '../json/encode-rows.ts'
 import { Count, described, endpoint } from './endpoint.ts'
 import type { ServerEvent } from './server-sent-events.ts'
 
@@ -58,14 +59,31 @@ export const CHANGES_ENDPOINTS = [
   ),
 ]
 
-/** A batch and its JSON text together take about this many times the size of the text. */
-const BATCH_COPIES = 4
+/** The stream keeps the values of a batch, and the rows of the feed that they were decoded from. */
+const VALUE_COPIES = 2
+const VALUE_BYTES = 32
+/** In JSON, a character can take six, such as `\u0001`. */
+const ESCAPED_CHARS_MAX = 6
 
 async function* toEvents(stream: ChangeStream): AsyncGenerator<ServerEvent> {
-  for await (const batch of stream) {
-    const data = batchToJson(batch)
-    // Besides the text, the stream keeps the batch and the feed rows it was decoded from.
-    yield { id: batch.cursor, data, heldBytes: BATCH_COPIES * data.length }
-  }
+  for await (const batch of stream)
+    yield { id: batch.cursor, data: batchToJsonPieces(batch), heldBytes: memoryOf(batch) }
   yield { event: 'end', data: '{}' }
+}
+
+/** Estimates the memory of a batch, and of the JSON of its largest change. */
+function memoryOf({ changes }: ChangeBatch): number {
+  let [batchBytes, changeBytesMax] = [0, 0]
+  for (const change of changes) {
+    let [valueBytes, nameChars] = [change.op === 'schema' ? change.sql.length : 0, 0]
+    for (const row of 'key' in change ? [change.key, change.before, change.after] : []) {
+      for (const [name, value] of Object.entries(row ?? {})) {
+        nameChars += name.length
+        valueBytes += VALUE_BYTES + lengthOf(value)
+      }
+    }
+    batchBytes += VALUE_COPIES * valueBytes
+    changeBytesMax = Math.max(changeBytesMax, 2 * valueBytes + ESCAPED_CHARS_MAX * nameChars)
+  }
+  return batchBytes + changeBytesMax
 }

@@ -4,6 +4,7 @@ import { QuorumliteError, real, type SqlParameter, type SqlValue } from '@quorum
 import * as v from 'valibot'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { list } from '../json/validate.ts'
+import { prepareTexts } from '../sql/parse-in-steps.ts'
 import { Count, described, endpoint } from './endpoint.ts'
 import type { ServerEvent } from './server-sent-events.ts'
 
@@ -48,8 +49,17 @@ export const LIVE_QUERY_ENDPOINTS = [
       }),
       result: { events: Result },
     },
-    ({ client, param, body: { sql, params = [], attach }, timeLimit, gateway, respondEvents }) =>
+    ({
+      client,
+      param,
+      body: { sql, params = [], attach },
+      timeLimit,
+      gateway,
+      exchange,
+      respondEvents,
+    }) =>
       respondEvents(async (signal) => {
+        await exchange.run(prepareTexts([{ sql }], exchange))
         const values = Array.isArray(params)
           ? params.map(toParameter)
           : Object.fromEntries(Object.entries(params).map(([name, it]) => [name, toParameter(it)]))

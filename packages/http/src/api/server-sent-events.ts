@@ -170,7 +170,7 @@ function* encodeEvent({ event, id, data }: ServerEvent): Pieces {
   if (id !== undefined) yield `id: ${id}\n`
   if (data !== undefined) {
     yield 'data: '
-    yield* typeof data === 'string' ? slices(data) : data
+    for (const text of typeof data === 'string' ? [data] : data) yield* slices(text)
     yield '\n'
   }
   yield '\n'

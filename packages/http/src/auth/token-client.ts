@@ -1,10 +1,5 @@
 import type { Client, ConnectOptions } from '@quorumlite/client'
-import {
-  connectWithHooks,
-  forwarding,
-  type ResultMeter,
-  sharedClientOf,
-} from '@quorumlite/client/internal'
+import { connectWithHooks, forwarding, type ResultMeter } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
@@ -41,11 +36,17 @@ const SMALL_RESULT_BYTES = 4096
  */
 const RESULTS: ClientAddress = { ip: '', networks: [] }
 
-const TOKENS = new WeakMap<Client, string>()
+/** The token and the IP address of an HTTP client. */
+export interface Requester {
+  readonly token: string
+  readonly ip: string
+}
 
-/** Returns the token of a client that the gateway has passed to `GatewayArchive.restoreInto`. */
-export function tokenOf(client: Client): string {
-  return TOKENS.get(sharedClientOf(client))!
+const REQUESTERS = new WeakMap<Client, Requester>()
+
+/** Returns for whom the gateway has passed this client to `GatewayArchive.restoreInto`. */
+export function requesterOf(client: Client): Requester {
+  return REQUESTERS.get(client)!
 }
 
 /**
@@ -72,6 +73,7 @@ export class TokenClient {
    * Cleared when a connection to a node closes.
    */
   #lastIp = ''
+  #token = ''
   /**
    * The log index at which `#grants` was read. A node that is behind this index may lack a grant,
    * so its answer is ignored.
@@ -89,6 +91,7 @@ export class TokenClient {
     onEnd: (cause: QuorumliteError) => void,
   ): Promise<TokenClient> {
     const entry = new TokenClient(budget, onEnd)
+    entry.#token = options.token
     entry.#lastIp = ip
     try {
       entry.#client = await connectWithHooks(options, {
@@ -96,7 +99,6 @@ export class TokenClient {
         meter: entry.#createMeter(),
         onConnectionClosed: () => entry.#verify(),
       })
-      TOKENS.set(entry.#client, options.token)
       await entry.#readRights(options.signal)
       return entry
     } catch (error) {
@@ -119,7 +121,10 @@ export class TokenClient {
   clientFor(address: ClientAddress): Client {
     this.#lastIp = address.ip
     let view = this.#views.get(address)
-    if (!view) this.#views.set(address, (view = forwarding(this.#client!, address.ip)))
+    if (view) return view
+    view = forwarding(this.#client!, address.ip)
+    this.#views.set(address, view)
+    REQUESTERS.set(view, { token: this.#token, ip: address.ip })
     return view
   }
 

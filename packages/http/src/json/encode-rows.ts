@@ -94,6 +94,7 @@ export function measureRows(rows: readonly Row[]): { encodedBytes: number; memor
   return { encodedBytes, memoryBytes: memoryBytes * ROW_COPIES }
 }
 
-function lengthOf(value: SqlValue): number {
+/** Returns the length of a text or a blob, and 0 for other values. */
+export function lengthOf(value: SqlValue): number {
   return typeof value === 'string' || (typeof value === 'object' && value) ? value.length : 0
 }

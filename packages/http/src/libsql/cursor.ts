@@ -3,6 +3,7 @@ import { endsClient, type SqlError } from '../exchange/http-error.ts'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { joined } from '../exchange/respond.ts'
 import type { GatewaySession } from '../sql/gateway-session.ts'
+import { prepareTexts } from '../sql/parse-in-steps.ts'
 import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import { isProbe, type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.ts'
@@ -94,6 +95,7 @@ export class Cursor {
     }
     try {
       holdOnly(0)
+      await exchange.run(prepareTexts([step.parsed], exchange))
       const options = { signal, window: CHUNKS_AHEAD }
       await using rows = await this.#session.stream(step.parsed.sql, step.params, options)
       yield encodeBegin(index, await rows.head())

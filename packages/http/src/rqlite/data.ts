@@ -92,8 +92,6 @@ function* toSteps(
   const steps: Step[] = []
   for (const { parsed, params } of statements) {
     if (parsed.kind === 'empty') continue
-    // The driver will split the script into statements. Parsing it here charges their memory.
-    if (parsed.kind === 'script') yield* scope.parseScript(parsed.sql)
     const problem = endpoint === 'query' ? refusalOfQuery(parsed) : undefined
     // As in rqlite, `/db/execute` sends the rows of RETURNING, but not the rows of a query.
     const wantsRows = endpoint !== 'execute' || parsed.kind !== 'read'

@@ -1,3 +1,4 @@
+import { maxHeaderSize } from 'node:http'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Turns } from '../budget/turns.ts'
@@ -8,6 +9,8 @@ const PIECE_BYTES = 4096
 const HEAD_END = Buffer.from('\r\n\r\n')
 /** A socket that is paused still completes one read. */
 const READ_AHEAD_BYTES = 64 * 1024
+/** The parser keeps incomplete headers as strings, with up to two bytes for each character. */
+const HEADER_COPIES = 2
 
 type Done = (error?: Error | null) => void
 
@@ -29,6 +32,8 @@ export class PacedSocket extends Duplex {
    * gets them in larger pieces.
    */
   #bodyBytes = 0
+  /** The bytes that the parser has got since the last headers, and that may be the next ones. */
+  #headerBytes = 0
   #isWanted = false
   #isFeeding = false
   #hasInputEnded = false
@@ -57,9 +62,11 @@ export class PacedSocket extends Duplex {
     return 'encrypted' in this.#socket
   }
 
-  /** Announces the Content-Length of the request whose headers were in the last piece. */
-  expectBody(bytes: number): void {
-    this.#bodyBytes = bytes > 2 * PIECE_BYTES ? bytes - 2 * PIECE_BYTES : 0
+  /** Called when the last piece has completed the headers of a request, with its Content-Length. */
+  onHeaders(bodyBytes: number): void {
+    this.#bodyBytes = bodyBytes > 2 * PIECE_BYTES ? bodyBytes - 2 * PIECE_BYTES : 0
+    this.connection.holding.release(this.#headerBytes * HEADER_COPIES)
+    this.#headerBytes = 0
   }
 
   setTimeout(timeoutMs: number): this {
@@ -128,9 +135,17 @@ export class PacedSocket extends Duplex {
   #takePiece(input: Buffer): Buffer {
     const bytes =
       this.#bodyBytes > 0 ? Math.min(input.length, this.#bodyBytes) : pieceBytesOf(input)
+    if (this.#bodyBytes === 0) this.#countAsHeaders(bytes)
     this.#bodyBytes = Math.max(0, this.#bodyBytes - bytes)
     this.#input = bytes < input.length ? input.subarray(bytes) : undefined
     return this.#input ? input.subarray(0, bytes) : input
+  }
+
+  /** Node refuses headers above `maxHeaderSize`, so any further bytes are those of a body. */
+  #countAsHeaders(pieceBytes: number): void {
+    const bytes = Math.min(pieceBytes, maxHeaderSize - this.#headerBytes)
+    this.#headerBytes += bytes
+    this.connection.holding.count(bytes * HEADER_COPIES)
   }
 
   /**

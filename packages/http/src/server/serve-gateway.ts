@@ -12,7 +12,7 @@ import {
   rule,
 } from '@quorumlite/wire'
 import { Certificate, TLS_RULE, type TlsOptions } from './tls-certificate.ts'
-import { Connection } from './connection.ts'
+import { type Answer, Connection } from './connection.ts'
 import { createDrainedGateway, type DrainedGateway } from '../gateway.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from '../options.ts'
 import { PacedSocket } from './paced-socket.ts'
@@ -62,7 +62,9 @@ const KEEP_ALIVE_MS = 65_000
  */
 const SOCKET_IDLE_MS = 120_000
 const DRAIN_MS = 5000
-/** The memory of an idle connection, with headers that are still incomplete. */
+/** The number of headers is limited, because each takes far more memory than it has bytes. */
+const HEADERS_MAX = 128
+/** The memory of an idle connection. */
 const CONNECTION_BYTES = 12 * 1024
 const TLS_CONNECTION_BYTES = 32 * 1024
 /** The kernel queues this many new connections while the thread is busy. Node's default is 511. */
@@ -143,12 +145,16 @@ function createHttpServer(
     // Node's timeout is off, because `BodyReader` has time limits that let a large file take long.
     requestTimeout: 0,
     keepAliveTimeout: KEEP_ALIVE_MS,
+    // Node would answer a request without `Host` by itself, outside the budget.
+    requireHostHeader: false,
     connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
   }
   const listener: DrainedGateway['listener'] = (request, response) => {
     const socket = request.socket as unknown as PacedSocket
-    socket.expectBody(Number(request.headers['content-length']))
-    gateway.listener(request, response)
+    socket.onHeaders(Number(request.headers['content-length']))
+    // Node has dropped further headers, among which may be the X-Forwarded-For of a proxy.
+    if (request.rawHeaders.length <= 2 * HEADERS_MAX) gateway.listener(request, response)
+    else socket.connection.accept(request, response, refuseHeaders)
   }
   let server: Server
   if (certificate) {
@@ -156,9 +162,16 @@ function createHttpServer(
     const secure = (server = createSecureServer(tls, listener))
     certificate.watch((next) => secure.setSecureContext(next))
   } else server = createServer(settings, listener)
+  server.maxHeadersCount = HEADERS_MAX + 1
+  // Node would also answer `Expect` by itself. An unknown expectation may be ignored (RFC 9110,
+  // section 10.1.1).
+  server.on('checkExpectation', listener)
   paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false, draining)
   return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
 }
+
+const refuseHeaders: Answer = async (_, response) =>
+  response.writeHead(431, { connection: 'close' }).end(`more than ${HEADERS_MAX} headers\n`)
 
 /**
  * Charges each connection to the budget from its beginning, and gives Node's parser a `PacedSocket`
@@ -179,10 +192,8 @@ function paceConnections(
   onAbort(draining, () => silent.forEach((each) => each.abort()))
   const parseOnInput = (socket: Socket, connection: Connection): void => {
     const abort = (): void => connection.abort()
-    silent.add(connection)
     socket.setTimeout(server.headersTimeout)
     socket.on('timeout', abort).on('end', abort).on('error', abort)
-    socket.on('close', () => silent.delete(connection))
     socket.once('data', (input: Buffer) => {
       silent.delete(connection)
       socket.off('timeout', abort).off('end', abort)
@@ -198,6 +209,8 @@ function paceConnections(
     const connection = new Connection(budget, socket, trustsProxy)
     connection.holding.count(isSecure ? TLS_CONNECTION_BYTES : CONNECTION_BYTES)
     budget.addConnection(connection.holding)
+    silent.add(connection)
+    socket.on('close', () => silent.delete(connection))
     if (!isSecure) return parseOnInput(socket, connection)
     const ends = endsOf(socket)
     inHandshake.set(ends, connection)

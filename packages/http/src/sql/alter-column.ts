@@ -13,13 +13,17 @@ import {
   unquoteName,
   unsafeSchemaText,
 } from '@quorumlite/wire'
+import type { Exchange, Steps } from '../exchange/exchange.ts'
 
 /**
  * This table holds the rows while their table is rebuilt. Renaming the old table instead would also
  * change the schema texts that refer to it.
  */
 const SCRATCH = 'temp.quorumlite_altered_rows'
-/** The length of the statement is limited, because all its tokens are in memory at once. */
+/**
+ * The length of the statement, and of each definition that belongs to its table, is limited, because
+ * each of them is tokenized in one step.
+ */
 const STATEMENT_CHARS_MAX = 64 * 1024
 const TABLE_CONSTRAINT = /^(constraint|primary|unique|check|foreign)$/i
 
@@ -31,6 +35,7 @@ export async function alterColumn(
   tx: Transaction,
   sql: string,
   hasForeignKeys: boolean,
+  exchange: Exchange,
 ): Promise<void> {
   if (sql.length > STATEMENT_CHARS_MAX)
     throw refused(`ALTER COLUMN has more than ${STATEMENT_CHARS_MAX} characters`)
@@ -44,7 +49,9 @@ export async function alterColumn(
     throw refused('ALTER COLUMN cannot rename a column: use RENAME COLUMN')
   await tx.execute('PRAGMA foreign_keys = OFF')
   try {
-    await tx.transaction((tx) => rebuild(tx, table, column, definition, textOf(sql, definition)))
+    await tx.transaction((tx) =>
+      rebuild(tx, table, column, definition, textOf(sql, definition), exchange),
+    )
   } finally {
     if (hasForeignKeys) await tx.execute('PRAGMA foreign_keys = ON')
   }
@@ -56,6 +63,7 @@ async function rebuild(
   name: string,
   definition: readonly SqlToken[],
   definitionText: string,
+  exchange: Exchange,
 ): Promise<void> {
   const target = `main.${quoteName(table)}`
   const [info] = await tx.query<{ name: string; type: string; wr: number }>(
@@ -72,7 +80,7 @@ async function rebuild(
      WHERE tbl_name = ? COLLATE NOCASE AND sql <> '' ORDER BY lower(type) <> 'table', rowid`,
     [info.name],
   )
-  const [create, ...dependents] = texts.map(({ sql }) => oneDefinition(sql, table))
+  const [create, ...dependents] = await exchange.run(readDefinitions(texts, table))
   const changed = replaceColumn(create!, name, definition, definitionText)
   const columnsOf = (): Promise<{ name: string; hidden: number }[]> =>
     tx.query("SELECT name, hidden FROM temp.pragma_table_xinfo(?, 'main')", [table])
@@ -96,20 +104,33 @@ async function rebuild(
      SELECT ${stored.map(([i]) => `c${i}`).join()} FROM ${SCRATCH}`,
   )
   await tx.execute(`DROP TABLE ${SCRATCH}`)
-  for (const sql of dependents) await tx.execute(sql)
+  for (const sql of dependents) {
+    if (exchange.isDue) await exchange.turn()
+    await tx.execute(sql)
+  }
   if (counter === undefined) return
   await tx.execute('DELETE FROM main.sqlite_sequence WHERE name = ?', [info.name])
   await tx.execute('INSERT INTO main.sqlite_sequence VALUES (?, ?)', [info.name, counter])
 }
 
 /**
- * Returns the single definition in a text from the schema, or throws. The text must not run
+ * Returns the single definition in each text from the schema, or throws. A text must not run
  * unchecked: `execute` would run all statements in it, with the rights of this client.
  */
-function oneDefinition(text: string, table: string): string {
-  const sql = storedDefinition(text)
-  if (sql === undefined) throw unsafeSchemaText(`a definition of table ${quoteName(table)}`)
-  return sql
+function* readDefinitions(texts: readonly { sql: string }[], table: string): Steps<string[]> {
+  const subject = `a definition of table ${quoteName(table)}`
+  const definitions: string[] = []
+  for (const { sql } of texts) {
+    if (sql.length > STATEMENT_CHARS_MAX) {
+      const advice = 'rebuild the table with statements of your own'
+      throw refused(`${subject} has more than ${STATEMENT_CHARS_MAX} characters: ${advice}`)
+    }
+    const definition = storedDefinition(sql)
+    if (definition === undefined) throw unsafeSchemaText(subject)
+    definitions.push(definition)
+    yield
+  }
+  return definitions
 }
 
 async function readCounter(tx: Transaction, table: string): Promise<number | bigint | undefined> {

@@ -33,7 +33,9 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
     const isAlone = this.isAutocommit
     try {
       if (isAlone) await this.begin('long', scope)
-      await this.useTransaction(scope, (tx) => alterColumn(tx, parsed.sql, this.hasForeignKeys))
+      await this.useTransaction(scope, (tx) =>
+        alterColumn(tx, parsed.sql, this.hasForeignKeys, scope.exchange),
+      )
       if (isAlone) await this.commit(scope)
       return NO_RESULT
     } finally {

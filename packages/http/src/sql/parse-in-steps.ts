@@ -2,6 +2,7 @@
 // can serve other requests. This matters for texts that are too long to parse in one turn.
 
 import {
+  addKnownText,
   parseCommon,
   type ParsedSql,
   parseSql,
@@ -10,13 +11,23 @@ import {
   StatementSplitter,
 } from '@quorumlite/client/internal'
 import { SQL_TEXT_BYTES_MAX, tokenize } from '@quorumlite/wire'
-import type { Steps } from '../exchange/exchange.ts'
+import type { Exchange, Steps } from '../exchange/exchange.ts'
 
 /**
  * One step parses this many characters. They have at most as many tokens, which take about a
  * millisecond.
  */
 export const STEP_CHARS = 4096
+/**
+ * The memory that is charged for each statement and each result. Even a statement of two bytes
+ * becomes several objects, and so does its result or its error.
+ */
+export const STATEMENT_BYTES = 384
+/** The driver tokenizes the texts of a request only if one of them matches this pattern. */
+const INSPECTED = /pragma|last_insert_rowid|changes\s*\(/i
+
+/** A request may use a stored text many times, and pays for its statements once. */
+const preparedTexts = new WeakMap<Exchange, Set<string>>()
 
 /** Returns what `parseSql` would, in steps that can be paused. */
 export function* parseSqlInSteps(sql: string): Steps<ParsedSql> {
@@ -50,6 +61,40 @@ export function* parseScriptInSteps(
   return parsed
 }
 
+/**
+ * Call this before texts are given to the driver. If the driver would tokenize them, which it does in
+ * one step, they are parsed here, and it gets the results until the exchange ends.
+ *
+ * @throws the errors of `Exchange.hold`
+ */
+export function* prepareTexts(
+  texts: readonly { readonly sql: string; readonly kind?: ParsedSql['kind'] }[],
+  exchange: Exchange,
+): Steps<void> {
+  let isInspected = false
+  for (const { sql, kind } of texts) {
+    isInspected ||= kind === 'script' || INSPECTED.test(sql)
+    yield
+  }
+  if (!isInspected) return
+  const prepared = preparedTexts.get(exchange) ?? new Set()
+  preparedTexts.set(exchange, prepared)
+  for (const { sql } of texts) {
+    if (sql.length > SQL_TEXT_BYTES_MAX || prepared.has(sql)) continue
+    exchange.hold(sql.length)
+    const [split, parsed]: [SplitStatement[], ParsedSql[]] = [[], []]
+    for (const statements of splitInPieces(sql)) {
+      exchange.hold(statements.length * STATEMENT_BYTES)
+      split.push(...statements)
+      parsed.push(...statements.map(toParsed))
+      yield
+    }
+    prepared.add(sql)
+    const known = addKnownText(sql, { split, parsed })
+    exchange.onEnd(() => known[Symbol.dispose]())
+  }
+}
+
 function toParsed({ text, verb }: SplitStatement): ParsedSql {
   return text.length > SQL_TEXT_BYTES_MAX ? tooLong(text) : parseStatement(text, verb)
 }
@@ -76,7 +121,5 @@ function* splitInPieces(sql: string): Generator<SplitStatement[], void> {
     from = start
   }
   yield splitter.push(`${sql.slice(from)}\n`)
-  const rest = splitter.pending.trim()
-  const last = splitter.end()
-  if (last) yield [last === 'broken' ? { text: rest, verb: '' } : last]
+  yield splitter.finish()
 }

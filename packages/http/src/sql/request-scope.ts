@@ -5,16 +5,11 @@ import type { Exchange, Steps } from '../exchange/exchange.ts'
 import type { HttpError } from '../exchange/http-error.ts'
 import { measureRows } from '../json/encode-rows.ts'
 import type { GatewayLimits } from '../options.ts'
-import { parseScriptInSteps } from './parse-in-steps.ts'
+import { parseScriptInSteps, STATEMENT_BYTES } from './parse-in-steps.ts'
 
 /** The result of one statement. Integers are bigints, so that they can be told from reals. */
 export type SqlResult = RunResult<SqlValue[]>
 
-/**
- * The memory that is charged for each statement and each result. Even a statement of two bytes
- * becomes several objects, and so does its result or its error.
- */
-const STATEMENT_BYTES = 384
 const COLUMN_BYTES = 32
 
 /**

@@ -8,12 +8,12 @@ import {
   type ParsedSql,
   type SessionStatement,
 } from '@quorumlite/client/internal'
-import { BATCH_STATEMENTS_MAX, QuorumliteError, SQL_TEXT_BYTES_MAX } from '@quorumlite/wire'
+import { BATCH_STATEMENTS_MAX, QuorumliteError } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange/exchange.ts'
 import { endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
 import { ResultRefusal } from '../auth/token-client.ts'
 import type { GatewaySession } from './gateway-session.ts'
-import { STEP_CHARS } from './parse-in-steps.ts'
+import { prepareTexts, STEP_CHARS } from './parse-in-steps.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
 
 export type Condition =
@@ -74,11 +74,6 @@ const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'sett
  * others, and sends a copy.
  */
 const TEXT_COPIES = 3
-/**
- * If a batch matches this pattern, the driver tokenizes all of it, in one step that cannot be
- * paused.
- */
-const INSPECTED = /pragma|last_insert_rowid|changes\s*\(/i
 
 /** Runs one list of steps in a session. */
 export class StepRunner {
@@ -110,10 +105,7 @@ export class StepRunner {
       else if (step.refusal) this.outcomes.push({ error: step.refusal })
       else if (step.parsed.kind === 'begin' && this.#session.isAutocommit) await this.#begin(i)
       else if (isProbe(step)) this.#succeed({ ...NO_RESULT, columns: ['1'] })
-      else
-        await this.#record(
-          this.#sending(step.parsed.sql.length, () => this.#session.run(step, this.#scope)),
-        )
+      else await this.#record(this.#sending([step], () => this.#session.run(step, this.#scope)))
     }
   }
 
@@ -150,8 +142,7 @@ export class StepRunner {
     if (block.some(({ parsed }) => parsed.kind === 'alterColumn')) return beginAs('long')
     const fits =
       block.length <= BATCH_STATEMENTS_MAX - 2 &&
-      block.every(({ parsed }) => BLOCK_KINDS.has(parsed.kind)) &&
-      (charsOf(block) <= SQL_TEXT_BYTES_MAX || (await this.#scope.exchange.run(isPlain(block))))
+      block.every(({ parsed }) => BLOCK_KINDS.has(parsed.kind))
     return fits ? this.#runBlock(block) : this.#record(this.#session.run(begin, this.#scope))
   }
 
@@ -172,7 +163,7 @@ export class StepRunner {
   async #runBlock(block: readonly Step[]): Promise<void> {
     let results: SqlResult[]
     try {
-      results = await this.#sending(charsOf(block), () =>
+      results = await this.#sending(block, () =>
         this.#session.runBlock(block, 'commit', this.#scope),
       )
     } catch (error) {
@@ -196,7 +187,7 @@ export class StepRunner {
     // run again and are rolled back.
     const before = block.slice(0, index)
     const results = before.some(({ wantsRows }) => wantsRows)
-      ? await this.#sending(charsOf(before), () =>
+      ? await this.#sending(before, () =>
           this.#session.runBlock(before, 'rollback', this.#scope),
         ).catch(() => [])
       : []
@@ -210,14 +201,21 @@ export class StepRunner {
    * Charges the memory of long SQL texts while they are sent. The charge for the request body does
    * not cover them, since a stored text can be used any number of times.
    */
-  #sending<T>(chars: number, send: () => Promise<T>): Promise<T> {
-    return chars <= STEP_CHARS ? send() : this.#sendingLong(chars * TEXT_COPIES, send)
+  #sending<T>(steps: readonly Step[], send: () => Promise<T>): Promise<T> {
+    return charsOf(steps) <= STEP_CHARS ? send() : this.#sendingLong(steps, send)
   }
 
-  async #sendingLong<T>(bytes: number, send: () => Promise<T>): Promise<T> {
+  async #sendingLong<T>(steps: readonly Step[], send: () => Promise<T>): Promise<T> {
     const { exchange } = this.#scope
+    const bytes = charsOf(steps) * TEXT_COPIES
     exchange.hold(bytes)
     try {
+      await exchange.run(
+        prepareTexts(
+          steps.map(({ parsed }) => parsed),
+          exchange,
+        ),
+      )
       return await send()
     } finally {
       exchange.release(bytes)
@@ -249,15 +247,6 @@ export class StepRunner {
 
 function charsOf(steps: readonly Step[]): number {
   return steps.reduce((sum, { parsed }) => sum + parsed.sql.length, 0)
-}
-
-/** Whether the driver can send these steps as a batch without reading their tokens. */
-function* isPlain(steps: readonly Step[]): Steps<boolean> {
-  for (const { parsed } of steps) {
-    if (parsed.kind === 'script' || INSPECTED.test(parsed.sql)) return false
-    yield
-  }
-  return true
 }
 
 /**

@@ -41,7 +41,7 @@ export function checkStrandedSetting(
   if (last?.database !== database) return
   const isUsed = !session.hasForeignKeys && parsed.kind !== 'read' && parsed.kind !== 'setting'
   if (isSetting || isUsed || systemClock.nowMs() > last.atMs + WINDOW_MS) unused.delete(client)
-  else if (parsed.kind === 'write' && firstWords(parsed.sql, 2) === 'drop table') throw stranded()
+  else if (parsed.verb === 'drop' && firstWords(parsed.sql, 2) === 'drop table') throw stranded()
   else if (parsed.kind === 'script')
     for (const each of parseScript(parsed.sql))
       if (each.kind !== 'script') checkStrandedSetting(each, session, false)

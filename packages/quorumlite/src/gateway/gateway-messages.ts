@@ -1,7 +1,7 @@
 // What the host thread and the thread of the gateway send each other.
 
 import type { MessagePort } from 'node:worker_threads'
-import type { GatewayArchive, GatewaySettings, ListenOptions } from '@quorumlite/http'
+import type { GatewayArchive, GatewaySettings, ListenOptions, Requester } from '@quorumlite/http'
 import type { NodeInfo } from '@quorumlite/node'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
 import type { SentError } from '../host-calls.ts'
@@ -43,7 +43,7 @@ export type HostCall =
     }
   | {
       readonly kind: 'restoreInto'
-      readonly token: string
+      readonly requester: Requester
       readonly name: string
       readonly options: WithoutSignal<Parameters<GatewayArchive['restoreInto']>[2]>
     }

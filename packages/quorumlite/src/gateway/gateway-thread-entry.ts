@@ -2,7 +2,7 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
-import { type GatewayArchive, serveGateway, tokenOf } from '@quorumlite/http'
+import { type GatewayArchive, requesterOf, serveGateway } from '@quorumlite/http'
 import { connectThrough } from '@quorumlite/node/thread-channel'
 import { startBufferCollector, systemClock } from '@quorumlite/runtime'
 import { toGatewayArchive } from '../archive/gateway-archive.ts'
@@ -47,7 +47,10 @@ function openArchive(): GatewayArchive | undefined {
   return {
     list: ({ signal, ...rest }) => callHost({ kind: 'list', options: rest }, signal),
     restoreInto: (client, name, { signal, ...rest }) =>
-      callHost({ kind: 'restoreInto', token: tokenOf(client), name, options: rest }, signal),
+      callHost(
+        { kind: 'restoreInto', requester: requesterOf(client), name, options: rest },
+        signal,
+      ),
   }
 }
 

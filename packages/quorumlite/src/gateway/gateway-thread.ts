@@ -4,6 +4,7 @@
 
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { connect } from '@quorumlite/client'
+import { forwarding } from '@quorumlite/client/internal'
 import type { GatewayArchive, GatewayLogger, GatewayServer } from '@quorumlite/http'
 import type { Node } from '@quorumlite/node'
 import { backoffMs, systemClock, type Timer, workerEntry } from '@quorumlite/runtime'
@@ -195,8 +196,9 @@ export class GatewayThread implements GatewayServer {
     const { addresses, createTransport } = besideNode(() => this.#node)
     const transport = await createTransport()
     try {
-      await using client = await connect({ addresses: addresses(), token: call.token, transport })
-      const { timeMs } = await ownArchive!.restoreInto(client, call.name, {
+      const { token, ip } = call.requester
+      await using client = await connect({ addresses: addresses(), token, transport })
+      const { timeMs } = await ownArchive!.restoreInto(forwarding(client, ip), call.name, {
         ...call.options,
         signal,
       })

@@ -23,6 +23,12 @@ const TOKEN = new RegExp(
   'iy',
 )
 
+/**
+ * Skips blanks and semicolons many times faster than `tokenAt`. The number of repetitions is bounded,
+ * because the stack of the expression grows with it.
+ */
+const BLANKS = /(?:[ \t\n\f\r][ \t-\r]*|[;\ufeff]|--[^\n]*|\/\*[^]*?\*\/){1,1000}/y
+
 /** Returns the token that begins at `start`; undefined at the end of the text. */
 function tokenAt(sql: string, start: number): SqlToken | undefined {
   TOKEN.lastIndex = start
@@ -55,8 +61,11 @@ export function* tokenize(sql: string): Generator<SqlToken> {
 /** Up to `count` tokens, without blanks and semicolons. The rest of the text is not read. */
 export function firstTokens(sql: string, count: number): SqlToken[] {
   const tokens: SqlToken[] = []
-  for (let at = 0, token; tokens.length < count && (token = tokenAt(sql, at));) {
-    if (token.kind !== 'blank' && token.text !== ';') tokens.push(token)
+  for (let at = 0, token; tokens.length < count;) {
+    BLANKS.lastIndex = at
+    while (BLANKS.test(sql)) at = BLANKS.lastIndex
+    if (!(token = tokenAt(sql, at))) break
+    if (token.kind !== 'blank') tokens.push(token)
     at += token.text.length
   }
   return tokens

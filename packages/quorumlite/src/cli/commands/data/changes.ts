@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import type { Client } from '@quorumlite/client'
 import {
-  batchToJson,
+  batchToJsonPieces,
   changeSettings,
   changes,
   changesetToJson,
@@ -170,9 +170,9 @@ async function print(
   output?.on('error', () => void stream.close())
   try {
     for await (const batch of stream) {
-      const line = changesets ? changesetToJson(batch) : batchToJson(batch)
-      if (!output) io.out(line)
-      else await writeLine(output, printableLines(line))
+      const pieces = changesets ? [changesetToJson(batch)] : batchToJsonPieces(batch)
+      if (!output) io.out([...pieces].join(''))
+      else await writeLine(output, pieces)
     }
   } catch (error) {
     const isStopped = follow && io.signal.aborted
@@ -180,14 +180,26 @@ async function print(
   }
 }
 
+/** A line that is longer than this is written in parts. */
+const WRITE_CHARS = 1 << 20
+
 /**
  * Resolves when the line has been written out, so that a slow reader does not make lines pile up in
  * memory.
  */
-function writeLine(output: NodeJS.WritableStream, line: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    output.write(`${line}\n`, (error) => (error ? reject(error) : resolve()))
-  })
+async function writeLine(output: NodeJS.WritableStream, pieces: Iterable<string>): Promise<void> {
+  const write = (text: string): Promise<void> =>
+    new Promise((resolve, reject) => {
+      output.write(text, (error) => (error ? reject(error) : resolve()))
+    })
+  let text = ''
+  for (const piece of pieces) {
+    text += printableLines(piece)
+    if (text.length < WRITE_CHARS) continue
+    await write(text)
+    text = ''
+  }
+  await write(`${text}\n`)
 }
 
 async function readStatus(db: Client) {
