@@ -427,6 +427,17 @@ describe('the budget', () => {
   })
 })
 
+test('a connection stays usable after an upload that the nodes have refused', async () => {
+  const { open, token } = await serve()
+  const file = 'SQLite format 3\0'.padEnd(200_000)
+  const socket = open()
+  socket.write(
+    `POST /db/load HTTP/1.1\r\nhost:x\r\nauthorization: Bearer ${token}\r\ncontent-length: ${file.length}\r\n\r\n${file}`,
+  )
+  socket.write('GET /v2 HTTP/1.1\r\nhost:x\r\nconnection: close\r\n\r\n')
+  expect((await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['403', '200'])
+})
+
 test('createGateway lets the event loop turn while it works through a body', async () => {
   await using gateway = createGateway({ addresses: fixture.ql.node.addresses })
   const headers = { authorization: `Bearer ${await fixture.tokenFor('read', 'main')}` }

@@ -78,6 +78,9 @@ export class BodyReader {
    */
   async *chunks(): AsyncGenerator<Uint8Array, void> {
     const chunks = this.#open().iterator({ destroyOnReturn: false })
+    // While the iterator listens, the server cannot discard the rest of an abandoned body, and so
+    // would never reach the next request of the connection.
+    this.#exchange.onEnd(() => void chunks.return?.())
     for (;;) {
       this.#exchange.isReceiving = true
       const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
