@@ -127,7 +127,7 @@ export class ResultStream {
     if (this.#hasFailed) return
     this.#hasFailed = true
     this.#onEnd()
-    while (this.#queue.length > 0) this.#dequeue()
+    while (this.#queue.length > 0) freeBuffer(bytesOf(this.#dequeue()))
     this.#responder.fail(error)
   }
 
@@ -262,12 +262,15 @@ export class ResultStream {
     this.#bytesSent += rows.cells.length
     if (chunks === 1) return this.#send({ kind: 'rows', value: rows })
     const part = { ...rows, rowCount: 0, last: false, unfinished: true }
-    for (let i = 1; i < chunks; i++) {
-      const cells = rows.cells.subarray((i - 1) * ROWS_CHUNK_BYTES_MAX, i * ROWS_CHUNK_BYTES_MAX)
-      this.#send({ kind: 'rows', value: { ...part, cells } })
+    for (let i = 1; i <= chunks; i++) {
+      // Each part is a copy, because a view could not be freed when it has been sent.
+      const view = rows.cells.subarray((i - 1) * ROWS_CHUNK_BYTES_MAX, i * ROWS_CHUNK_BYTES_MAX)
+      this.#send({
+        kind: 'rows',
+        value: { ...(i < chunks ? part : rows), cells: new Uint8Array(view) },
+      })
     }
-    const cells = rows.cells.subarray((chunks - 1) * ROWS_CHUNK_BYTES_MAX)
-    this.#send({ kind: 'rows', value: { ...rows, cells } })
+    freeBuffer(rows.cells)
   }
 
   #send(chunk: ChunkBody): void {
