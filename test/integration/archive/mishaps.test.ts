@@ -66,12 +66,12 @@ class World {
     const ql = await this.#open({ archive: settings })
     const state = await this.#write(ql)
     expect(await ql.close()).toEqual({})
+    this.#safe = state
     if (this.#hasAlteredObjects) return
     const folders = new Set(this.#s3.keys(/\/catalog\//).map((key) => key.split('/')[0]!))
     const latest = []
     for (const timeline of folders) latest.push(await this.#restore({ timeline }))
     expect(latest).toContain(state.rows)
-    this.#safe = state
   }
 
   async backup(): Promise<void> {

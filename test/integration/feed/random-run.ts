@@ -3,7 +3,7 @@
 
 import type { Client, Database } from '@quorumlite/client'
 import { enableChanges } from '@quorumlite/feed'
-import { type Clock, randomBetween, type SeededRandom } from '@quorumlite/runtime'
+import { AbortScope, type Clock, randomBetween, type SeededRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { RandomSql, type RandomSqlOptions } from '../../support/random-sql.ts'
 
@@ -94,9 +94,8 @@ async function killAgain(
   scheduleKill: (kill: () => void) => { cancel(): void },
 ): Promise<void> {
   while (!over.aborted) {
-    const life = new AbortController()
-    const timer = scheduleKill(() => life.abort())
-    over.addEventListener('abort', () => life.abort(), { signal: life.signal })
+    const life = new AbortScope(over)
+    const timer = scheduleKill(life.abort)
     try {
       await consumer.follow(db, life.signal)
     } catch (error) {

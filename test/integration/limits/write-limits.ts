@@ -38,7 +38,11 @@ export const WRITE_LIMITS: LimitCases = {
 
   transactionsPerStreamMax: {
     value: TRANSACTIONS_PER_STREAM_MAX,
-    exceed: async (scene) => flood(scene, await scene.openRaw(), 900, () => begin(false)),
+    async exceed(scene) {
+      const raw = await scene.openRaw()
+      // An open transaction would keep other writers waiting for `transactionSilenceMs`.
+      await flood(scene, raw, 900, () => begin(false)).finally(() => raw.channel.close())
+    },
   },
   concurrentTransactionsMax: {
     value: CONCURRENT_TRANSACTIONS_MAX,
@@ -50,7 +54,9 @@ export const WRITE_LIMITS: LimitCases = {
     async exceed(scene) {
       const raw = await scene.openRaw()
       const transaction = await raw.begin()
-      await flood(scene, raw, 50, () => step(transaction, 'select 1'))
+      await flood(scene, raw, 50, () => step(transaction, 'select 1')).finally(() =>
+        raw.channel.close(),
+      )
     },
   },
   transactionTotalMs: {
