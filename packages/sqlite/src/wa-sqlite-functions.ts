@@ -1,6 +1,6 @@
 // SQL functions in JavaScript, as wa-sqlite's `create_function` registers them.
 import { type Pointer, FUNCTION_SCALAR, SQLITE_OK } from './module/abi.ts'
-import type { WasmConnection } from './connection/connection.ts'
+import type { WasmConnection } from './connection/wasm-connection.ts'
 import type { Runtime } from './module/runtime.ts'
 
 /**

@@ -3,11 +3,12 @@
 // NULL, and a stray semicolon ended a script.
 import assert from 'node:assert'
 import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.ts'
-import { type Connection, WasmConnection } from './connection/connection.ts'
+import type { Connection } from './connection/connection.ts'
+import { WasmConnection } from './connection/wasm-connection.ts'
 import { ClosedError } from './errors.ts'
 import type { Runtime } from './module/runtime.ts'
 import { type SqlFunction, SqlFunctions } from './wa-sqlite-functions.ts'
-import type { WasmStatement } from './connection/statement.ts'
+import type { WasmStatement } from './connection/wasm-statement.ts'
 
 type Argument = number | string | undefined
 /** wa-sqlite passes at most five arguments. */

@@ -1,5 +1,5 @@
 // An LRU cache of prepared statements by SQL text, limited in number and total text length.
-import type { WasmStatement } from './statement.ts'
+import type { WasmStatement } from './wasm-statement.ts'
 
 /**
  * The limit on the total length of the cached SQL texts, in UTF-16 code units. A compiled statement

@@ -1,6 +1,7 @@
 // Lets one connection read several stores: see wasm/src/sql/attach.c.
 import assert from 'node:assert'
-import { type Connection, WasmConnection } from '../connection/connection.ts'
+import type { Connection } from '../connection/connection.ts'
+import { WasmConnection } from '../connection/wasm-connection.ts'
 import { SQLITE_OK } from '../module/abi.ts'
 import type { AttachableStore } from './page-store.ts'
 

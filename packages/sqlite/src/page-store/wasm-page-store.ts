@@ -1,6 +1,7 @@
 // The page store of the WebAssembly module (wasm/README.md).
 import assert from 'node:assert'
-import { type ConnectOptions, WasmConnection } from '../connection/connection.ts'
+import type { ConnectOptions } from '../connection/connection.ts'
+import { WasmConnection } from '../connection/wasm-connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
 import {
