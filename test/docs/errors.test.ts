@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { ERROR_CODES } from '../../packages/wire/src/errors.ts'
+import { ERROR_CODES } from '../../packages/wire/src/error-codes.ts'
 
-const INTRODUCTION = `<!-- Generated from packages/wire/src/errors.ts: npx vitest run test/docs/errors.test.ts -u -->
+const INTRODUCTION = `<!-- Generated from packages/wire/src/error-codes.ts: npx vitest run test/docs/errors.test.ts -u -->
 
 # Error codes
 

@@ -866,7 +866,7 @@ export declare const ClientResponse: MessageCodec<ClientResponse>
 
 /** An error as it is sent between processes and threads. */
 export interface Failure {
-  /** One of ERROR_CODES in errors.ts, or a code of a newer version. */
+  /** One of ERROR_CODES in error-codes.ts, or a code of a newer version. */
   readonly code: string
   readonly message: string
   /** What a person can do about the error; empty if there is no hint. */

@@ -2,7 +2,8 @@
 // and processes, and in which the log records them.
 
 import type { Failure } from '../generated/messages.js'
-import { type ErrorCode, type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
+import { type ErrorCode, isErrorCode } from './error-codes.ts'
+import { type ErrorDetails, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
 export type { Failure }

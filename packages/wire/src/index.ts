@@ -75,6 +75,7 @@ export {
 export { toBuffer } from './to-buffer.ts'
 export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
 export * from './commit-header.ts'
+export * from './error-codes.ts'
 export * from './errors.ts'
 export * from './messages/timeline.ts'
 export { constraintCode, errorToFailure, failureToError, type Failure } from './failure.ts'

@@ -1,6 +1,7 @@
 // Errors of requests that exceed a limit.
 
-import { type ErrorCode, QuorumliteError, type QuorumliteErrorOptions } from './errors.ts'
+import type { ErrorCode } from './error-codes.ts'
+import { QuorumliteError, type QuorumliteErrorOptions } from './errors.ts'
 import { PAGE_BYTES } from './limits.ts'
 import {
   EXPERIMENTAL_LIMITS,

@@ -1,0 +1,383 @@
+// The table of all error codes, with their hints. docs/errors.md is generated from it.
+
+/**
+ * All error codes. They are part of the protocol: never change the meaning of one.
+ * - `retryable`: the same call may succeed later, here or at another node.
+ * - `hint`: what a person can do about it. An error may have a more specific one.
+ */
+export const ERROR_CODES = {
+  // Availability.
+  NOT_LEADER: {
+    retryable: true,
+    hint: 'Ask the leader. The driver does this automatically if it knows an address of the leader.',
+  },
+  NO_LEADER: {
+    retryable: true,
+    hint: "Wait for an election. If it lasts, check that a majority of the voters is up and reachable. If it is lost for good, see 'quorumlite recover --help'.",
+  },
+  UNAVAILABLE: {
+    retryable: true,
+    hint: 'Check that the addresses are right, that the nodes are up, and that the network allows connections to them.',
+  },
+  NODE_STALLED: {
+    retryable: true,
+    hint: 'Read from another node: the driver does so unless readFrom names this one. Check its disk, or restart it if its disk works.',
+  },
+  TIMEOUT: {
+    retryable: true,
+    hint: 'Raise the timeout (`timeoutMs`, `--timeout-ms`), or reduce the load of the cluster.',
+  },
+  ABORTED: { retryable: false, hint: 'The signal of the caller aborted this call.' },
+  CLOSED: {
+    retryable: false,
+    hint: 'Open a new one. This one was closed before or during the call.',
+  },
+  INTERRUPTED: {
+    retryable: false,
+    hint: 'Make the statement cheaper, for example by an index, or raise the limit that the message names.',
+  },
+  CANCELLED: {
+    retryable: false,
+    hint: 'It was ended with `quorumlite cancel`, and has changed nothing. Ask the operator before you repeat it.',
+  },
+  ACTIVITY_NOT_FOUND: {
+    retryable: false,
+    hint: 'It may have ended already. `quorumlite activity` lists what you may see.',
+  },
+  PURGE_INCOMPLETE: {
+    retryable: false,
+    hint: 'The named members may still have deleted data. Start, repair or remove them, or allow more time, and purge again.',
+  },
+  ENGINE_FAILED: {
+    retryable: false,
+    hint: 'The request changed nothing, and the node recovers by itself. Do not repeat the statement: report it as a bug.',
+  },
+  TOO_MANY_REQUESTS: {
+    retryable: true,
+    hint: 'Wait for earlier requests to be answered before sending more.',
+  },
+
+  // Protocol and authentication.
+  MALFORMED: {
+    retryable: false,
+    hint: 'The other side uses another protocol, or the bytes were corrupted.',
+  },
+  FRAME_TOO_LARGE: {
+    retryable: false,
+    hint: 'Send less at once: fewer statements or smaller values.',
+  },
+  PROTOCOL_VERSION: {
+    retryable: false,
+    hint: 'Upgrade the older side. The two have no common protocol version.',
+  },
+  UPGRADE_REQUIRED: {
+    retryable: false,
+    hint: 'Finish the upgrade of all nodes. `quorumlite status` shows which ones hold the cluster version back.',
+  },
+  AUTHENTICATION_FAILED: {
+    retryable: false,
+    hint: 'Use the secret of this cluster. The two sides have different ones.',
+  },
+  WRONG_CLUSTER: {
+    retryable: false,
+    hint: 'The address belongs to a node of another cluster. If the cluster was restored, connect again.',
+  },
+  WRONG_TIMELINE: {
+    retryable: true,
+    hint: 'Start the nodes of the timeline that this client has seen. If that one was given up, connect again: writes may be missing.',
+  },
+  TIMELINE_CHANGED: {
+    retryable: false,
+    hint: 'The cluster was recovered or restored, and writes that were seen before may be missing. Read again without the old position.',
+  },
+  WRONG_PEER: {
+    retryable: false,
+    hint: 'Correct the peer id in the address. The node there has another one.',
+  },
+  REMOVED: {
+    retryable: false,
+    hint: 'This node was removed from the cluster: empty its data directory and let it join again.',
+  },
+  STORAGE_ID_MISMATCH: {
+    retryable: false,
+    hint: 'This key was used with another data directory: delete it and join again with a new one.',
+  },
+
+  // Access control.
+  PERMISSION_DENIED: {
+    retryable: false,
+    hint: 'Use a token of another principal, or ask an administrator for the role: `quorumlite principals grant`.',
+  },
+  PRINCIPAL_NOT_FOUND: {
+    retryable: false,
+    hint: 'Correct the name. A principal is created by its first grant.',
+  },
+  GRANT_NOT_FOUND: {
+    retryable: false,
+    hint: 'List the grants with `quorumlite principals`. One for all databases is revoked with "*".',
+  },
+  TOKEN_NOT_FOUND: {
+    retryable: false,
+    hint: 'Correct the id, unless the token was revoked before. `quorumlite tokens` lists the tokens.',
+  },
+  TOO_MANY_ACCESS_RECORDS: {
+    retryable: false,
+    hint: 'Remove principals and revoke tokens that are no longer needed.',
+  },
+
+  // Statements and their values.
+  SQL_ERROR: {
+    retryable: false,
+    hint: 'SQLite refused the statement. The message is from SQLite.',
+  },
+  STATEMENT_REFUSED: {
+    retryable: false,
+    hint: 'This statement would affect other requests and is not allowed on a shared connection.',
+  },
+  PARAMETER_COUNT: {
+    retryable: false,
+    hint: 'Give exactly one value for each parameter of the statement.',
+  },
+  PARAMETER_TYPE: {
+    retryable: false,
+    hint: 'Parameters are null, numbers, bigints, booleans, strings or Uint8Arrays: convert the value first.',
+  },
+  INTEGER_OUT_OF_RANGE: {
+    retryable: false,
+    hint: "Ask for integers as 'bigint' or 'mixed'; SQLite's integers have 64 bits.",
+  },
+  INVALID_NAME: {
+    retryable: false,
+    hint: 'A database name is 1 to 64 letters, digits, dots, dashes and underscores, and begins with none of ".-".',
+  },
+  INVALID_ARGUMENT: { retryable: false, hint: 'Correct the argument that the message names.' },
+  RESULT_TOO_LARGE: {
+    retryable: false,
+    hint: 'Return fewer or smaller rows. Read large results with stream().',
+  },
+  TRANSACTION_TOO_LARGE: { retryable: false, hint: 'Write less in one transaction.' },
+
+  // Constraints, named as SQLite's extended result codes.
+  CONSTRAINT_UNIQUE: {
+    retryable: false,
+    hint: 'Another row has these values. Change them, or use ON CONFLICT.',
+  },
+  CONSTRAINT_PRIMARYKEY: {
+    retryable: false,
+    hint: 'Another row has this key. Change it, or use ON CONFLICT.',
+  },
+  CONSTRAINT_FOREIGNKEY: {
+    retryable: false,
+    hint: 'Insert parents before their children, and delete children before their parents.',
+  },
+  CONSTRAINT_NOTNULL: { retryable: false, hint: 'Give the column a value.' },
+  CONSTRAINT_CHECK: { retryable: false, hint: 'Give values that satisfy the CHECK constraint.' },
+  CONSTRAINT_DATATYPE: {
+    retryable: false,
+    hint: 'The table is STRICT: give a value of the type of the column.',
+  },
+  CONSTRAINT_TRIGGER: {
+    retryable: false,
+    hint: 'A trigger refused the change. The message is from its RAISE().',
+  },
+  CONSTRAINT: {
+    retryable: false,
+    hint: 'Correct the values. They violate a constraint, usually of a virtual table.',
+  },
+
+  // Databases.
+  DATABASE_NOT_FOUND: { retryable: false, hint: 'Create the database first, or correct its name.' },
+  DATABASE_EXISTS: {
+    retryable: false,
+    hint: 'Choose another name, or create it with ifNotExists.',
+  },
+  TOO_MANY_DATABASES: {
+    retryable: false,
+    hint: 'Drop some, or run a second cluster.',
+  },
+  DATABASE_FULL: {
+    retryable: false,
+    hint: 'Delete rows and VACUUM, or raise the limit of its size.',
+  },
+  MEMORY_LOW: {
+    retryable: false,
+    hint: 'Raise memoryBytesMax if it was lowered, write less in one transaction, or use fewer databases at once. Nothing was lost.',
+  },
+  UNSUPPORTED_DATABASE_FILE: {
+    retryable: false,
+    hint: 'Import an SQLite 3 file with 4096-byte pages in UTF-8 (VACUUM INTO writes one).',
+  },
+  INVALID_MIGRATIONS: {
+    retryable: false,
+    hint: 'Begin the name of each migration with a number, like 001-create-accounts.sql.',
+  },
+
+  // Transactions and exactly-once.
+  TRANSACTION_LOST: {
+    retryable: true,
+    hint: 'Run the transaction again. The node is no longer the leader and rolled it back.',
+  },
+  TRANSACTION_CONFLICT: {
+    retryable: true,
+    hint: 'Run the transaction again: nothing was committed. Without `concurrent`, it never conflicts.',
+  },
+  TRANSACTION_ROLLED_BACK: {
+    retryable: false,
+    hint: 'Nothing was committed. OR ROLLBACK, RAISE(ROLLBACK) and exceeded limits end the whole transaction: correct the statement that failed.',
+  },
+  TRANSACTION_TIMEOUT: {
+    retryable: true,
+    hint: 'The transaction was rolled back. Make it shorter, or ask for more time with its option `timeoutMs`.',
+  },
+  NOT_EXECUTED: { retryable: true, hint: 'Send the request again. It had no effect.' },
+  OUTCOME_UNKNOWN: {
+    retryable: false,
+    hint: 'The request may or may not have been executed. Ask for its outcome with the handle in `details`.',
+  },
+  RESULT_NOT_KEPT: {
+    retryable: false,
+    hint: 'Do not repeat the write: it is committed. Its first response was lost, so read the rows with a query.',
+  },
+  SESSION_EXPIRED: {
+    retryable: false,
+    hint: 'Check the effect of the last writes. The client sent nothing for longer than the lifetime of its session, or the cluster was recovered.',
+  },
+  NUMBER_TOO_OLD: {
+    retryable: false,
+    hint: 'The client has acknowledged the result of this request, so it is no longer stored.',
+  },
+
+  // Reads.
+  SNAPSHOT_TOO_OLD: {
+    retryable: true,
+    hint: 'Run the read again, in smaller parts. It took longer than its snapshot is kept.',
+  },
+  POSITION_TOO_OLD: {
+    retryable: false,
+    hint: 'Read the changed pages with pages(), and continue after the position of its catalog. Nodes keep commits for commitHistoryMs.',
+  },
+  STALE: {
+    retryable: true,
+    hint: 'Ask another node, or allow staler reads. This one had no recent contact to a leader.',
+  },
+
+  // The change feed.
+  CHANGES_NOT_ENABLED: {
+    retryable: false,
+    hint: 'Turn the change feed of the database on: `enableChanges(db)`, or `quorumlite changes enable`.',
+  },
+  CURSOR_TOO_OLD: {
+    retryable: false,
+    hint: "Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`). Raise `keep` of the feed, so that consumers may lag for longer.",
+  },
+  CURSOR_DIVERGED: {
+    retryable: false,
+    hint: "The cursor is of another database, or of this one before it was loaded, restored, created again or had its feed disabled. Start again with a snapshot (`after: 'snapshot'`, `--after snapshot`).",
+  },
+  DUCKDB_FAILED: {
+    retryable: false,
+    hint: 'Remove the cause that the message names, and sync again. DuckDB has kept its earlier state, so nothing is lost or applied twice.',
+  },
+  WEBHOOK_FAILED: {
+    retryable: true,
+    hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',
+  },
+
+  // Nodes and their disks.
+  DISK_FULL: {
+    retryable: false,
+    hint: 'Free space on the disk of the data directory, then restart the node.',
+  },
+  DISK_LOW: {
+    retryable: true,
+    hint: 'Free space on the disk of the leader. Writes resume automatically when its reserve is free. Nothing was lost.',
+  },
+  STORAGE_DAMAGED: {
+    retryable: false,
+    hint: 'Move the data directory away and let the node join again from its peers.',
+  },
+  FORMAT_VERSION: {
+    retryable: false,
+    hint: 'Another version of quorumlite wrote this. Run that one, or one that can read it. Nothing is corrupt.',
+  },
+  STORAGE_LOCKED: { retryable: false, hint: 'Another process has this data directory open.' },
+  LISTEN_FAILED: {
+    retryable: false,
+    hint: 'Use an address of this machine and a free port, or stop the process that has the port. Ports below 1024 may need privileges.',
+  },
+  NODE_FAILED: {
+    retryable: true,
+    hint: 'The node stopped after a failure, which is in its log. Another node may respond.',
+  },
+  DIVERGED: {
+    retryable: true,
+    hint: 'The pages of this node do not match the checksum in the log. The node repairs itself from a peer.',
+  },
+
+  // The archive.
+  ARCHIVE_UNAVAILABLE: {
+    retryable: true,
+    hint: 'Check the endpoint of the store, or the disk of the directory, and the network. The archiver keeps trying, and writes are not affected.',
+  },
+  ARCHIVE_REFUSED: {
+    retryable: false,
+    hint: 'Check the URL of the archive, the region, the credentials and their rights. The bucket must exist.',
+  },
+  ARCHIVE_NOT_SHARED: {
+    retryable: false,
+    hint: 'Give all nodes the same bucket or mount the same directory on all, or let one `quorumlite archive run` write it instead.',
+  },
+  ARCHIVE_IN_USE: {
+    retryable: false,
+    hint: "To continue with the archived data, start with empty directories and the archive's option `ifExists: 'restore'` (--archive-if-exists restore). To do without that data, start once with `ifExists: 'start-anew'`, which deletes nothing, or use another URL.",
+  },
+  ARCHIVE_INCOMPLETE: {
+    retryable: false,
+    hint: 'The nodes have these commits, and the next archiver uploads them. Keep their disks until then, or run `quorumlite backup`.',
+  },
+  ARCHIVE_DAMAGED: {
+    retryable: false,
+    hint: 'Bring the object back, for example from an earlier version in the bucket, or restore a state that the message names.',
+  },
+  ARCHIVE_KEYS_MISSING: {
+    retryable: false,
+    hint: 'Name the key file of the archive: the option `keys`, `--keys`, or `--archive-keys` beside `--archive`.',
+  },
+  ARCHIVE_KEY_UNKNOWN: {
+    retryable: false,
+    hint: 'Use the current key file of this archive; `quorumlite archive keys list FILE` shows the ids of its keys. An archiver continues when its file has the key.',
+  },
+  ARCHIVE_NOT_ENCRYPTED: {
+    retryable: false,
+    hint: 'An archive is encrypted from its start: use a new URL for that, and read this one without keys. If this one was encrypted before, somebody has replaced it: do not restore from it.',
+  },
+  ARCHIVE_AMBIGUOUS: {
+    retryable: false,
+    hint: 'Choose one of the timelines (`timeline`, `--timeline`), or name a log position instead of the time. `quorumlite archive list` shows both.',
+  },
+  NOT_IN_ARCHIVE: {
+    retryable: false,
+    hint: 'Restore a state that the message names. `quorumlite archive list` shows all that can be restored.',
+  },
+
+  // Membership.
+  NOT_A_MEMBER: { retryable: false, hint: 'No member of the cluster has this node id.' },
+  TOO_MANY_MEMBERS: { retryable: false, hint: 'Remove members that are no longer needed.' },
+  LOWER_AVAILABILITY: {
+    retryable: false,
+    hint: 'Start the nodes that are down, or remove them first. To make the change anyway, repeat it with force.',
+  },
+  CONFIG_CHANGE_IN_PROGRESS: {
+    retryable: true,
+    hint: 'Wait until the current membership change is finished.',
+  },
+
+  /** A bug in quorumlite, or a code of a newer version. */
+  INTERNAL: { retryable: false, hint: 'Report this error with its stack. It is a bug.' },
+} as const
+
+export type ErrorCode = keyof typeof ERROR_CODES
+
+export function isErrorCode(code: string): code is ErrorCode {
+  return Object.hasOwn(ERROR_CODES, code)
+}
