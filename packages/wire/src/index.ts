@@ -92,6 +92,14 @@ export * from './sql/foreign-key-check.ts'
 export { parseOnOff, parsePragma, type Pragma } from './sql/parse-pragma.ts'
 export * from './sql/quoting.ts'
 export * from './sql/schema-text.ts'
+export {
+  type IntegerMode,
+  type Real,
+  real,
+  type SqlParameter,
+  type SqlParameters,
+  type SqlValue,
+} from './sql/sql-value.ts'
 export * from './sql/table-list.ts'
 export { createsTemporaryObject } from './sql/temporary-objects.ts'
 export * from './sql/tokenizer.ts'

@@ -10,47 +10,15 @@ import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import {
+  describeType,
+  type IntegerMode,
+  type SqlParameter,
+  type SqlParameters,
+  type SqlValue,
+} from '../sql/sql-value.ts'
 import { toBuffer } from '../to-buffer.ts'
 import { EMPTY_BYTES, plainView } from './protobuf.ts'
-
-/** A value of one of SQLite's five storage classes: NULL, INTEGER, REAL, TEXT or BLOB. */
-export type SqlValue = null | number | bigint | string | Uint8Array
-
-/**
- * A number that is bound as REAL: the result of {@link real}. At run time it is a Number object.
- */
-export interface Real {
-  valueOf(): number
-  toFixed(digits?: number): string
-}
-
-/**
- * Binds a number as REAL, also a whole one. A plain whole number is bound as INTEGER, which SQLite
- * divides without a remainder.
- *
- * @throws QuorumliteError PARAMETER_TYPE if `value` is not a number
- * @example
- * await db.query('select 7 / ? as half', [2]) // 3
- * await db.query('select 7 / ? as half', [real(2)]) // 3.5
- */
-export function real(value: number): Real {
-  if (typeof value === 'number') return Object(value) as Real
-  throw new QuorumliteError('PARAMETER_TYPE', `real() takes a number, not ${describe(value)}`)
-}
-
-/** A value that can be bound. Booleans are stored as 1 or 0. */
-export type SqlParameter = SqlValue | boolean | Real
-
-/** Parameters by position, or by name. A name may be given with or without its `:`, `@` or `$`. */
-export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
-
-/**
- * How SQLite's 64-bit integers are returned.
- * - `number`: a number always; one beyond 2^53-1 throws INTEGER_OUT_OF_RANGE, naming the column.
- * - `bigint`: a bigint always.
- * - `mixed`: a number where it is exact, otherwise a bigint.
- */
-export type IntegerMode = 'number' | 'bigint' | 'mixed'
 
 /** The parameters of one statement. */
 export type EncodedParameters = Parameters
@@ -311,7 +279,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
         return padded(checkLength(value.length, naming, i))
       }
       if (isNumberObject(value)) return 8
-      throw new QuorumliteError('PARAMETER_TYPE', `${naming(i)} is ${describe(value)}`)
+      throw new QuorumliteError('PARAMETER_TYPE', `${naming(i)} is ${describeType(value)}`)
   }
 }
 
@@ -336,12 +304,6 @@ function checkLength(bytes: number, naming: Naming, i: number): number {
     'valueBytesMax',
     `${naming(i)} has ${bytes} bytes, more than ${VALUE_BYTES_MAX}`,
   )
-}
-
-function describe(value: unknown): string {
-  if (value === null) return 'null'
-  if (typeof value !== 'object') return typeof value
-  return `an object (${value.constructor?.name ?? 'without a prototype'})`
 }
 
 /**

@@ -2,7 +2,7 @@
 // docs/formats.md.
 
 import type * as pb from '../../generated/messages.js'
-import type { SqlValue } from '../codecs/value-codec.ts'
+import type { SqlValue } from './sql-value.ts'
 import { integer } from '../options/option-rules.ts'
 import { foldName } from './quoting.ts'
 
