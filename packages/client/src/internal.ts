@@ -19,7 +19,7 @@ export {
   originOf,
   queryInProcess,
   sharedClientOf,
-} from './remote-client.ts'
+} from './client-internals.ts'
 export { sendCaptureRequest } from './remote-database.ts'
 export {
   type AdapterOptions,

@@ -17,7 +17,6 @@ import {
   type Statement,
   type WriteOperation,
 } from '@quorumlite/wire'
-import assert from 'node:assert'
 import { checkHandle, checkCallOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream.ts'
@@ -88,6 +87,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
     this.#options = options
     this.closeBegun = shared?.closeBegun ?? new Deadline({ clock: options.clock })
     CLIENTS.set(options, shared ?? this)
+  }
+
+  /** Returns the client that a context belongs to. For a view, that is the client behind it. */
+  static ownerOf(context: ClientContext): RemoteClient | undefined {
+    return CLIENTS.get(context)
   }
 
   forwarding(forwardedFor: string): RemoteClient {
@@ -349,55 +353,6 @@ export type AdminRequest = Extract<
 >
 
 /**
- * Sends an administrative request to the leader, and repeats it until it is answered. The package
- * @quorumlite/cluster uses this, and has a method for each request.
- *
- * @param client a client that `connect` has returned
- */
-export async function administer(
-  client: Client,
-  request: AdminRequest,
-  options?: OperationOptions,
-): Promise<void> {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  await client.administer(request, options)
-}
-
-/**
- * A view of a client for one HTTP client of a gateway. It shares connections and sessions, and its
- * requests tell the nodes this IP address. Close only the client itself.
- */
-export function forwarding(client: Client, forwardedFor: string): Client {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  return client.forwarding(forwardedFor)
-}
-
-/** The client behind a view of `forwarding`. Any other client is returned as it is. */
-export function sharedClientOf(client: Client): Client {
-  const context = RemoteDatabase.contextOf(client)
-  return (context && CLIENTS.get(context)) ?? client
-}
-
-/** Requests to one given node, or to the leader. For @quorumlite/cluster. */
-export function nodeRequestsOf(
-  client: Client,
-): Pick<RemoteClient, 'requestNode' | 'requestLeader'> {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  return client
-}
-
-/**
- * Gives @quorumlite/cluster the client's internal methods that list and change principals and
- * tokens.
- */
-export function accessRequestsOf(
-  client: Client,
-): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  return client
-}
-
-/**
  * Reads for work that the application does not await. After a recovery, a client reports possibly
  * lost writes with a single TIMELINE_CHANGED error. These reads leave that error for the
  * application's own next call.
@@ -407,42 +362,6 @@ export interface BackgroundReads {
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
   commits(options: Omit<CommitStreamOptions, 'pages'>): CommitStream
   pages(options: PageStreamOptions): PageStream
-}
-
-/** The client that a database handle belongs to, with that client's settings. */
-export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
-  readonly client: Client
-  /** The client itself, or the view of it from `forwarding` that has made the handle. */
-  readonly view: Client
-  readonly background: BackgroundReads
-  /** Ends when the client begins to close. */
-  readonly closing: Deadline
-}
-
-/**
- * Returns the client that a database handle belongs to. The package @quorumlite/feed needs this,
- * because its functions take only a database.
- *
- * @throws QuorumliteError INVALID_ARGUMENT for any other object
- */
-export function originOf(database: Database): DatabaseOrigin {
-  const context = RemoteDatabase.contextOf(database)
-  const client = context && CLIENTS.get(context)
-  if (!client) {
-    const message = 'expected a database of open() or connect(), such as ql.db or a client'
-    throw new QuorumliteError('INVALID_ARGUMENT', message)
-  }
-  const { clock, integers, timeoutMs, forwardedFor } = context
-  const view = forwardedFor ? client.forwarding(forwardedFor) : client
-  return {
-    client,
-    view,
-    background: view.background(),
-    closing: client.closeBegun,
-    clock,
-    integers,
-    timeoutMs,
-  }
 }
 
 /**
@@ -455,24 +374,6 @@ export type InProcessReader = (statement: Statement) =>
       readonly position: Omit<LogPosition, 'group'>
     })
   | undefined
-
-/**
- * Answers a query with the rows that `read` returns, as if a node had sent them: they get the same
- * format, and the client records their position. A process that embeds a node uses this. Returns
- * undefined if `read` does.
- *
- * @throws the errors of `Database.query` for invalid arguments and results
- */
-export function queryInProcess(
-  client: Client,
-  statement: StatementInput,
-  params: SqlParameters | undefined,
-  options: QueryOptions,
-  read: InProcessReader,
-): Rows | undefined {
-  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
-  return client.queryInProcess(statement, params, options, read)
-}
 
 function toPages(bytes: number): number {
   const pages = Math.floor(bytes / PAGE_BYTES)

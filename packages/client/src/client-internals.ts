@@ -1,0 +1,121 @@
+// Functions through which the other packages of quorumlite reach the methods of `RemoteClient` that
+// the public interface `Client` does not have. internal.ts exports them.
+
+import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import assert from 'node:assert'
+import type { Client } from './api/client.ts'
+import type { Database } from './api/database.ts'
+import type { OperationOptions, QueryOptions } from './api/options.ts'
+import type { Rows } from './api/result.ts'
+import type { StatementInput } from './api/statement.ts'
+import {
+  type AdminRequest,
+  type BackgroundReads,
+  type InProcessReader,
+  RemoteClient,
+} from './remote-client.ts'
+import { type ClientContext, RemoteDatabase } from './remote-database.ts'
+import type { Deadline } from './timing/deadline.ts'
+
+/**
+ * Sends an administrative request to the leader, and repeats it until it is answered. The package
+ * @quorumlite/cluster uses this, and has a method for each request.
+ *
+ * @param client a client that `connect` has returned
+ */
+export async function administer(
+  client: Client,
+  request: AdminRequest,
+  options?: OperationOptions,
+): Promise<void> {
+  await asRemote(client).administer(request, options)
+}
+
+/**
+ * A view of a client for one HTTP client of a gateway. It shares connections and sessions, and its
+ * requests tell the nodes this IP address. Close only the client itself.
+ */
+export function forwarding(client: Client, forwardedFor: string): Client {
+  return asRemote(client).forwarding(forwardedFor)
+}
+
+/** The client behind a view of `forwarding`. Any other client is returned as it is. */
+export function sharedClientOf(client: Client): Client {
+  const context = RemoteDatabase.contextOf(client)
+  return (context && RemoteClient.ownerOf(context)) ?? client
+}
+
+/** Requests to one given node, or to the leader. For @quorumlite/cluster. */
+export function nodeRequestsOf(
+  client: Client,
+): Pick<RemoteClient, 'requestNode' | 'requestLeader'> {
+  return asRemote(client)
+}
+
+/**
+ * Gives @quorumlite/cluster the client's internal methods that list and change principals and
+ * tokens.
+ */
+export function accessRequestsOf(
+  client: Client,
+): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
+  return asRemote(client)
+}
+
+/** The client that a database handle belongs to, with that client's settings. */
+export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
+  readonly client: Client
+  /** The client itself, or the view of it from `forwarding` that has made the handle. */
+  readonly view: Client
+  readonly background: BackgroundReads
+  /** Ends when the client begins to close. */
+  readonly closing: Deadline
+}
+
+/**
+ * Returns the client that a database handle belongs to. The package @quorumlite/feed needs this,
+ * because its functions take only a database.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT for any other object
+ */
+export function originOf(database: Database): DatabaseOrigin {
+  const context = RemoteDatabase.contextOf(database)
+  const client = context && RemoteClient.ownerOf(context)
+  if (!client) {
+    const message = 'expected a database of open() or connect(), such as ql.db or a client'
+    throw new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+  const { clock, integers, timeoutMs, forwardedFor } = context
+  const view = forwardedFor ? client.forwarding(forwardedFor) : client
+  return {
+    client,
+    view,
+    background: view.background(),
+    closing: client.closeBegun,
+    clock,
+    integers,
+    timeoutMs,
+  }
+}
+
+/**
+ * Answers a query with the rows that `read` returns, as if a node had sent them: they get the same
+ * format, and the client records their position. A process that embeds a node uses this. Returns
+ * undefined if `read` does.
+ *
+ * @throws the errors of `Database.query` for invalid arguments and results
+ */
+export function queryInProcess(
+  client: Client,
+  statement: StatementInput,
+  params: SqlParameters | undefined,
+  options: QueryOptions,
+  read: InProcessReader,
+): Rows | undefined {
+  return asRemote(client).queryInProcess(statement, params, options, read)
+}
+
+function asRemote(client: Client): RemoteClient {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client
+}
