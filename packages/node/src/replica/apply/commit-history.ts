@@ -4,7 +4,8 @@ import type { GroupStorage } from '@quorumlite/storage'
 import type { EntryPayload, TableList } from '@quorumlite/wire'
 import type { Database, Draft } from '../state-machine/database-catalog.ts'
 import { timeAfter } from '../state-machine/entry-time.ts'
-import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { ApplyResult } from '../state-machine/apply-result.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
 
 /** What an applied entry has changed. The pages are not included, since they are in the log. */
 export interface Effect {

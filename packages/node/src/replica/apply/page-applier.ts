@@ -1,7 +1,8 @@
 import type { Entry } from '@quorumlite/raft'
 import type { Execution, SqlClient } from '@quorumlite/sql'
 import type { Proposals } from '../raft/proposals.ts'
-import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { ApplyResult } from '../state-machine/apply-result.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriterEpochs } from '../writes/writer-epochs.ts'
 import type { ApplyQueue } from './apply-queue.ts'
 

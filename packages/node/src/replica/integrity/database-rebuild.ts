@@ -4,7 +4,8 @@ import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { readState } from '../checkpoint/shared-roots.ts'
-import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { ApplyResult } from '../state-machine/apply-result.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface DatabaseRebuildOptions {
   readonly storage: GroupStorage

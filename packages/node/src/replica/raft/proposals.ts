@@ -2,7 +2,7 @@ import { isUint8Array } from 'node:util/types'
 import { NotLeaderError, ProposalDroppedError, type Entry, type RawNode } from '@quorumlite/raft'
 import type { Execution } from '@quorumlite/sql'
 import { SequentialIdMap } from '@quorumlite/wire'
-import type { ApplyResult } from '../state-machine/state-machine.ts'
+import type { ApplyResult } from '../state-machine/apply-result.ts'
 
 /** An entry that this leader wants in the log, or the entries of a fragmented commit. */
 export interface Proposal {

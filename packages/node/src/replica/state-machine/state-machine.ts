@@ -36,61 +36,13 @@ import {
   type TermStart,
 } from '@quorumlite/wire'
 import { AccessTable } from './access-table.ts'
-import { DatabaseCatalog, type Database, type Draft } from './database-catalog.ts'
+import type { ApplyResult, RejectionReason } from './apply-result.ts'
+import { DatabaseCatalog, type Database } from './database-catalog.ts'
 import { timeAfter } from './entry-time.ts'
 import { MemberTable } from './member-table.ts'
-import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'
+import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
 import { SessionTable } from './session-table.ts'
-
-/** What applying an entry changed, for the components that follow up on it. */
-export type ApplyResult =
-  /** Only the tables of the state machine changed. */
-  | { readonly kind: 'none' }
-  /** The entry completed requests. `pages` is undefined if they changed no page. */
-  | {
-      readonly kind: 'committed'
-      readonly database: Database
-      readonly pages: Uint8Array | undefined
-      /**
-       * Set if the commit is fragmented. `pages` is then only the header that completes the commit.
-       */
-      readonly fragmented: FragmentedCommit | undefined
-    }
-  /** One more fragment of a commit that is larger than an entry. */
-  | {
-      readonly kind: 'fragment'
-      readonly fragmented: FragmentedCommit
-      readonly pages: Uint8Array
-    }
-  /** A database was created. Here, and in `copied` and `committed`, `database` may be a draft. */
-  | { readonly kind: 'created'; readonly database: Database; readonly page1: Uint8Array }
-  /** `database` was created with the content that `source` has at this entry. */
-  | { readonly kind: 'copied'; readonly database: Database; readonly source: Database }
-  /** `database` now has the content of the draft, and the draft has ended. */
-  | { readonly kind: 'adopted'; readonly database: Database; readonly draft: Draft }
-  | { readonly kind: 'dropped'; readonly database: Database }
-  /**
-   * The size limit of a database was set; 0 pages mean that it has none of its own. Database 0
-   * stands for the default limit.
-   */
-  | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
-  /**
-   * The preconditions failed. The entry is a no-op on every node, and the request is not recorded.
-   */
-  | { readonly kind: 'rejected'; readonly reason: RejectionReason }
-  | { readonly kind: 'configured'; readonly confState: ConfState }
-
-export type RejectionReason =
-  | 'baseMismatch'
-  | 'unknownSession'
-  | 'alreadyCompleted'
-  | 'unknownDatabase'
-  | 'termMismatch'
-  | 'incompleteFragments'
-  | 'incompleteDraft'
-  /** The commit answers several requests, and one of them is completed or has no session. */
-  | 'notAllNew'
 
 const NONE: ApplyResult = { kind: 'none' }
 const NO_OTHERS: readonly RequestOutcome[] = []

@@ -9,7 +9,8 @@ import {
   type AdoptDraft,
 } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { ApplyResult } from '../state-machine/apply-result.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer, Retry } from './commit-proposer.ts'
 import type { DirtyPageBudget } from './dirty-page-budget.ts'
 import type { DraftMembers } from './draft-members.ts'
