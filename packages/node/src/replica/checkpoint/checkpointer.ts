@@ -1,16 +1,16 @@
 import assert from 'node:assert'
-import { checksumOf, DamagedBlockError, type PageChange } from '@quorumlite/pages'
-import type { Checkpoint, CheckpointWriter, GroupStorage, PagePosition } from '@quorumlite/storage'
+import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
+import type { Checkpoint, GroupStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import type { CorruptPage, DirtyLevel, PinnedDatabase, SqlClient } from '@quorumlite/sql'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { BackgroundThrottle } from './background-throttle.ts'
-import { readChangedPages, toPageWrite, type ChangedPageSource } from './changed-page-reader.ts'
-import { planCheckpoint, type ChangedDatabase } from './checkpoint-plan.ts'
+import { CheckpointPages, PAUSE_MS_MAX } from './checkpoint-pages.ts'
+import { planCheckpoint } from './checkpoint-plan.ts'
 import { CheckpointSchedule } from './checkpoint-schedule.ts'
 import type { LogRetention } from './log-retention.ts'
 import type { SharedRoots } from './shared-roots.ts'
@@ -29,15 +29,6 @@ export interface CheckpointerOptions {
   readonly onFailure: (cause: unknown) => void
 }
 
-/**
- * While clients write, each batch of pages is followed by a pause of this many times the batch's
- * duration.
- */
-const PAUSE_RATIO = 3
-/**
- * Limits the pause after a batch that took very long, for example because the process was stopped.
- */
-const PAUSE_MS_MAX = 1_000
 /**
  * A running checkpoint takes no more pauses once the log has grown by this share of
  * `checkpointLogBytes`, at which the next one is due.
@@ -88,7 +79,7 @@ export class Checkpointer {
   readonly #options: CheckpointerOptions
   readonly #throttle: BackgroundThrottle
   readonly #schedule: CheckpointSchedule
-  readonly #source: ChangedPageSource
+  readonly #pages: CheckpointPages
   readonly #duration: Histogram
   #dirty: DirtyLevel = 'low'
   #onDamaged: (page: CorruptPage) => void = () => undefined
@@ -99,7 +90,7 @@ export class Checkpointer {
   #running: Promise<void> | undefined
   readonly #suspendedBy = new Set<Suspender>()
   #nextPin = 1
-  readonly #written = { checkpoints: 0, checkpointPages: 0, checkpointBytes: 0 }
+  #checkpoints = 0
   #lastCheckpointMs = 0
   #rewrites: readonly Rewrite[] = []
   /** When the next step of the garbage collection may start; Infinity while one runs. */
@@ -113,13 +104,14 @@ export class Checkpointer {
     this.#duration = options.metrics
       .histogram('checkpoint_duration_seconds', 'Time of a checkpoint, with its pauses.')
       .with()
-    this.#source = {
+    this.#pages = new CheckpointPages({
       sql,
       clock,
-      pagesPerBatch: limits.checkpointPagesPerBatch,
-      isUrgent: () => this.#throttle.isUrgent,
+      limits,
+      throttle: this.#throttle,
+      schedule: this.#schedule,
       assertWanted: () => this.#assertNotSuspended(),
-    }
+    })
     sql.on('dirtyPages', ({ level }) => {
       this.#dirty = level
       this.#startIfDue()
@@ -140,7 +132,9 @@ export class Checkpointer {
 
   get metrics(): CheckpointMetrics {
     return {
-      ...this.#written,
+      checkpoints: this.#checkpoints,
+      checkpointPages: this.#pages.writtenPages,
+      checkpointBytes: this.#pages.writtenBytes,
       lastCheckpointMs: this.#lastCheckpointMs,
       checkpointRunning: this.isRunning,
       logBytesSinceCheckpoint: this.#schedule.logBytes,
@@ -255,13 +249,13 @@ export class Checkpointer {
     this.#throttle.start()
     this.#schedule.start()
     const capture = this.#capture()
-    const pagesBefore = this.#written.checkpointPages
+    const pagesBefore = this.#pages.writtenPages
     await this.#write(capture)
-    this.#written.checkpoints += 1
+    this.#checkpoints += 1
     this.#lastCheckpointMs = Math.round(clock.nowMs() - startMs)
     this.#duration.record(clock.nowMs() - startMs)
     const { index } = capture.checkpoint
-    const pages = this.#written.checkpointPages - pagesBefore
+    const pages = this.#pages.writtenPages - pagesBefore
     const message = `the checkpoint at index ${index} wrote ${pages} pages in ${this.#lastCheckpointMs} ms`
     onEvent({ kind: 'checkpointWritten', message, index })
     await retention.truncate(capture.checkpoint.index)
@@ -306,11 +300,11 @@ export class Checkpointer {
       const corrupt = rewrites
         .flatMap(({ pages }) => pages)
         .filter(({ database }) => ids.has(database))
-      const whole = await this.#rewriteMaps(writer, pin, versions, corrupt)
+      const whole = await this.#pages.rewriteMaps(writer, pin, versions, corrupt)
       const changed = planCheckpoint(versions).filter(({ database }) => !whole.has(database))
-      await this.#writePages(writer, pin, changed)
+      await this.#pages.writeChanged(writer, pin, changed)
       const rest = corrupt.filter(({ database }) => !whole.has(database))
-      const absent = await this.#rewriteCorrupt(writer, pin, rest)
+      const absent = await this.#pages.rewriteCorrupt(writer, pin, rest)
       assert(
         versions.every(
           ({ database, checksum }) => checksumOf(writer.mapOf(database).root) === checksum,
@@ -330,74 +324,6 @@ export class Checkpointer {
     }
   }
 
-  async #writePages(
-    writer: CheckpointWriter,
-    pin: number,
-    changed: readonly ChangedDatabase[],
-  ): Promise<void> {
-    const { clock } = this.#options
-    let startMs = clock.nowMs()
-    let batchMs: number | undefined
-    for await (const changes of readChangedPages(this.#source, pin, changed)) {
-      if (batchMs !== undefined) {
-        const pauseMs = Math.min(batchMs * PAUSE_RATIO, PAUSE_MS_MAX)
-        await this.#throttle.pause(pauseMs, this.#schedule.logBytes)
-        startMs = clock.nowMs()
-      }
-      this.#assertNotSuspended()
-      this.#count(changes)
-      await writer.write(changes)
-      batchMs = clock.nowMs() - startMs
-    }
-  }
-
-  /**
-   * Writes all pages of the databases whose page maps are corrupt. Returns the ids of the databases
-   * for which that has worked, because all their pages were in memory.
-   */
-  async #rewriteMaps(
-    writer: CheckpointWriter,
-    pin: number,
-    versions: readonly PinnedDatabase[],
-    corrupt: readonly PagePosition[],
-  ): Promise<Set<number>> {
-    const whole = new Set<number>()
-    for (const pinned of versions) {
-      const { database, pageCount, checksum, root } = pinned
-      if (!corrupt.some((page) => page.database === database && page.pgno === 0)) continue
-      if (pageCount * PAGE_BYTES > this.#options.limits.pageMemoryBytes) continue
-      const base = { database, pgno: 1, throughPgno: Infinity }
-      await this.#writePages(writer, pin, [{ ...pinned, sinceVersion: 0, base }])
-      if (checksumOf(writer.mapOf(database).root) === checksum) whole.add(database)
-      else writer.setRoot(database, root)
-    }
-    return whole
-  }
-
-  /** Writes corrupt pages again from memory. Returns the pages that were not in memory. */
-  async #rewriteCorrupt(
-    writer: CheckpointWriter,
-    pin: number,
-    corrupt: readonly PagePosition[],
-  ): Promise<Set<PagePosition>> {
-    const absent = new Set<PagePosition>()
-    for (const position of corrupt) {
-      const { database, pgno } = position
-      const { pages } = await this.#options.sql.request(
-        { kind: 'readPinnedPages', pin, database, sinceVersion: 0, fromPgno: pgno, pagesMax: 1 },
-        'pinnedPages',
-      )
-      // The answer is the first page in memory from `pgno` on.
-      const changes = pages
-        .filter((page) => page.pgno === pgno)
-        .map((page) => toPageWrite(database, page))
-      if (changes.length === 0) absent.add(position)
-      this.#count(changes)
-      await writer.write(changes)
-    }
-    return absent
-  }
-
   /**
    * Runs one step of the garbage collection. A pause follows that is as long as the step, up to
    * `PAUSE_MS_MAX`, since the collection shares the disk with the log.
@@ -412,14 +338,6 @@ export class Checkpointer {
     await storage.collectGarbage()
     const endMs = clock.nowMs()
     this.#nextCollectionMs = endMs + Math.min(endMs - startMs, PAUSE_MS_MAX)
-  }
-
-  #count(changes: readonly PageChange[]): void {
-    for (const change of changes) {
-      if ('throughPgno' in change) continue
-      this.#written.checkpointPages += 1
-      this.#written.checkpointBytes += change.data?.length ?? 0
-    }
   }
 
   #assertNotSuspended(): void {
