@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
@@ -6,12 +5,8 @@ import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { type Clock, sleep, type Timer } from '@quorumlite/runtime'
 import {
   QuorumliteError,
-  decodeReplicatedState,
-  malformed,
-  storedDatabases,
   type CorruptPages,
   type DatabaseState,
-  type SnapshotResponse,
   type SnapshotBegin,
   type SnapshotOffer,
   type SnapshotProgress,
@@ -23,8 +18,8 @@ import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { Compression } from './compression.ts'
-import { decodeChunk } from './page-chunk-codec.ts'
-import { STATE_CHUNK_BYTES, SnapshotStream, unexpected } from './snapshot-stream.ts'
+import { downloadSnapshot, type SnapshotHeader, SnapshotRefused } from './snapshot-download.ts'
+import { SnapshotStream } from './snapshot-stream.ts'
 import { TransferProgress } from './transfer-progress.ts'
 
 export interface SnapshotReceiverOptions {
@@ -50,41 +45,17 @@ export interface StagedSnapshot {
   readonly respond: (accepted: boolean, reason: string) => void
 }
 
-interface Begin extends SnapshotBegin {
-  readonly databases: readonly DatabaseState[]
-}
-
 /**
  * How long a staged snapshot waits to be installed. This is longer than any disk write that the
  * Raft node may wait for before it accepts or ignores a snapshot.
  */
 const ACCEPT_TIMEOUT_MS = 30_000
-/** The timeout for the first frame. It is long, because the sender first writes a checkpoint. */
-const BEGIN_TIMEOUT_MS = 10 * 60_000
 /**
  * A repair waits this long without progress for this node to apply the log up to the fetched
  * checkpoint. Commits that the peer knows of reach this node with the next entries or heartbeats.
  */
 const APPLY_TIMEOUT_MS = 30_000
 const POLL_MS = 20
-/**
- * The limit for the encoded state machine of a snapshot, which is collected in memory. The limits
- * on sessions and databases keep a real one far below this.
- */
-const STATE_BYTES_MAX = 2 ** 29
-
-/**
- * The sender has refused, because its newest checkpoint is older than the state of this node or its
- * staged pages.
- */
-class SnapshotRefused extends QuorumliteError {
-  readonly newestIndex: number
-
-  constructor({ reason, newestIndex }: SnapshotResponse) {
-    super('UNAVAILABLE', `no snapshot: ${reason}`)
-    this.newestIndex = newestIndex
-  }
-}
 
 /**
  * Receives snapshots into a staging area on disk: the pages that changed since this node's own
@@ -238,7 +209,7 @@ export class SnapshotReceiver implements PeerPages {
    */
   async #verify(
     staging: SnapshotStaging,
-    { databases }: Begin,
+    { databases }: SnapshotHeader,
     answered?: SnapshotStream,
   ): Promise<void> {
     staging.keepOnly(new Set(databases.map(({ id }) => id)))
@@ -318,34 +289,9 @@ export class SnapshotReceiver implements PeerPages {
     staging: SnapshotStaging,
     corrupt: readonly CorruptPages[],
     progress: TransferProgress,
-  ): Promise<Begin> {
+  ): Promise<SnapshotHeader> {
     await stream.send({ kind: 'request', value: this.#wantOf(staging, corrupt) })
-    const begin = await receiveBegin(stream)
-    const { index } = begin.metadata
-    progress.pagesTotal = begin.pagesTotal
-    const pageCounts = new Map(begin.databases.map(({ id, pageCount }) => [id, pageCount]))
-    let received = 0
-    for (;;) {
-      const frame = await stream.next()
-      if (frame.kind === 'end') {
-        const { pagesSent } = frame.value
-        if (pagesSent === received) return begin
-        const message = `${received} pages were received, ${pagesSent} were sent`
-        throw new QuorumliteError('MALFORMED', message)
-      }
-      if (frame.kind !== 'pages') throw unexpected(frame, 'pages')
-      const { database, throughPgno, pageNumbers, data } = frame.value
-      const changes = await decodeChunk(frame.value, this.#options.compression)
-      // The database is complete. Pages beyond its end are deleted now, before a later database
-      // shares its pages.
-      if (throughPgno === pageCounts.get(database)) {
-        changes.push({ database, pgno: throughPgno + 1, throughPgno: Infinity })
-      }
-      await staging.putPages(changes, { through: { database, pgno: throughPgno }, index })
-      received += pageNumbers.length
-      progress.bytes += data.length
-      progress.onReached(database, throughPgno)
-    }
+    return await downloadSnapshot(stream, staging, this.#options.compression, progress)
   }
 
   #wantOf({ coverage }: SnapshotStaging, corrupt: readonly CorruptPages[]): SnapshotRequest {
@@ -362,27 +308,6 @@ export class SnapshotReceiver implements PeerPages {
       sharesRanges: true,
     }
   }
-}
-
-async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
-  const first = await stream.next(BEGIN_TIMEOUT_MS)
-  if (first.kind === 'response') throw new SnapshotRefused(first.value)
-  if (first.kind !== 'begin') throw unexpected(first, 'begin')
-  const chunks = [first.value.state]
-  while (chunks.at(-1)?.length === STATE_CHUNK_BYTES) {
-    if (chunks.length * STATE_CHUNK_BYTES >= STATE_BYTES_MAX) {
-      throw malformed(`the tables of a snapshot exceed ${STATE_BYTES_MAX} bytes`)
-    }
-    chunks.push((await stream.expect('begin')).state)
-  }
-  const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
-  // Decoding throws if this release cannot read the state, before any page is transferred.
-  const tables = decodeReplicatedState(state)
-  const { appliedIndex: index, appliedTerm: term, confState } = tables
-  if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
-    throw malformed('the position or the members of a snapshot differ from those of its tables')
-  }
-  return { ...first.value, state, databases: storedDatabases(tables) }
 }
 
 /**
