@@ -41,7 +41,7 @@ export { openSecretRing, SecretRing } from './keys/secret-ring.ts'
 export type { Identity } from './libp2p/identity.ts'
 export { createIdentity, loadOrCreateIdentity, openLibp2pTransport } from './libp2p/load-libp2p.ts'
 export * from './limits.ts'
-export type { Peer, PeerConnectionsOptions } from './peers/peer-connection.ts'
+export type { Peer, PeerConnectionsOptions } from './peers/peer-options.ts'
 export { createPeerConnections, type PeerConnections } from './peers/peer-connections.ts'
 export { resolveAddress } from './dns/resolve-address.ts'
 export {

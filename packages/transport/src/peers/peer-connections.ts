@@ -14,7 +14,8 @@ import {
   type HandshakeResult,
   type HandshakeSide,
 } from '../handshake/handshake.ts'
-import { type Peer, PeerConnection, type PeerConnectionsOptions } from './peer-connection.ts'
+import { PeerConnection } from './peer-connection.ts'
+import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
 import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
 
 /** Starts to accept Raft connections from other nodes. Dialling begins only with `setPeers`. */
