@@ -12,6 +12,8 @@ export class Teardown {
   readonly #steps: Step[] = []
   #reject: (cause: Error) => void = () => undefined
   #reason: QuorumliteError | undefined
+  /** The teardown that has begun, by a stop or by a failure. */
+  #ending: Promise<void> | undefined
 
   constructor(sql: SqlClient, onFailed: (cause: Error) => void) {
     this.#sql = sql
@@ -38,15 +40,22 @@ export class Teardown {
     if (this.#reason) return
     const error = cause instanceof Error ? cause : new Error(String(cause))
     const reason = new QuorumliteError('NODE_FAILED', `the node failed: ${error.message}`)
-    void this.#run(reason)
+    this.#ending = this.#run(reason)
     this.#sql.close(reason)
     this.#reject(error)
     this.#onFailed(error)
   }
 
-  /** Stops the replica. The first call resolves when nothing is being written any more. */
+  /**
+   * Stops the replica. Resolves when nothing is being written any more, also if an earlier call or
+   * a failure has begun the teardown.
+   */
   async stop(): Promise<void> {
-    if (this.#reason) return
+    if (!this.#reason) this.#ending = this.#stop()
+    await this.#ending
+  }
+
+  async #stop(): Promise<void> {
     await this.#run(new QuorumliteError('CLOSED', 'the node is stopping'))
     this.#sql.close(new QuorumliteError('CLOSED', 'the node has stopped'))
   }
