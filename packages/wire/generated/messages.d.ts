@@ -1682,6 +1682,11 @@ export interface SnapshotRequest {
   readonly corrupt: readonly CorruptPages[]
   /** Always set. A sender of release 0.3 uses `SnapshotPages.shared` only then. */
   readonly sharesRanges: boolean
+  /**
+   * How many earlier, broken transfers this one continues. The sender only shows it in its status.
+   * A receiver of release 0.3 does not set it.
+   */
+  readonly resumed: number
 }
 
 export declare const SnapshotRequest: MessageCodec<SnapshotRequest>

@@ -11386,6 +11386,7 @@ export const SnapshotRequest = {
     codecs: [],
     corrupt: [],
     sharesRanges: false,
+    resumed: 0,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -11422,6 +11423,7 @@ export const SnapshotRequest = {
         CorruptPages.encode(m.corrupt[i], w.uint32(58).fork(), q + 1).ldelim()
     }
     if (m.sharesRanges != null && m.sharesRanges !== false) w.uint32(64).bool(m.sharesRanges)
+    if (m.resumed != null && m.resumed !== 0) w.uint32(72).uint32(m.resumed)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -11498,6 +11500,12 @@ export const SnapshotRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.sharesRanges = v
           else m.sharesRanges = false
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.resumed = v
+          else m.resumed = 0
           continue
         }
       }

@@ -103,7 +103,15 @@ function offer(random: Random, { raft }: Replica, { state }: Replica): SnapshotF
 function request({ raft }: Replica): SnapshotFrame[] {
   const ranges = [{ database: 1, pgno: 1, index: 1 }]
   const corrupt = [{ database: 1, pageNumbers: [1] }]
-  const wanted = { ranges, corrupt, restIndex: 1, newestIndex: 1, codecs: [0], sharesRanges: true }
+  const wanted = {
+    ranges,
+    corrupt,
+    restIndex: 1,
+    newestIndex: 1,
+    codecs: [0],
+    sharesRanges: true,
+    resumed: 1,
+  }
   return [
     { kind: 'request', value: { group: 1, from: raft.id, ...wanted } },
     { kind: 'response', value: { accepted: true, reason: '', newestIndex: 0 } },

@@ -144,3 +144,17 @@ describe("staged pages of a later checkpoint than the sender's", () => {
     await sender.breakOff()
   })
 })
+
+test('a request says how often the staged pages were resumed, until they are deleted', async () => {
+  async function requestAndBreak(): Promise<unknown> {
+    const sender = new Sender()
+    const { resumed } = await sender.receivedRequest()
+    expect(receiver.progress?.resumed).toBe(resumed)
+    await sender.breakOff()
+    return resumed
+  }
+  await stageSomePages()
+  expect([await requestAndBreak(), await requestAndBreak()]).toEqual([1, 2])
+  await refuse(7)
+  expect(await requestAndBreak()).toBe(0)
+})

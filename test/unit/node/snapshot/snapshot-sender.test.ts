@@ -22,6 +22,7 @@ const REQUEST = {
   corrupt: [],
   codecs: [],
   sharesRanges: true,
+  resumed: 0,
 }
 
 /** A stream to the peer. `receive` delivers a frame of the peer. */
@@ -139,6 +140,20 @@ test('a snapshot requested by the Raft node during a repair is reported as faile
   endCheckpoint()
   await expect(served).rejects.toThrow('a page is corrupt')
   expect(reports).toEqual(['failed'])
+})
+
+test('the progress says how often the peer has resumed, not how many ranges it has', async () => {
+  const { channel, receive } = streamToPeer()
+  const { sender } = createSender(createVirtualClock(), {
+    storage: { pinCheckpoint: emptyCheckpoint, lastIndex: () => CHECKPOINT_INDEX } as never,
+    network: { openStream: () => Promise.resolve(channel) },
+  })
+  sender.send({ to: PEER, term: 1 } as never)
+  await nextTurn()
+  const ranges = [{ database: 1, pgno: 64, index: 90 }]
+  receive(encodeSnapshotFrame({ kind: 'request', value: { ...REQUEST, ranges, resumed: 3 } }))
+  await nextTurn()
+  expect(sender.progress(PEER)?.resumed).toBe(3)
 })
 
 describe('a failed transfer', () => {

@@ -46,6 +46,7 @@ export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
       codecs: list(uint32),
       corrupt: list(fc.record({ database: natural, pageNumbers: list(uint32) })),
       sharesRanges: flag,
+      resumed: uint32,
     }),
   ),
   frameOf(

@@ -75,6 +75,7 @@ export class SnapshotReceiver implements PeerPages {
    * Set if the pages on disk turned out to be corrupt, so the next transfer has to bring all pages.
    */
   #needsAllPages = false
+  /** How many transfers have continued the pages that are staged now. */
   #resumed = 0
 
   constructor(options: SnapshotReceiverOptions) {
@@ -135,7 +136,6 @@ export class SnapshotReceiver implements PeerPages {
   async #receive(stream: SnapshotStream, offer: SnapshotOffer): Promise<void> {
     const { clock } = this.#options
     const staging = await this.#openStaging()
-    if (staging.coverage.ranges.length > 0) this.#resumed += 1
     const progress = new TransferProgress(offer.from, clock, this.#resumed)
     this.#progress = progress
     try {
@@ -144,7 +144,6 @@ export class SnapshotReceiver implements PeerPages {
       await this.#offerToRaft(stream, offer, begin, staging)
       await staging.abort()
       this.#needsAllPages = false
-      this.#resumed = 0
     } catch (cause) {
       await this.#discardIfUseless(staging, cause)
       if (!(cause instanceof QuorumliteError && cause.code === 'FORMAT_VERSION')) throw cause
@@ -165,7 +164,7 @@ export class SnapshotReceiver implements PeerPages {
     this.#current = { term: 0, stream }
     const { storage, clock } = this.#options
     const staging = await this.#openStaging()
-    const progress = new TransferProgress(from, clock)
+    const progress = new TransferProgress(from, clock, this.#resumed)
     this.#progress = progress
     try {
       if (staging.merges) await staging.putPages(lost)
@@ -191,8 +190,12 @@ export class SnapshotReceiver implements PeerPages {
     const { storage } = this.#options
     const isWhole = this.#needsAllPages
     const resumed = await storage.resumeInstall()
-    if (resumed && !(isWhole && resumed.merges)) return resumed
+    if (resumed && !(isWhole && resumed.merges)) {
+      if (resumed.coverage.ranges.length > 0) this.#resumed += 1
+      return resumed
+    }
     await resumed?.abort()
+    this.#resumed = 0
     return storage.beginInstall({ merge: !isWhole && storage.checkpoint !== undefined })
   }
 
@@ -306,6 +309,7 @@ export class SnapshotReceiver implements PeerPages {
       codecs: compression.codecs,
       corrupt,
       sharesRanges: true,
+      resumed: this.#resumed,
     }
   }
 }

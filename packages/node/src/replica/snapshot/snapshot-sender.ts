@@ -194,7 +194,7 @@ export class SnapshotSender {
     const databases = storedDatabases(state)
     const pagesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
     progress.pagesTotal = pagesTotal
-    progress.resumed = want.ranges.length
+    progress.resumed = want.resumed
     await sendState(stream, pinned, pagesTotal)
     const encoder = new PageChunkEncoder(compression, want.codecs)
     const corrupt = new Map(
