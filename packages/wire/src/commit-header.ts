@@ -18,7 +18,7 @@ export const COMMIT_HEADER = {
 /** The flag of a commit whose page records went ahead in fragments. */
 export const COMMIT_FLAG_FRAGMENTED = 2
 
-/** QL_ENTRY_FORMAT in wasm/include/quorumlite.h. */
+/** QL_ENTRY_FORMAT in wasm/src/entry/entry.h. */
 const FORMAT = 1
 
 export interface CommitHeader {
