@@ -8,7 +8,7 @@ export type {
   DuckDBAppenderLike,
   DuckDBConnectionLike,
   DuckDBInstanceLike,
-} from './duckdb-schema.ts'
+} from './duckdb-connection.ts'
 export type {
   DuckDBSync,
   DuckDBSyncOptions,

@@ -5,14 +5,9 @@ import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import { identityOf, type RowChange, type TableInfo } from '@quorumlite/feed'
 import { foldName, type SqlValue } from '@quorumlite/wire'
-import type { DuckDBAppenderLike } from './duckdb-schema.ts'
-import {
-  type Field,
-  type FieldType,
-  fieldTypeOf,
-  type TableLayout,
-  withTypes,
-} from './table-layout.ts'
+import type { DuckDBAppenderLike } from './duckdb-connection.ts'
+import type { FieldType } from './column-types.ts'
+import { type Field, fieldTypeOf, type TableLayout, withTypes } from './table-layout.ts'
 
 interface PendingRow {
   readonly database: string

@@ -9,7 +9,7 @@ import { type CommitListener, toHex, watchAllCommits, watchCommits } from '@quor
 import { backoffMs, Wakeup } from '@quorumlite/runtime'
 import { type LogPosition, OptionError, QuorumliteError } from '@quorumlite/wire'
 import { DatabaseCopier } from './database-copier.ts'
-import type { DuckDBSchema } from './duckdb-schema.ts'
+import type { DuckDBSchema } from './duckdb-connection.ts'
 import type { DuckDBSyncOptions, DuckDBSyncStatus, DuckDBSyncWarning } from './sync-options.ts'
 import type { SyncSource } from './sync-state.ts'
 

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Cursor } from '@quorumlite/feed'
 import { foldName, QuorumliteError, quoteText, unknownFormat } from '@quorumlite/wire'
-import type { DuckDBSchema } from './duckdb-schema.ts'
+import type { DuckDBSchema } from './duckdb-connection.ts'
 import { CURSORS_TABLE, LAYOUT_TABLE, type TableLayout, type TableShape } from './table-layout.ts'
 
 /** What a schema is a copy of: one database, or several with a tenant column. */

@@ -6,7 +6,7 @@ import {
   duckDBFailed,
   type DuckDBInstanceLike,
   DuckDBSchema,
-} from './duckdb-schema.ts'
+} from './duckdb-connection.ts'
 import {
   type DuckDBSync,
   type DuckDBSyncOptions,

@@ -8,9 +8,7 @@
 
 import { InvalidText, type TableInfo, toHex } from '@quorumlite/feed'
 import { foldName, quoteName, type SqlValue } from '@quorumlite/wire'
-
-/** The type of a field. `bytes` holds the raw bytes of a text that is not valid UTF-8. */
-export type FieldType = 'integer' | 'real' | 'text' | 'blob' | 'bytes'
+import { declaredType, type FieldType, SQL_TYPES } from './column-types.ts'
 
 /**
  * The columns of a table in one database. A type is null if the declaration does not tell what is
@@ -52,32 +50,11 @@ export const KEY_COLUMN = '_quorumlite_key'
 export const CURSORS_TABLE = '_quorumlite_cursors'
 export const LAYOUT_TABLE = '_quorumlite_layout'
 
-export const SQL_TYPES: Readonly<Record<FieldType, string>> = {
-  integer: 'BIGINT',
-  real: 'DOUBLE',
-  text: 'VARCHAR',
-  blob: 'BLOB',
-  bytes: 'BLOB',
-}
-
 const EXACT_MAX = Number.MAX_SAFE_INTEGER
 
 export function shapeOf({ name, columns }: TableInfo): TableShape {
   const stored = columns.filter(({ generated }) => generated !== 'virtual')
   return { name, columns: stored.map((column) => [column.name, declaredType(column.type)]) }
-}
-
-/**
- * Maps a declared type to a field type, much as SQLite determines a column's affinity:
- * https://sqlite.org/datatype3.html#determination_of_column_affinity
- */
-function declaredType(declared: string): FieldType | null {
-  if (/INT/i.test(declared)) return 'integer'
-  if (/CHAR|CLOB|TEXT/i.test(declared)) return 'text'
-  if (/BLOB/i.test(declared)) return 'blob'
-  if (/REAL|FLOA|DOUB|NUM|DEC/i.test(declared)) return 'real'
-  // Other types, such as DATETIME, stay open: some tools store text in them, and others numbers.
-  return /BOOL/i.test(declared) ? 'integer' : null
 }
 
 /**

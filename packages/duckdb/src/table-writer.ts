@@ -6,15 +6,15 @@
 
 import type { Change, TableChange, TableInfo } from '@quorumlite/feed'
 import { foldName, quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
-import type { DuckDBSchema } from './duckdb-schema.ts'
+import type { DuckDBSchema } from './duckdb-connection.ts'
 import { PendingRows, sizeOf } from './pending-rows.ts'
 import { type SyncState, TABLE_COMMENT } from './sync-state.ts'
+import { type FieldType, SQL_TYPES } from './column-types.ts'
 import {
   type ColumnLayout,
   type Field,
   fieldsOf,
   type FieldSources,
-  type FieldType,
   fieldTypeOf,
   findColumn,
   KEY_COLUMN,
@@ -22,7 +22,6 @@ import {
   literalsOf,
   shapeOf,
   sourcesOf,
-  SQL_TYPES,
   type TableLayout,
   withTypes,
 } from './table-layout.ts'

@@ -12,12 +12,12 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
     'isMissing ? { nodes: [], failures: [] } : await discovery.survey(',
   ],
   'a silent voter is never replaced': [
-    'node/src/replica/membership/membership-plan.ts',
+    'node/src/replica/membership/role-assignment.ts',
     'if (lost) return replace(',
     'if (lost && policy.voters === 0) return replace(',
   ],
   'voters move between equally crowded failure domains': [
-    'node/src/replica/membership/membership-plan.ts',
+    'node/src/replica/membership/role-assignment.ts',
     'sharing(candidate, voters) + 1 <',
     'sharing(candidate, voters) <',
   ],

@@ -11,7 +11,7 @@ import type { Layout } from '../objects/layout.ts'
 import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
 import { readSegment } from '../objects/segment.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
-import { locateTime } from './locate-time.ts'
+import { locateTime } from './ambiguous-times.ts'
 import { PastState, type Target } from './past-state.ts'
 import { TimelineReader } from './timeline-reader.ts'
 

@@ -20,8 +20,9 @@ export type ChangesetStep =
 
 /**
  * Converts batches of the change feed to changesets of SQLite's session extension, in which the
- * changes of each key are merged. What a changeset cannot express becomes SQL between them. A copy
- * that takes the steps in order has no conflicts. `applyChangeset` does that for `node:sqlite`.
+ * changes of each key are merged. What a changeset cannot express, such as a change of the schema,
+ * becomes an SQL step between two changesets. Applying the steps in order to a copy of the database
+ * causes no conflicts. `applyChangeset` applies them to a database of `node:sqlite`.
  *
  * @param batches one, or consecutive ones, of `changes(db, { lossless: true })`
  * @throws QuorumliteError INVALID_ARGUMENT for other batches; STATEMENT_REFUSED for a text of the

@@ -2,8 +2,8 @@ import { ClosedError, SqliteError } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
- * The extended error code with which SQLite reports that the pages which a connection read are
- * gone. The database may have new ones.
+ * SQLite's extended error code when the snapshot of a connection is no longer available, for example
+ * because the database was replaced. A new connection may succeed.
  */
 const SQLITE_ABORT_ROLLBACK = 516
 

@@ -5,8 +5,8 @@ import type { LocalDatabase } from '../local/local-database.ts'
 export interface ReadReplicaOptions {
   /**
    * Reads throw STALE if the replica may lack a write that was acknowledged longer ago than this,
-   * in milliseconds. From 100; `Infinity` serves the last state through any outage. Default:
-   * 10,000.
+   * in milliseconds. Minimum: 100. With `Infinity`, reads return the last known state however long
+   * an outage lasts. Default: 10,000.
    */
   readonly maxStalenessMs?: number | undefined
   /**

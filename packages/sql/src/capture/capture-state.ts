@@ -15,7 +15,7 @@ import {
 import { isUnreadable } from '../execution/errors.ts'
 import { CapturedSchema } from './captured-schema.ts'
 import { ChangeCapture } from './change-capture.ts'
-import { createChangesTable, trimChanges } from './changes-table.ts'
+import { createChangesTable, trimChanges } from './append-and-expire.ts'
 import { OwnStatements } from './own-statements.ts'
 import {
   countState,

@@ -10,7 +10,7 @@ import {
 import { changesRows } from '../execution/statement-execution.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
 import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
-import { appendChanges, commitBytesMax, hasChangesTable } from './changes-table.ts'
+import { appendChanges, commitBytesMax, hasChangesTable } from './append-and-expire.ts'
 import { OwnStatements } from './own-statements.ts'
 import { readSettings, readState } from './state-table.ts'
 

@@ -33,7 +33,7 @@ export interface StatementObserver {
  * - A setting holds from its PRAGMA to the end of the transaction.
  * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so
  *   it commits nothing.
- * - A batch does not end with the creation of a temporary object, which nothing could use.
+ * - A batch whose last statement creates a temporary object is refused, since nothing could use it.
  * - SAVEPOINT, RELEASE and ROLLBACK TO are allowed in a block and in an interactive transaction.
  *
  * All methods throw errors that `toStatementFailure` converts.

@@ -1,4 +1,5 @@
-// Sends and receives single handshake frames, with a time limit and refusals.
+// Exchanges the frames of a handshake one at a time, within a time limit. If this side fails, it
+// sends the error to the peer and closes the channel.
 
 import type { Clock } from '@quorumlite/runtime'
 import {

@@ -13,7 +13,7 @@ import { toDialError } from './libp2p-errors.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import { paceDisconnects } from './paced-disconnects.ts'
 import { withScreening } from './socket-screening.ts'
-import { StrangerConnections } from './stranger-connections.ts'
+import { StrangerConnections } from './stranger-admission.ts'
 import { createMuxerFactory, takeStream } from './stream-muxer.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,

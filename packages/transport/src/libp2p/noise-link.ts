@@ -13,8 +13,8 @@ import { malformed } from '@quorumlite/wire'
 import { Uint8ArrayList } from '@quorumlite/transport/vendor/libp2p'
 import { LINK_HIGH_WATER_BYTES } from '../limits.ts'
 import type { SecureLink, SecureLinkEvents } from '../yamux/secure-link.ts'
-import type { ConnectionGuard } from './connection-guard.ts'
-import type { StrangerConnections } from './stranger-connections.ts'
+import type { ConnectionGuard } from './connection-work-limits.ts'
+import type { StrangerConnections } from './stranger-admission.ts'
 
 /** The size of the big-endian length that precedes each Noise message. */
 const LENGTH_BYTES = 2

@@ -5,7 +5,7 @@
 import assert from 'node:assert'
 import type { Server, Socket } from 'node:net'
 import type { Listener, Transport } from '@libp2p/interface'
-import type { StrangerConnections } from './stranger-connections.ts'
+import type { StrangerConnections } from './stranger-admission.ts'
 
 /** The first message of every dialer: multistream-select, with its length prefix. */
 const GREETING = Buffer.from('\x13/multistream/1.0.0\n')

@@ -21,9 +21,9 @@ import { NEGOTIATION_ANSWERS_MAX } from '../limits.ts'
 import { YAMUX_PROTOCOL } from '../yamux/yamux-frame.ts'
 import { YamuxSession } from '../yamux/yamux-session.ts'
 import type { YamuxStream } from '../yamux/yamux-stream.ts'
-import type { ConnectionGuard } from './connection-guard.ts'
+import type { ConnectionGuard } from './connection-work-limits.ts'
 import { createNoiseLink } from './noise-link.ts'
-import type { StrangerConnections } from './stranger-connections.ts'
+import type { StrangerConnections } from './stranger-admission.ts'
 
 /**
  * Creates the factory for libp2p's option `streamMuxers`. The connections have to be encrypted with

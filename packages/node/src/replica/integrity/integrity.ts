@@ -1,7 +1,7 @@
 import type { ReplicaContext, Collaborators } from '../raft/replica-context.ts'
 import { type DatabaseRebuildOptions, DatabaseRebuild } from './database-rebuild.ts'
 import { type RepairOptions, Repair } from './repair.ts'
-import { Scrubber, type ScrubberOptions } from './scrubber.ts'
+import { Scrubber, type ScrubberOptions } from './disk-scrubber.ts'
 
 /** Finds corrupt pages, and replaces them from the disk or from a peer. */
 export interface Integrity {

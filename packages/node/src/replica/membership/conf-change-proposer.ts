@@ -25,7 +25,7 @@ import type { Proposals } from '../raft/proposals.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { AdminQueue } from './admin-queue.ts'
-import type { Assignment } from './membership-plan.ts'
+import type { Assignment } from './role-assignment.ts'
 
 export interface ConfChangeProposerOptions {
   readonly raft: RawNode

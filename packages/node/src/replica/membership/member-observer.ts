@@ -6,7 +6,7 @@ import type { RaftTiming } from '../../api/options.ts'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
-import type { ObservedMember } from './membership-plan.ts'
+import type { ObservedMember } from './role-assignment.ts'
 
 export interface MemberObserverOptions {
   readonly raft: RawNode

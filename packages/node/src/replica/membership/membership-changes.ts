@@ -30,9 +30,9 @@ import {
   type Assignment,
   type MembershipStep,
   type ObservedMember,
-} from './membership-plan.ts'
+} from './role-assignment.ts'
 import { findRemovalRisk } from './removal-risk.ts'
-import { checkPolicy, DEFAULT_VOTERS_MAX, roleSettingsOf, voterTargetFor } from './role-policy.ts'
+import { checkPolicy, DEFAULT_VOTERS_MAX, roleSettingsOf, voterTargetFor } from './role-settings.ts'
 
 export interface MembershipChangesOptions {
   readonly raft: RawNode

@@ -3,8 +3,8 @@ import type { RaftTiming } from '../../api/options.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { MemberObserver } from './member-observer.ts'
 import type { MembershipChanges } from './membership-changes.ts'
-import { planMembership, type MembershipStep } from './membership-plan.ts'
-import { CONTACT_TIMEOUTS, roleSettingsOf } from './role-policy.ts'
+import { planMembership, type MembershipStep } from './role-assignment.ts'
+import { CONTACT_TIMEOUTS, roleSettingsOf } from './role-settings.ts'
 
 export interface MembershipReconcilerOptions {
   readonly state: StateMachine

@@ -7,9 +7,9 @@ import type { Clock } from '@quorumlite/runtime'
 const FEED_MS = 5_000
 
 /**
- * Tracks, on the leader, which spares get the log for a while, as a standby does. A spare with old
- * data needs the log for a purge. It cannot just delete its data, since Raft relies on the entries
- * that it has acknowledged.
+ * Tracks which spares (members that normally get no log entries) the leader replicates to for a
+ * while. A purge erases deleted data from every disk, so a spare with an old copy has to catch up
+ * first. It cannot just delete that copy, since Raft relies on the entries that it has acknowledged.
  */
 export class SpareFeeds {
   readonly #clock: Clock

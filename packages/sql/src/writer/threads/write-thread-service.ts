@@ -23,7 +23,7 @@ import { failure, toStatementFailure, type CapacityErrors } from '../../executio
 import { RequestTimer } from '../../execution/request-timer.ts'
 import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
-import { reportSlowStatements } from '../../execution/slow-statements.ts'
+import { reportSlowStatements } from '../../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { checkContent } from '../../import/content-check.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'

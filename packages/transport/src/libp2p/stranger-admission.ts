@@ -1,12 +1,12 @@
 // Limits the number and the age of a node's strangers: incoming connections on which no stream with
 // a successful handshake is open. It also creates the guard of every connection
-// (connection-guard.ts), which limits the work that the connection causes.
+// (connection-work-limits.ts), which limits the work that the connection causes.
 
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { KNOWN_ADDRESSES_MAX, type StrangerLimits } from '../limits.ts'
 import { BufferedInput } from './buffered-input.ts'
-import { ConnectionGuard, type GuardHost } from './connection-guard.ts'
+import { ConnectionGuard, type GuardHost } from './connection-work-limits.ts'
 import { ConnectionTurns } from './connection-turns.ts'
 
 /** The strangers at one IP address. All collections have the oldest first. */

@@ -5,7 +5,7 @@ import {
   type MembershipPolicy,
   type MembershipStep,
   type ObservedMember,
-} from '../../../../packages/node/src/replica/membership/membership-plan.ts'
+} from '../../../../packages/node/src/replica/membership/role-assignment.ts'
 
 type Members = readonly ObservedMember[]
 

@@ -1,0 +1,22 @@
+import { type Random, randomBetween } from './random.ts'
+
+/** The pauses between the attempts of something that keeps failing. */
+export interface Backoff {
+  readonly firstMs: number
+  readonly maxMs: number
+  /** The largest share of a pause that a random generator takes off it. Default: 0.75. */
+  readonly jitter?: number
+}
+
+/**
+ * The pause after a number of failures in a row: none after 0, `firstMs` after 1, and then twice as
+ * long each time, up to `maxMs`. With `random`, it is shortened by a random share, so that
+ * processes that failed together do not retry together:
+ * https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
+ */
+export function backoffMs(failures: number, backoff: Backoff, random?: Random): number {
+  const { firstMs, maxMs, jitter = 0.75 } = backoff
+  if (failures === 0) return 0
+  const ceilingMs = Math.min(maxMs, firstMs * 2 ** (failures - 1))
+  return random ? randomBetween(random, ceilingMs * (1 - jitter), ceilingMs) : ceilingMs
+}
