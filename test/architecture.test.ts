@@ -143,7 +143,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/storage': {
     'packages/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
     'packages/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
-    'packages/storage/src/leveldb/own-lock.ts': ['node:fs/promises'],
+    'packages/storage/src/directory-lock.ts': ['node:fs/promises'],
     'packages/storage/src/storage-inspection.ts': ['node:fs/promises'],
     'packages/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
     'packages/storage/src/leveldb/table-check-entry.ts': ['node:worker_threads'],
@@ -161,7 +161,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/node/src/lifecycle/data-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/node/src/offline/recover.ts': ['node:fs/promises', 'systemRandom'],
     'packages/node/src/offline/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
-    'packages/node/src/server/access/login.ts': ['node:net'],
+    'packages/node/src/server/access/login-identity.ts': ['node:net'],
     'packages/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/node/src/monitoring/health-server.ts': ['node:http'],
     'packages/node/src/lifecycle/platform.ts': ['node:fs/promises', 'systemClock', 'systemRandom'],

@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import { freeAddresses } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { CommandIo } from '../../packages/quorumlite/src/cli/command.ts'
+import type { CommandIo } from '../../packages/quorumlite/src/cli/command-types.ts'
 import { runCommand } from '../../packages/quorumlite/src/cli/run-command.ts'
 import { read } from '../architecture/sources.ts'
 

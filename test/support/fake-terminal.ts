@@ -1,5 +1,5 @@
 import { PassThrough, Writable } from 'node:stream'
-import type { CommandStreams } from '../../packages/quorumlite/src/cli/command.ts'
+import type { CommandStreams } from '../../packages/quorumlite/src/cli/command-types.ts'
 import { runShell, type ShellOptions } from '../../packages/quorumlite/src/cli/shell/shell.ts'
 import type { InlineCluster } from './inline-cluster.ts'
 

@@ -8,7 +8,12 @@ import { checkKeys } from './encryption/check-keys.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
-import { locate, describeTimeline, openTimelines, requireTimelines } from './read/timelines.ts'
+import {
+  locate,
+  describeTimeline,
+  openTimelines,
+  requireTimelines,
+} from './read/select-timeline.ts'
 import { verifyArchive } from './read/verify-archive.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from './retention.ts'
 import type { ObjectStore } from './stores/object-store.ts'

@@ -4,7 +4,7 @@
 
 import type { Moment } from './api/results.ts'
 import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
-import type { Layout } from './objects/layout.ts'
+import type { Layout } from './objects/object-layout.ts'
 import { mapAhead } from './waiting.ts'
 
 export interface Period {

@@ -7,7 +7,7 @@ import type { Client } from './api/client.ts'
 import type { Database } from './api/database.ts'
 import type { OperationOptions, QueryOptions } from './api/options.ts'
 import type { Rows } from './api/result.ts'
-import type { StatementInput } from './api/statement.ts'
+import type { StatementInput } from './api/sql-template.ts'
 import {
   type AdminRequest,
   type BackgroundReads,

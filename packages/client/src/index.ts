@@ -17,7 +17,7 @@ export type {
   PagesCommitted,
   SettingsChanged,
   StreamProgress,
-} from './api/commit-stream.ts'
+} from './api/commit-stream-types.ts'
 export type {
   Catalog,
   Page,
@@ -25,7 +25,7 @@ export type {
   PageStream,
   PageStreamOptions,
   StoredDatabase,
-} from './api/page-stream.ts'
+} from './api/page-stream-types.ts'
 export type { Database } from './api/database.ts'
 export type {
   AttachOptions,
@@ -64,7 +64,7 @@ export type {
   WriteHandle,
   WriteOutcome,
 } from './api/result.ts'
-export { type RowSource, sql, type SqlStatement, type StatementInput } from './api/statement.ts'
+export { type RowSource, sql, type SqlStatement, type StatementInput } from './api/sql-template.ts'
 export {
   type ExportHead,
   type ExportStream,
@@ -72,7 +72,7 @@ export {
   StreamError,
   type StreamErrorDetails,
   type StreamHead,
-} from './api/streams.ts'
+} from './api/stream-types.ts'
 export type { OpenTransaction, Transaction } from './api/transaction.ts'
 export {
   type KnownOutcome,

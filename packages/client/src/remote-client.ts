@@ -19,7 +19,7 @@ import {
 } from '@quorumlite/wire'
 import { checkHandle, checkCallOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
-import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream.ts'
+import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream-types.ts'
 import type { Database } from './api/database.ts'
 import type {
   CopyDatabaseOptions,
@@ -31,15 +31,15 @@ import type {
   SizeLimitOptions,
   CloseOptions,
 } from './api/options.ts'
-import type { PageStream, PageStreamOptions } from './api/page-stream.ts'
+import type { PageStream, PageStreamOptions } from './api/page-stream-types.ts'
 import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
-import type { StatementInput } from './api/statement.ts'
+import type { StatementInput } from './api/sql-template.ts'
 import type { ClusterTopology } from './connections/cluster-topology.ts'
 import type { ConnectionPool } from './connections/connection-pool.ts'
 import type { MemberRefresh } from './connections/member-refresh.ts'
 import type { NodeConnection } from './connections/node-connection.ts'
 import type { PositionTracker } from './connections/position-tracker.ts'
-import type { Router } from './connections/router.ts'
+import type { Router } from './connections/request-router.ts'
 import { closedAsUnavailable } from './connections/target-errors.ts'
 import { toWriteOutcome } from './encoding/decode-result.ts'
 import { encodeQuery } from './encoding/encode-statement.ts'

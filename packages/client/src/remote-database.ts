@@ -35,8 +35,8 @@ import type {
   Rows,
   StatementDescription,
 } from './api/result.ts'
-import type { RowSource, StatementInput } from './api/statement.ts'
-import type { ExportStream, RowStream } from './api/streams.ts'
+import type { RowSource, StatementInput } from './api/sql-template.ts'
+import type { ExportStream, RowStream } from './api/stream-types.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
 import {
@@ -62,7 +62,7 @@ import {
 } from './sql-text/handle-settings.ts'
 import type { SettingChange } from './sql-text/parse-sql.ts'
 import { Deadline } from './timing/deadline.ts'
-import { CallTracer, traced } from './tracing/call-tracer.ts'
+import { CallTracer, traced } from './tracing/open-telemetry-tracer.ts'
 import {
   isConcurrent,
   type TransactionDefaults,

@@ -11,7 +11,7 @@ import { accessOf, type ClusterAccess } from './access.ts'
 import { cancelActivity, type ClusterActivity, collectActivity } from './activity.ts'
 import { learnMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
 import { type MemberPurge, purgeCluster, type PurgeOptions } from './purge.ts'
-import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy.ts'
+import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy-request.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
 const ROLES = ['voter', 'standby', 'spare', 'auto']

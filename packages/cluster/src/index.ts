@@ -20,7 +20,7 @@ export {
 } from './cluster.ts'
 export type { FaultTolerance } from './fault-tolerance.ts'
 export { type MemberPurge, PurgeError, type PurgeOptions } from './purge.ts'
-export type { RolePolicy } from './role-policy.ts'
+export type { RolePolicy } from './role-policy-request.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
 export type { MemberMetrics } from './metrics.ts'
 export { type Figures, type NodeFigures, toFigures } from './node-figures.ts'

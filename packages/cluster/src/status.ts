@@ -15,7 +15,7 @@ import {
 } from '@quorumlite/wire'
 import { archiveProblems, archiveStatusOf } from './archive-status.ts'
 import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
-import { policyOf, type RolePolicy } from './role-policy.ts'
+import { policyOf, type RolePolicy } from './role-policy-request.ts'
 
 /** One member with its status, or with the error that explains why it did not answer. */
 export interface NodeReport {

@@ -8,9 +8,9 @@ import {
   rule,
   throwIfAborted,
 } from '@quorumlite/wire'
-import type { ChangeBatch, Cursor } from './change.ts'
+import type { ChangeBatch, Cursor } from './change-types.ts'
 import { ChangeReader } from './reading/change-reader.ts'
-import { Source } from './reading/source.ts'
+import { Source } from './reading/retrying-source.ts'
 
 export interface ChangesOptions {
   /**

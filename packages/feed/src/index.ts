@@ -1,6 +1,6 @@
 // @quorumlite/feed: the change feed, its sinks, and live queries, on top of the driver.
 
-export type * from './change.ts'
+export type * from './change-types.ts'
 export { changes, type ChangesOptions, type ChangeStream } from './change-stream.ts'
 export { batchToJsonPieces, changesetToJson } from './changes-to-json.ts'
 export { readFeedExtent } from './reading/read-feed.ts'
@@ -25,7 +25,7 @@ export {
   disableChanges,
   enableChanges,
   type EnableChangesOptions,
-} from './capture/capture-settings.ts'
+} from './capture/enable-changes.ts'
 export { trimChanges, type TrimChangesOptions } from './trim-changes.ts'
 export { applyChangeset, type ChangesetTarget } from './changeset/apply-changeset.ts'
 export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'

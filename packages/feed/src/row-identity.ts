@@ -3,7 +3,7 @@
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import { foldName, QuorumliteError, type SqlValue, toBuffer } from '@quorumlite/wire'
-import type { TableInfo } from './change.ts'
+import type { TableInfo } from './change-types.ts'
 import { InvalidText } from './invalid-text.ts'
 
 /** Whether the primary key identifies the row. Rows with a NULL in it are not unique. */

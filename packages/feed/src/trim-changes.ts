@@ -1,8 +1,8 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { sendCaptureRequest } from '@quorumlite/client/internal'
 import { checkOptions, rule } from '@quorumlite/wire'
-import type { Cursor } from './change.ts'
-import { decodeCursor } from './reading/cursor.ts'
+import type { Cursor } from './change-types.ts'
+import { decodeCursor } from './reading/cursor-codec.ts'
 
 export interface TrimChangesOptions extends OperationOptions {
   /**

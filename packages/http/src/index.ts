@@ -3,7 +3,7 @@
 // This import comes first, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
-export type { GatewayArchive } from './api/gateway-archive.ts'
+export type { GatewayArchive } from './api/archive-types.ts'
 export type { TlsOptions } from './server/tls-certificate.ts'
 export { createGateway, type Gateway } from './gateway.ts'
 export type { GatewayLimits, GatewayLogger, GatewayOptions, GatewaySettings } from './options.ts'

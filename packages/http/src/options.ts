@@ -1,6 +1,6 @@
 import { ADDRESS_RULE, type Dialer } from '@quorumlite/transport'
 import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@quorumlite/wire'
-import type { GatewayArchive } from './api/gateway-archive.ts'
+import type { GatewayArchive } from './api/archive-types.ts'
 
 /**
  * The limits of a gateway. Sizes are in bytes, times in milliseconds. docs/http.md says what

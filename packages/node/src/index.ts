@@ -11,8 +11,8 @@ export {
   type LimitOptions,
   type NodeLimits,
   parseLimit,
-} from './api/limits.ts'
-export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger.ts'
+} from './api/resolve-limits.ts'
+export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger-types.ts'
 export type {
   BeforeFounding,
   FoundingContext,
@@ -34,7 +34,7 @@ export {
   type RaftTiming,
   type ResolvedNodeOptions,
 } from './api/options.ts'
-export { PRODUCT_VERSION } from './api/version.ts'
+export { PRODUCT_VERSION } from './api/product-version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 export { HealthMonitor } from './monitoring/health-monitor.ts'
 export { NodeLog } from './monitoring/node-log.ts'

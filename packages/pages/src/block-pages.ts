@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import { toBuffer } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 
-import { ENTRY_BYTES, OFFSET } from './subtree.ts'
+import { ENTRY_BYTES, OFFSET } from './page-map-entries.ts'
 
 /** Reads a block synchronously. Returns undefined if the block is missing. */
 export type ReadBlock = (block: number) => Uint8Array | undefined

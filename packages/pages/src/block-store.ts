@@ -3,7 +3,7 @@
 
 import { QuorumliteError, toBuffer } from '@quorumlite/wire'
 
-import type { Root } from './subtree.ts'
+import type { Root } from './page-map-entries.ts'
 
 /** The part of abstract-level that blocks need, with `view` encodings. */
 export interface BlockLevel {

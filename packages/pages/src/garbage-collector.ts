@@ -8,7 +8,7 @@ import { toBuffer } from '@quorumlite/wire'
 import { BlockSet } from './block-set.ts'
 import type { BlockStore, LiveBlocks } from './block-store.ts'
 import { DamagedBlockError, PageMap } from './page-map.ts'
-import type { Subtree } from './subtree.ts'
+import type { Subtree } from './page-map-entries.ts'
 
 /** What the last pass has counted. It is only used to decide when the next pass is due. */
 interface Census {

@@ -14,4 +14,4 @@ export {
   encodeRoots,
   type Roots,
   type Subtree,
-} from './subtree.ts'
+} from './page-map-entries.ts'

@@ -7,7 +7,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 import type { BlockSet } from './block-set.ts'
 import type { BlockStore } from './block-store.ts'
-import { type Root, type Subtree, decodeMapBlock, encodeRoot } from './subtree.ts'
+import { type Root, type Subtree, decodeMapBlock, encodeRoot } from './page-map-entries.ts'
 
 export interface StoredPage {
   readonly pgno: number

@@ -8,7 +8,13 @@ import { QuorumliteError, toBuffer } from '@quorumlite/wire'
 
 import type { BlockStore } from './block-store.ts'
 import { PageMap } from './page-map.ts'
-import { type Root, type Roots, type Subtree, decodeRoot, encodeMapBlock } from './subtree.ts'
+import {
+  type Root,
+  type Roots,
+  type Subtree,
+  decodeRoot,
+  encodeMapBlock,
+} from './page-map-entries.ts'
 
 /** Writes or deletes one page. `data` is not copied, so it must not be changed afterwards. */
 export interface PageWrite {

@@ -42,7 +42,7 @@ export {
   type WriterOptions,
 } from '@quorumlite/archive'
 export type { ArchiveStatus } from '@quorumlite/wire'
-export type { Archive } from './archive/archive-api.ts'
-export { backup, openArchive, runArchiver } from './archive/archive.ts'
+export type { Archive } from './archive/archive-types.ts'
+export { backup, openArchive, runArchiver } from './archive/lazy-exports.ts'
 export type { OpenPastOptions, PastDatabase } from './archive/past-database.ts'
 export type { RestoreClusterOptions, RestoredCluster } from './archive/restore-cluster.ts'

@@ -105,7 +105,7 @@ export type {
   ReadReplica,
   ReadReplicaOptions,
   ReadReplicaProgress,
-} from './read-replica/read-replica.ts'
+} from './read-replica/read-replica-types.ts'
 export type {
   WaSqlite,
   WaSqliteApi,

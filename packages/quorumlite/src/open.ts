@@ -35,7 +35,7 @@ import {
   DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
 import type { ArchiveOptions } from './archive/archive-options.ts'
-import type { NodeArchiver } from './archive/node-archiver.ts'
+import type { NodeArchiver } from './archive/start-node-archiver.ts'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local/local-database.ts'
 import { InProcessTransport } from './in-process-transport.ts'
@@ -180,7 +180,8 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const { http, archive, ...nodeOptions } = rest
   // The code of the archive and of the gateway is loaded only if their option is given.
   const nodeArchive =
-    archive && (await import('./archive/node-archive.ts')).prepareNodeArchive(archive, options)
+    archive &&
+    (await import('./archive/prepare-node-archive.ts')).prepareNodeArchive(archive, options)
   const gateway =
     http && (await (await import('./gateway/node-gateway.ts')).serveNodeGateway(http, options))
   const opening = openNode(nodeOptions, nodeArchive?.beforeFounding)

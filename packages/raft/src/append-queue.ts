@@ -15,7 +15,7 @@ import {
   type Term,
 } from './log/entry.ts'
 import type { Message } from './message.ts'
-import { handleOwnAppend } from './roles/replication.ts'
+import { handleOwnAppend } from './roles/replicate-and-commit.ts'
 
 /** The part of a Ready that is written, with the messages that are sent after the write. */
 export interface Append {

@@ -31,7 +31,7 @@ import { isTermInRange } from './message-validation.ts'
 import type { CampaignOutcome, ReadIndexOutcome, StepOutcome, TransferOutcome } from './outcomes.ts'
 import type { Ready, Role, SoftState } from './ready.ts'
 import { applyConfChange } from './roles/reconfigure.ts'
-import { shareCommit } from './roles/replication.ts'
+import { shareCommit } from './roles/replicate-and-commit.ts'
 import { createStatus, type RaftStatus } from './status.ts'
 import { step } from './roles/step.ts'
 

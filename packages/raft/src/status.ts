@@ -4,7 +4,7 @@ import type { Raft } from './raft.ts'
 import type { ConfState, Index, NodeId, Term } from './log/entry.ts'
 import type { Progress, ProgressState } from './membership/progress.ts'
 import type { Role } from './ready.ts'
-import { isRecentlyActive } from './roles/replication.ts'
+import { isRecentlyActive } from './roles/replicate-and-commit.ts'
 
 /** The progress of one member, as the leader knows it. Includes the leader. */
 export interface PeerStatus {

@@ -10,7 +10,7 @@ export {
   type WriteReport,
 } from './client/sql-client.ts'
 export { readError } from './execution/errors.ts'
-export type { SqlAggregate, SqlFunction } from './execution/function-exports.ts'
+export type { SqlAggregate, SqlFunction } from './execution/validate-user-functions.ts'
 export {
   type FunctionModule,
   importFunctions,
@@ -61,4 +61,8 @@ export { POINT_READ, type PointRows } from './reader/point-reader.ts'
 export type { SqlOptions } from './service/sql-options.ts'
 export { startSqlWorker, type SqlWorkerData } from './service/start-sql-worker.ts'
 export { directoryScratchDisk } from './writer/threads/directory-scratch-disk.ts'
-export { scratchError, type ScratchDisk, type UploadFile } from './writer/threads/scratch-files.ts'
+export {
+  scratchError,
+  type ScratchDisk,
+  type UploadFile,
+} from './writer/threads/scratch-disk-types.ts'

@@ -7,7 +7,7 @@ export type { PageSource } from './module/runtime.ts'
 export { createReaderEngine } from './engine/reader-engine.ts'
 export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'
-export type { ScratchFile } from './engine/scratch-files.ts'
+export type { ScratchFile } from './engine/scratch-handles.ts'
 export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
 export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
 export { attachStores } from './page-store/attach-stores.ts'
@@ -18,9 +18,9 @@ export type {
   PageStore,
   RestoreWriter,
   StoreInfo,
-} from './page-store/page-store.ts'
+} from './page-store/page-store-types.ts'
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
-export type { FunctionDefinition } from './functions/function-definition.ts'
+export type { FunctionDefinition } from './functions/definition-types.ts'
 export { StagedPages } from './page-store/staged-pages.ts'
 export { exportDatabase } from './page-store/export-database.ts'
 export { convertDatabaseFile } from './conversion/convert-database-file.ts'
@@ -31,9 +31,9 @@ export {
   setRollbackMode,
 } from './conversion/file-header.ts'
 export type { FileHeader } from './conversion/file-header.ts'
-export type { Connection, ConnectOptions, Prepared } from './connection/connection.ts'
+export type { Connection, ConnectOptions, Prepared } from './connection/connection-types.ts'
 export { CaptureBuffer, type CapturedColumn } from './connection/capture-buffer.ts'
-export type { CellBatch, Statement } from './connection/statement.ts'
+export type { CellBatch, Statement } from './connection/statement-types.ts'
 export { SETTINGS } from './connection/statement-kind.ts'
 export type { Setting, SettingChange, StatementKind } from './connection/statement-kind.ts'
 export type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './connection/values.ts'

@@ -3,7 +3,7 @@
 // NULL, and a stray semicolon ended a script.
 import assert from 'node:assert'
 import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.ts'
-import type { Connection } from './connection/connection.ts'
+import type { Connection } from './connection/connection-types.ts'
 import { WasmConnection } from './connection/wasm-connection.ts'
 import { ClosedError } from './errors.ts'
 import type { Runtime } from './module/runtime.ts'

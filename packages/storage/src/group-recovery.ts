@@ -23,9 +23,9 @@ import {
   type StagingRow,
   decodeCheckpoint,
   decodeStaging,
-} from './rows/rows.ts'
+} from './rows/row-codec.ts'
 import { type Superblock, decodeSuperblock, EMPTY_SUPERBLOCK } from './rows/superblock.ts'
-import type { StorageLevel } from './storage.ts'
+import type { StorageLevel } from './storage-types.ts'
 
 export interface RecoveredGroup {
   readonly id: number

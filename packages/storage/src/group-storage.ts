@@ -20,7 +20,7 @@ import {
   SnapshotTemporarilyUnavailableError,
 } from '@quorumlite/raft'
 
-import { inspectPages, pinCheckpoint, readPages } from './checkpoint-pages.ts'
+import { inspectPages, pinCheckpoint, readPages } from './read-checkpoint-pages.ts'
 import { checkpointSuperseded } from './errors.ts'
 import type { RecoveredGroup } from './group-recovery.ts'
 import { GroupWriter } from './group-writer.ts'
@@ -42,7 +42,7 @@ import type {
   PinnedCheckpoint,
   SnapshotStaging,
   StoragePurge,
-} from './storage.ts'
+} from './storage-types.ts'
 import type { WriteSequencer } from './write-sequencer.ts'
 
 const NO_CONF_STATE: ConfState = {

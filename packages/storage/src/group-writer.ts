@@ -5,7 +5,7 @@ import type { BlockStore } from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
 
 import { checkpointKey, superblockKey } from './rows/keys.ts'
-import { type CheckpointRow, encodeCheckpoint } from './rows/rows.ts'
+import { type CheckpointRow, encodeCheckpoint } from './rows/row-codec.ts'
 import { type Superblock, type SuperblockChange, encodeSuperblock } from './rows/superblock.ts'
 import type { NumberedBatch, WritePriority, WriteSequencer } from './write-sequencer.ts'
 

@@ -13,7 +13,7 @@ export type {
   SnapshotStaging,
   StorageLevel,
   StoragePurge,
-} from './storage.ts'
+} from './storage-types.ts'
 export type { DiskQueue } from './disk-queue.ts'
 export type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 export { coveredIndex } from './snapshots/staged-ranges.ts'
@@ -21,4 +21,4 @@ export { inspectStorage } from './storage-inspection.ts'
 export type { InspectionProgress, StorageInspection } from './storage-inspection.ts'
 export { openStorage } from './open-storage.ts'
 export { journalDirectory } from './journal/directory-files.ts'
-export type { JournalFile, JournalFiles } from './journal/journal-files.ts'
+export type { JournalFile, JournalFiles } from './journal/journal-file-types.ts'

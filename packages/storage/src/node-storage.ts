@@ -9,11 +9,11 @@ import { DiskQueue } from './disk-queue.ts'
 import { readFailed } from './errors.ts'
 import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
 import { type SharedStorage, LevelGroupStorage } from './group-storage.ts'
-import type { JournalFiles } from './journal/journal-files.ts'
+import type { JournalFiles } from './journal/journal-file-types.ts'
 import { Journal } from './journal/journal.ts'
 import { directoryKey, GROUP_ID_MAX } from './rows/keys.ts'
 import { type RowStore, queuedRowStore } from './rows/row-store.ts'
-import { DIRECTORY_OWNER, encodeDirectory } from './rows/rows.ts'
+import { DIRECTORY_OWNER, encodeDirectory } from './rows/row-codec.ts'
 import {
   type DirectoryOwner,
   type RecoveredStorage,
@@ -26,7 +26,7 @@ import type {
   NodeStorage,
   StorageCounters,
   StorageLevel,
-} from './storage.ts'
+} from './storage-types.ts'
 import { type NumberedBatch, WriteSequencer } from './write-sequencer.ts'
 
 /** Opens and cleans up the LevelDB that holds the blocks (pages and page maps). */

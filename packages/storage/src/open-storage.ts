@@ -13,7 +13,7 @@ import { corrupted, locked, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
-import { holdsLock } from './leveldb/own-lock.ts'
+import { holdsLock } from './directory-lock.ts'
 import {
   type BlockLocation,
   LevelNodeStorage,
@@ -26,7 +26,7 @@ import type {
   NodeStorage,
   StorageLevel,
   StorageOptions,
-} from './storage.ts'
+} from './storage-types.ts'
 
 const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }

@@ -25,9 +25,14 @@ import {
 import { verifyRow } from './rows/checksummed-row.ts'
 import { parseKey, unexpectedKey } from './rows/keys.ts'
 import { readRange } from './rows/read-rows.ts'
-import { decodeCheckpoint, decodeDirectory, decodeStaging, decodeWriteRow } from './rows/rows.ts'
+import {
+  decodeCheckpoint,
+  decodeDirectory,
+  decodeStaging,
+  decodeWriteRow,
+} from './rows/row-codec.ts'
 import { decodeSuperblock } from './rows/superblock.ts'
-import type { NodeStorage, StorageLevel } from './storage.ts'
+import type { NodeStorage, StorageLevel } from './storage-types.ts'
 
 export interface InspectionProgress {
   readonly phase: 'files' | 'rows' | 'databases'

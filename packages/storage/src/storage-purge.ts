@@ -9,7 +9,7 @@ import type { GroupWriter } from './group-writer.ts'
 import type { Journal } from './journal/journal.ts'
 import { type RewrittenLevel, rewriteTables } from './leveldb/rewrite-tables.ts'
 import type { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
-import type { StoragePurge } from './storage.ts'
+import type { StoragePurge } from './storage-types.ts'
 
 export interface PurgedParts {
   readonly journal: Journal

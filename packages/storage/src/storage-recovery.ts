@@ -3,7 +3,7 @@
 
 import { corrupted } from './errors.ts'
 import { type RecoveredGroup, readSuperblocks, recoverGroup } from './group-recovery.ts'
-import type { JournalFiles } from './journal/journal-files.ts'
+import type { JournalFiles } from './journal/journal-file-types.ts'
 import { type RecoveredJournal, recoverJournal } from './journal/journal-recovery.ts'
 import { LogReplay } from './log/log-replay.ts'
 import { describeKey, directoryKey, superblockKey, WRITE_ROWS, writeKey } from './rows/keys.ts'
@@ -14,9 +14,9 @@ import {
   decodeWriteRow,
   DIRECTORY_OWNER,
   WRITE_RING,
-} from './rows/rows.ts'
+} from './rows/row-codec.ts'
 import { EMPTY_SUPERBLOCK } from './rows/superblock.ts'
-import type { StorageLevel } from './storage.ts'
+import type { StorageLevel } from './storage-types.ts'
 
 export interface RecoveryOptions {
   readonly logCacheBytes: number

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict'
 
 import { closed, writeFailed } from './errors.ts'
-import { encodeWriteRow } from './rows/rows.ts'
+import { encodeWriteRow } from './rows/row-codec.ts'
 import type { RowStore } from './rows/row-store.ts'
 
 /**

@@ -24,7 +24,7 @@ import {
   CHANNEL_LOW_WATER_BYTES,
   CHANNEL_QUEUE_BYTES_MAX,
 } from './limits.ts'
-import type { Channel } from './transport.ts'
+import type { Channel } from './transport-types.ts'
 
 export interface FramedChannelOptions {
   readonly remotePeer: string

@@ -23,7 +23,7 @@ export {
   type KeyKind,
   type KeySource,
   loadKeys,
-} from './keys/generated-key.ts'
+} from './keys/key-format.ts'
 export { isValidSuccession, signSuccession } from './keys/key-succession.ts'
 export { createPrivateFile, replacePrivateFile } from './keys/private-file.ts'
 export { generateJoinToken, generateToken, loadJoinToken, loadToken } from './keys/token.ts'
@@ -57,5 +57,5 @@ export {
   SNAPSHOT_PROTOCOL,
   TIMELINE_PROTOCOL,
   type Transport,
-} from './transport.ts'
+} from './transport-types.ts'
 export { findTimelineConflict } from './handshake/timeline-check.ts'

@@ -2,7 +2,7 @@
 // "Commits" in docs/formats.md. The package `sqlite` may not import this one, and has the same
 // table in module/abi.ts. A test compares the two.
 
-import { checksumAt } from './checksum.ts'
+import { checksumAt } from './checksum-hex.ts'
 import { unknownFormat } from './errors.ts'
 
 /** The offsets of the fields, and in `bytes` the size of the whole header. */

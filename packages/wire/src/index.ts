@@ -73,7 +73,7 @@ export {
 } from './codecs/statement-codec.ts'
 
 export { toBuffer } from './to-buffer.ts'
-export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
+export { checksumAt, checksumFromHex, checksumToHex } from './checksum-hex.ts'
 export * from './commit-header.ts'
 export * from './error-codes.ts'
 export * from './errors.ts'

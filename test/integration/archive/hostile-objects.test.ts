@@ -16,7 +16,7 @@ import {
   readCatalog,
   type ArchiveCatalog,
 } from '../../../packages/archive/src/objects/catalog.ts'
-import { Layout } from '../../../packages/archive/src/objects/layout.ts'
+import { Layout } from '../../../packages/archive/src/objects/object-layout.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
 import { collect } from '../../../packages/archive/src/waiting.ts'
 import { SeededRandom } from '../../sim/random.ts'

@@ -1,6 +1,6 @@
 import { STREAM_REQUESTS_MAX } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/resolve-limits.ts'
 import { QUERIES_PER_STREAM_MAX } from '../../../packages/node/src/server/quotas/query-slots.ts'
 import { query } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'

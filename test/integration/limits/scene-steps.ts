@@ -3,7 +3,10 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { encodeStatement, type ClientRequestBody, type ClientResponseBody } from '@quorumlite/wire'
 import { expect } from 'vitest'
-import { DEFAULT_NODE_LIMITS, type NodeLimits } from '../../../packages/node/src/api/limits.ts'
+import {
+  DEFAULT_NODE_LIMITS,
+  type NodeLimits,
+} from '../../../packages/node/src/api/resolve-limits.ts'
 import { statement, type RawClient } from '../../support/raw-client.ts'
 import type { LimitCase, Scene } from './limit-case.ts'
 

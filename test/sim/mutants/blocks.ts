@@ -8,7 +8,7 @@ const ROOT_WRITER = 'pages/src/root-writer.ts'
 const GROUP_WRITER = 'storage/src/group-writer.ts'
 const DIFF = 'node/src/replica/snapshot/page-diff.ts'
 const INSTALLS = 'storage/src/snapshots/snapshot-installs.ts'
-const DAMAGE = 'node/src/replica/integrity/disk-damage.ts'
+const DAMAGE = 'node/src/replica/integrity/locate-disk-damage.ts'
 const NEXT_BLOCK = 'Math.max(options.nextBlock, highest ? blockOf(highest) + 1 : 1)'
 
 export const BLOCK_MUTANTS: readonly Mutant[] = [
@@ -75,7 +75,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
     },
     'a pinned checkpoint': {
       'the blocks of a transfer are collected': [
-        'storage/src/checkpoint-pages.ts',
+        'storage/src/read-checkpoint-pages.ts',
         '...blocks.retain(roots.values()),',
         '...blocks.retain([]),',
       ],

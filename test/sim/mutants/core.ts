@@ -169,7 +169,7 @@ export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
     'raft.log.committedConfChange < 0',
   ],
   'a node with an empty log gets no snapshot': [
-    'raft/src/roles/replication.ts',
+    'raft/src/roles/replicate-and-commit.ts',
     "if (progress.match > 0 || progress.state === 'snapshot') {",
     "if (progress.match >= 0 || progress.state === 'snapshot') {",
   ],
@@ -180,9 +180,13 @@ export const CORE_MUTANTS: readonly Mutant[] = mutantsOf('core', {
   ],
   // Both places are changed: the response to a heartbeat triggers the next probe, too.
   'the leader does not react to a rejected append': [
-    ['raft/src/roles/replication.ts', '  sendAppend(raft, progress, true)\n  return', '  return'],
     [
-      'raft/src/roles/replication.ts',
+      'raft/src/roles/replicate-and-commit.ts',
+      '  sendAppend(raft, progress, true)\n  return',
+      '  return',
+    ],
+    [
+      'raft/src/roles/replicate-and-commit.ts',
       '    sendAppend(raft, progress, true)\n  }\n}\n\n/** The leader',
       '  }\n}\n\n/** The leader',
     ],

@@ -11,7 +11,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = mutantsOf('recovery', {
     'if (fork && isContained(0, this.#term, fork)) return',
   ],
   'a node forgets its end': [
-    'node/src/formation/node-end.ts',
+    'node/src/formation/store-end-reason.ts',
     'if (end) await storage',
     "if (end?.code === 'REMOVED') await storage",
   ],

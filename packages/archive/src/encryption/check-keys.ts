@@ -2,7 +2,7 @@
 
 import assert from 'node:assert'
 import { ArchiveError } from '../api/archive-error.ts'
-import { Layout, TIMELINE_ID } from '../objects/layout.ts'
+import { Layout, TIMELINE_ID } from '../objects/object-layout.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { EncryptedStore } from './encrypted-store.ts'
 import { keysMissing } from './key-errors.ts'

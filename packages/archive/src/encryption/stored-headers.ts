@@ -2,7 +2,7 @@
 // underlying store, which holds the ciphertext.
 
 import { unlessMissing } from '../api/archive-error.ts'
-import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/layout.ts'
+import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/object-layout.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { CIPHER_HEADER_BYTES, parseHeader, type ObjectHeader } from './object-cipher.ts'
 import { README_BYTES_MAX, README_KEY, sealOf } from './readme-object.ts'

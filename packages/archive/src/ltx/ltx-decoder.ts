@@ -1,6 +1,6 @@
 import { DATABASE_PAGES_MAX, PAGE_BYTES } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
-import type { LtxFile } from '../objects/layout.ts'
+import type { LtxFile } from '../objects/object-layout.ts'
 import { loadLz4, type Lz4 } from './libraries.ts'
 import type { LtxPage } from './ltx-encoder.ts'
 import {

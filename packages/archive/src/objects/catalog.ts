@@ -29,7 +29,7 @@ import {
   PAGE_COUNT,
   TIME,
 } from './json-document.ts'
-import { TIME_MS_MAX, type CatalogName, type Layout } from './layout.ts'
+import { TIME_MS_MAX, type CatalogName, type Layout } from './object-layout.ts'
 import { array, integer, object, oneOf, optional, refine, text, type Shape } from './json-shape.ts'
 
 export interface ArchiveCatalog

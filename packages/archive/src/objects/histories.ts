@@ -6,7 +6,7 @@
 
 import { unlessDamaged } from '../api/archive-error.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
-import { ACCEPTED_FOLDER, Layout, TIMELINE_ID } from './layout.ts'
+import { ACCEPTED_FOLDER, Layout, TIMELINE_ID } from './object-layout.ts'
 
 /** Returns the folders of all histories, also those without a catalog. */
 export async function listHistories(store: ObjectStore): Promise<Layout[]> {

@@ -14,7 +14,7 @@ import {
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
-import { TIME_MS_MAX } from './layout.ts'
+import { TIME_MS_MAX } from './object-layout.ts'
 import * as shape from './json-shape.ts'
 import { ShapeError, type Shape } from './json-shape.ts'
 

@@ -20,7 +20,7 @@ import {
   MOMENT,
   TIME,
 } from './json-document.ts'
-import { startOfSegment, TIME_MS_MAX } from './layout.ts'
+import { startOfSegment, TIME_MS_MAX } from './object-layout.ts'
 import {
   array,
   boolean,

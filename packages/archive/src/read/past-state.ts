@@ -1,5 +1,5 @@
 // Works out the state of the cluster at a requested position, from a catalog and the segments after
-// it, and plans which LTX files and commits restore a database to that state. run-plan.ts executes
+// it, and plans which LTX files and commits restore a database to that state. apply-restore-plan.ts executes
 // such a plan.
 
 import type { StoredDatabase } from '@quorumlite/client'
@@ -8,7 +8,7 @@ import { ArchiveError, isDamage } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { ArchiveCatalog, CatalogEntry, ClockStep } from '../objects/catalog.ts'
-import type { CatalogName, LtxFile } from '../objects/layout.ts'
+import type { CatalogName, LtxFile } from '../objects/object-layout.ts'
 import { clockStepsOf, momentsOf, sectionsOf } from '../objects/segment.ts'
 import type { LogEvent, Section, Segment } from '../objects/segment.ts'
 import type { TimelineReader } from './timeline-reader.ts'

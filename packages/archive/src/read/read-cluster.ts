@@ -11,7 +11,7 @@ import { collect, mapAhead } from '../waiting.ts'
 import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
 import { Restorer, type Selection } from './restorer.ts'
-import { runPlan } from './run-plan.ts'
+import { runPlan } from './apply-restore-plan.ts'
 import { createScratchDirectory } from './scratch-directory.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 

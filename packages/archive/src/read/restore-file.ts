@@ -12,9 +12,9 @@ import type { ObjectStore } from '../stores/object-store.ts'
 import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
 import { Restorer, withNearest, type Selection } from './restorer.ts'
-import { runPlan } from './run-plan.ts'
+import { runPlan } from './apply-restore-plan.ts'
 import type { TimelineReader } from './timeline-reader.ts'
-import { locate, describeTimeline } from './timelines.ts'
+import { locate, describeTimeline } from './select-timeline.ts'
 
 export async function restoreFile(
   store: ObjectStore,

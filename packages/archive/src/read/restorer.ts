@@ -1,7 +1,7 @@
 import { ArchiveError, isDamage, unlessDamaged, type NearestStates } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment, RestorableRange } from '../api/results.ts'
-import type { CatalogName } from '../objects/layout.ts'
+import type { CatalogName } from '../objects/object-layout.ts'
 import { lastCatalogOf, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 

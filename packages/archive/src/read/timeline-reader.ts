@@ -1,7 +1,7 @@
 import { ArchiveError, damaged, isDamage, isMissing } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ArchiveCatalog, type CatalogEntry } from '../objects/catalog.ts'
-import type { CatalogListing, CatalogName, Layout, LtxFile } from '../objects/layout.ts'
+import type { CatalogListing, CatalogName, Layout, LtxFile } from '../objects/object-layout.ts'
 import {
   checkSection,
   decodeSection,

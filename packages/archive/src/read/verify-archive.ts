@@ -6,7 +6,7 @@ import { EncryptedStore } from '../encryption/encrypted-store.ts'
 import { decodeLtx } from '../ltx/ltx-decoder.ts'
 import type { CatalogEntry } from '../objects/catalog.ts'
 import { listHistories } from '../objects/histories.ts'
-import type { LtxFile } from '../objects/layout.ts'
+import type { LtxFile } from '../objects/object-layout.ts'
 import { readWholeSegment, type Segment } from '../objects/segment.ts'
 import { firstSegmentOf } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
@@ -14,7 +14,7 @@ import { mapAhead } from '../waiting.ts'
 import { readCluster, selectAll } from './read-cluster.ts'
 import { Restorer, withNearest } from './restorer.ts'
 import { TimelineReader } from './timeline-reader.ts'
-import { requireTimelines } from './timelines.ts'
+import { requireTimelines } from './select-timeline.ts'
 
 type Options = VerifyOptions & { readonly clock: Clock; readonly signal: AbortSignal }
 type Totals = { -readonly [Name in Exclude<keyof VerifyResult, 'keys'>]: number }

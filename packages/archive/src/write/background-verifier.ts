@@ -7,7 +7,7 @@ import type { ArchiveProgress } from '../api/results.ts'
 import type { ArchiveCatalog, CatalogEntry } from '../objects/catalog.ts'
 import { checkFiles, checkFilesExist, checkLog, type OnRead } from '../read/check-catalog.ts'
 import { collect, mapAhead, pause } from '../waiting.ts'
-import type { Rounds } from './rounds.ts'
+import type { Rounds } from './catalog-rounds.ts'
 import type { TimelineContext } from './timeline-context.ts'
 
 /**

@@ -4,7 +4,7 @@ import { encodeLtx, type LtxPage } from '../ltx/ltx-encoder.ts'
 import { LOCK_PAGE } from '../ltx/ltx-format.ts'
 import { hashPage, toChecksum } from '../ltx/page-hash.ts'
 import type { Base } from '../objects/catalog.ts'
-import type { LtxName } from '../objects/layout.ts'
+import type { LtxName } from '../objects/object-layout.ts'
 import type { ObjectBody } from '../stores/object-store.ts'
 import { createObject, type TimelineContext } from './timeline-context.ts'
 

@@ -6,7 +6,7 @@ import { ArchiveError } from '../api/archive-error.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import { settingsOf, type ArchiveCatalog } from '../objects/catalog.ts'
-import type { Layout } from '../objects/layout.ts'
+import type { Layout } from '../objects/object-layout.ts'
 import { PastState } from '../read/past-state.ts'
 import { TimelineReader } from '../read/timeline-reader.ts'
 

@@ -8,7 +8,7 @@ import {
   type Verification,
 } from '../objects/catalog.ts'
 import { clip, lifetimesOf } from '../objects/lifetimes.ts'
-import type { SegmentNote } from './log-writer.ts'
+import type { SegmentNote } from './segment-log-writer.ts'
 import { momentOf } from './timeline-context.ts'
 
 export interface RoundOutcome {

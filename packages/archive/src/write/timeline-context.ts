@@ -2,7 +2,7 @@ import type { Catalog, Client, PageStreamOptions } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Moment } from '../api/results.ts'
-import { timelineIdOf, type Layout } from '../objects/layout.ts'
+import { timelineIdOf, type Layout } from '../objects/object-layout.ts'
 import type { CreateOptions, ObjectBody } from '../stores/object-store.ts'
 import type { Condition } from '../waiting.ts'
 

@@ -1,5 +1,5 @@
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
-import type { StatementInput } from './statement.ts'
+import type { StatementInput } from './sql-template.ts'
 
 export interface CallErrorOptions {
   readonly paramsInErrors: boolean

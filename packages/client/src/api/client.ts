@@ -1,5 +1,5 @@
 import type { Member, NodeMetrics, NodeStatus, LogPosition } from '@quorumlite/wire'
-import type { CommitNotice, CommitStream, CommitStreamOptions } from './commit-stream.ts'
+import type { CommitNotice, CommitStream, CommitStreamOptions } from './commit-stream-types.ts'
 import type { Database } from './database.ts'
 import type {
   CopyDatabaseOptions,
@@ -10,7 +10,7 @@ import type {
   SizeLimitOptions,
   CloseOptions,
 } from './options.ts'
-import type { PageStream, PageStreamOptions } from './page-stream.ts'
+import type { PageStream, PageStreamOptions } from './page-stream-types.ts'
 import type { WriteHandle, WriteOutcome } from './result.ts'
 
 /**

@@ -11,8 +11,8 @@ import type {
   TransactionOptions,
 } from './options.ts'
 import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
-import type { RowSource, StatementInput } from './statement.ts'
-import type { ExportStream, RowStream } from './streams.ts'
+import type { RowSource, StatementInput } from './sql-template.ts'
+import type { ExportStream, RowStream } from './stream-types.ts'
 import type { OpenTransaction, Transaction } from './transaction.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
 import type { ExecuteManyOptions, RowOptions } from './options.ts'
 import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
-import type { RowSource, StatementInput } from './statement.ts'
+import type { RowSource, StatementInput } from './sql-template.ts'
 
 /**
  * An open transaction. Its statements run one after another, in the order of the calls.

@@ -8,7 +8,7 @@ import {
 import { Deadline } from '../timing/deadline.ts'
 import type { ClusterTopology } from './cluster-topology.ts'
 import type { ConnectionPool } from './connection-pool.ts'
-import type { Router } from './router.ts'
+import type { Router } from './request-router.ts'
 
 /** Keeps the list of members up to date, and a connection to each of them open. */
 export class MemberRefresh {

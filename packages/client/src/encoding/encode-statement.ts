@@ -9,7 +9,7 @@ import {
   type Statement,
   limitExceeded,
 } from '@quorumlite/wire'
-import type { StatementInput } from '../api/statement.ts'
+import type { StatementInput } from '../api/sql-template.ts'
 import { checkCounters } from '../sql-text/check-counters.ts'
 
 /**

@@ -5,7 +5,7 @@ import {
   type SqlParameter,
   type SqlParameters,
 } from '@quorumlite/wire'
-import type { RowSource } from '../api/statement.ts'
+import type { RowSource } from '../api/sql-template.ts'
 import { BULK_CHUNK_BYTES } from '../limits.ts'
 
 export interface RowChunk {

@@ -1,7 +1,7 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { OperationOptions } from '../api/options.ts'
-import type { StatementInput } from '../api/statement.ts'
+import type { StatementInput } from '../api/sql-template.ts'
 import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
 import { parseMigration, type ScriptPart } from './migration-script.ts'
 

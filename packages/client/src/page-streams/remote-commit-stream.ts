@@ -11,7 +11,7 @@ import {
   readCommitHeader,
   type TermStart,
 } from '@quorumlite/wire'
-import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream.ts'
+import type { CommitEvent, CommitNotice, CommitStream } from '../api/commit-stream-types.ts'
 import type { ChunkStream } from '../reads/chunk-stream.ts'
 import { toStoredDatabase } from './remote-page-stream.ts'
 

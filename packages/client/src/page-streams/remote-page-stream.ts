@@ -9,8 +9,8 @@ import {
   type PagesChunk,
   QuorumliteError,
 } from '@quorumlite/wire'
-import type { Catalog, PageBatch, PageStream, StoredDatabase } from '../api/page-stream.ts'
-import { StreamError } from '../api/streams.ts'
+import type { Catalog, PageBatch, PageStream, StoredDatabase } from '../api/page-stream-types.ts'
+import { StreamError } from '../api/stream-types.ts'
 import type { ChunkStream } from '../reads/chunk-stream.ts'
 
 const HASH_BYTES = 8

@@ -18,7 +18,7 @@ import {
   type NodeConnection,
 } from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
-import type { Router } from '../connections/router.ts'
+import type { Router } from '../connections/request-router.ts'
 import { ChunkJoiner, type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
 import type { ResultMeter } from '../gateway-hooks.ts'
 import { STREAM_WINDOW } from '../limits.ts'

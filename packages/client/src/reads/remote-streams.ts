@@ -15,9 +15,9 @@ import {
   type RowStream,
   StreamError,
   type StreamHead,
-} from '../api/streams.ts'
+} from '../api/stream-types.ts'
 import { formatRows, type RowFormat, toColumnTypes } from '../encoding/decode-result.ts'
-import type { CallSpan } from '../tracing/call-tracer.ts'
+import type { CallSpan } from '../tracing/open-telemetry-tracer.ts'
 import type { ChunkStream } from './chunk-stream.ts'
 
 /** Records the position of an answer and returns it. */

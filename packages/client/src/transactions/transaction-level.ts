@@ -18,7 +18,7 @@ import type {
   Rows,
   StatementDescription,
 } from '../api/result.ts'
-import type { RowSource, StatementInput } from '../api/statement.ts'
+import type { RowSource, StatementInput } from '../api/sql-template.ts'
 import type { Transaction } from '../api/transaction.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import {
@@ -34,7 +34,7 @@ import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import { CounterCheck } from '../sql-text/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { checkAttachedAtBegin } from '../reads/attachments.ts'
-import { type CallTracer, traced } from '../tracing/call-tracer.ts'
+import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
 import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'

@@ -11,7 +11,7 @@ import {
 import { WriteError } from '../api/write-error.ts'
 import type { NodeConnection, RecordedOutcome } from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
-import type { Router } from '../connections/router.ts'
+import type { Router } from '../connections/request-router.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { endedWrite, type OutcomeResolver } from './outcome-resolver.ts'
 import type { SequenceNumber, WriteSessions } from './write-sessions.ts'

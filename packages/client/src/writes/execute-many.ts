@@ -8,7 +8,7 @@ import {
 import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions } from '../api/options.ts'
 import type { ExecuteManyResult, ExecuteResult } from '../api/result.ts'
-import type { RowSource } from '../api/statement.ts'
+import type { RowSource } from '../api/sql-template.ts'
 import { WriteError } from '../api/write-error.ts'
 import { encodeStatement } from '../encoding/encode-statement.ts'
 import { type RowChunk, rowChunks, rowError } from '../encoding/row-chunks.ts'

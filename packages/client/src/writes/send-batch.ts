@@ -9,7 +9,7 @@ import {
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import type { SettingChange } from '../sql-text/parse-sql.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
-import { toRereadable, withUpload } from './upload.ts'
+import { toRereadable, withUpload } from './chunked-upload.ts'
 
 /**
  * Encodes a batch with the changed settings of its handle. Returns a function that sends it.

@@ -4,7 +4,7 @@ import type { ImportOptions, ImportProgress } from '../api/options.ts'
 import { readOutcome, type RecordedOutcome } from '../connections/node-connection.ts'
 import { IMPORT_UPLOADS_MAX } from '../limits.ts'
 import type { SendWrite } from './exactly-once-requests.ts'
-import { toRereadable, withUpload } from './upload.ts'
+import { toRereadable, withUpload } from './chunked-upload.ts'
 
 /**
  * Returns a function that uploads a file and imports it. The deadline of the import restarts

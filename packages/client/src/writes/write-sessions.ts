@@ -7,7 +7,7 @@ import {
   Tally,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
-import type { Router } from '../connections/router.ts'
+import type { Router } from '../connections/request-router.ts'
 import { RESERVED_WRITES, SESSION_DOUBT_RATIO, SESSION_TTL_MS, WRITES_MAX } from '../limits.ts'
 import { Deadline, withCause } from '../timing/deadline.ts'
 

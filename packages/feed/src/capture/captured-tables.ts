@@ -1,6 +1,6 @@
 import type { Transaction } from '@quorumlite/client'
 import { capturedBy, QuorumliteError, type SqlValue, toStoredTable } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
+import type { TableInfo } from '../change-types.ts'
 import { toTableInfo } from './decode-changes.ts'
 import { readSettings } from './stored-cursors.ts'
 

@@ -13,7 +13,7 @@ import {
   type StoredTable,
   toBuffer,
 } from '@quorumlite/wire'
-import type { Change, RowChange, SchemaChange, TableInfo } from '../change.ts'
+import type { Change, RowChange, SchemaChange, TableInfo } from '../change-types.ts'
 import { toLosslessText } from '../invalid-text.ts'
 import { keyOf } from './row-key.ts'
 

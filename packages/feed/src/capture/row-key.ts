@@ -1,7 +1,7 @@
 import type { Row } from '@quorumlite/client'
 import { toRow } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
+import type { TableInfo } from '../change-types.ts'
 
 /**
  * Returns the `key` of a change: the row's primary key, or its rowid if the table has no primary

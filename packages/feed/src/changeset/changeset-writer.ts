@@ -4,7 +4,7 @@
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
+import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
 import { valueIdentity } from '../row-identity.ts'
 

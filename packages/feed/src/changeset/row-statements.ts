@@ -3,7 +3,7 @@
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
 import { quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
+import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
 import { rowidName, toHex } from '../row-identity.ts'
 import { writableColumns } from './changeset-writer.ts'

@@ -1,6 +1,6 @@
 import type { Row } from '@quorumlite/client'
 import { QuorumliteError, quoteName, splitSchemaChange, unsafeSchemaText } from '@quorumlite/wire'
-import type { ChangeBatch, RowChange, TableInfo } from '../change.ts'
+import type { ChangeBatch, RowChange, TableInfo } from '../change-types.ts'
 import { hasKey, identityOf } from '../row-identity.ts'
 import { ChangesetWriter, isSameValue, writableColumns } from './changeset-writer.ts'
 import { deleteStatement, insertStatement } from './row-statements.ts'

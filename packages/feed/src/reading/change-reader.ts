@@ -6,7 +6,7 @@ import assert from 'node:assert'
 import type { Transaction } from '@quorumlite/client'
 import type { LogPosition } from '@quorumlite/wire'
 import { decodeChanges } from '../capture/decode-changes.ts'
-import type { Change, ChangeBatch, Cursor } from '../change.ts'
+import type { Change, ChangeBatch, Cursor } from '../change-types.ts'
 import { CommitWaiter } from './commit-waiter.ts'
 import {
   COMPLETE,
@@ -16,7 +16,7 @@ import {
   progressAfter,
   restrict,
 } from './copy-progress.ts'
-import { decodeCursor, encodeCursor, type FeedPosition } from './cursor.ts'
+import { decodeCursor, encodeCursor, type FeedPosition } from './cursor-codec.ts'
 import {
   type FeedHead,
   type FeedRow,
@@ -26,7 +26,7 @@ import {
 } from './read-feed.ts'
 import { type CopyStep, readRanges } from './read-ranges.ts'
 import { readReset } from './read-schema.ts'
-import type { Source } from './source.ts'
+import type { Source } from './retrying-source.ts'
 
 export interface ReaderOptions {
   /** A cursor, `now` or `snapshot`. */

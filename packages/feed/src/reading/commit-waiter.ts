@@ -1,7 +1,7 @@
 import { Wakeup } from '@quorumlite/runtime'
 import { throwIfAborted } from '@quorumlite/wire'
 import { watchCommits } from '../commit-watch.ts'
-import type { Source } from './source.ts'
+import type { Source } from './retrying-source.ts'
 
 /**
  * If a consumer leaves a notice unread for this long, its subscription ends until it waits again.

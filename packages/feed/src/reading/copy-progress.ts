@@ -6,7 +6,7 @@
 import type { Row } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { keyOf } from '../capture/row-key.ts'
-import type { Change, RowChange, SchemaChange } from '../change.ts'
+import type { Change, RowChange, SchemaChange } from '../change-types.ts'
 import { compareKeys, type OrderKey, orderKeyOf, type RowOrder } from './row-order.ts'
 
 export interface CopyProgress {

@@ -2,9 +2,9 @@
 
 import type { Database, Transaction } from '@quorumlite/client'
 import { CHANGES_TABLE, type LogPosition, QuorumliteError } from '@quorumlite/wire'
-import type { Cursor } from '../change.ts'
-import { encodeFeedPosition, type FeedPosition } from './cursor.ts'
-import type { SourceRead } from './source.ts'
+import type { Cursor } from '../change-types.ts'
+import { encodeFeedPosition, type FeedPosition } from './cursor-codec.ts'
+import type { SourceRead } from './retrying-source.ts'
 
 export interface FeedHead extends FeedPosition {
   readonly timeMs: number

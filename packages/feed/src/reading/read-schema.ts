@@ -2,7 +2,7 @@ import type { Transaction } from '@quorumlite/client'
 import { storedDefinition } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { readSettings } from '../capture/stored-cursors.ts'
-import type { ResetChange, SchemaObject, TableInfo } from '../change.ts'
+import type { ResetChange, SchemaObject, TableInfo } from '../change-types.ts'
 import type { OrderTerm, RowOrder } from './row-order.ts'
 
 /**

@@ -3,7 +3,7 @@
 
 import type { Row } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
-import type { TableInfo } from '../change.ts'
+import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
 
 export const COLLATIONS = ['BINARY', 'NOCASE', 'RTRIM'] as const

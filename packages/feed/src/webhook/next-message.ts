@@ -1,8 +1,8 @@
 import { systemRandom } from '@quorumlite/runtime'
-import type { Change, ChangeBatch, Cursor } from '../change.ts'
+import type { Change, ChangeBatch, Cursor } from '../change-types.ts'
 import { batchToJson, changeToJson } from '../changes-to-json.ts'
 import type { ChangeReader } from '../reading/change-reader.ts'
-import { decodeCursor, encodeFeedPosition } from '../reading/cursor.ts'
+import { decodeCursor, encodeFeedPosition } from '../reading/cursor-codec.ts'
 import { BODY_BYTES_MAX } from './options.ts'
 
 export interface WebhookMessage {

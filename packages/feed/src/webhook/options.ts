@@ -1,5 +1,5 @@
 import { type OptionRule, type OptionRules, type QuorumliteError, rule } from '@quorumlite/wire'
-import type { Cursor } from '../change.ts'
+import type { Cursor } from '../change-types.ts'
 
 export interface WebhookOptions {
   /**

@@ -4,7 +4,7 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
 import { checkOption, type ErrorCode } from '@quorumlite/wire'
 import { readStoredCursors, storeCursor } from '../capture/stored-cursors.ts'
-import type { Cursor } from '../change.ts'
+import type { Cursor } from '../change-types.ts'
 import { WEBHOOK_NAME_RULE } from './options.ts'
 
 export interface WebhookState {

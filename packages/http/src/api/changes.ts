@@ -1,7 +1,7 @@
 import { batchToJsonPieces, type ChangeBatch, type ChangeStream, changes } from '@quorumlite/feed'
 import * as v from 'valibot'
 import { lengthOf } from '../json/encode-rows.ts'
-import { Count, described, endpoint } from './endpoint.ts'
+import { Count, described, endpoint } from './define-endpoint.ts'
 import type { ServerEvent } from './server-sent-events.ts'
 
 const Flag = v.optional(v.picklist(['true', 'false']))

@@ -1,7 +1,7 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import * as v from 'valibot'
-import { Count, described, Done, endpoint, FILE } from './endpoint.ts'
+import { Count, described, Done, endpoint, FILE } from './define-endpoint.ts'
 
 export const DatabaseList = v.object({
   databases: v.array(

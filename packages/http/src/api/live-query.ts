@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { list } from '../json/validate.ts'
 import { prepareTexts } from '../sql/parse-in-steps.ts'
-import { Count, described, endpoint } from './endpoint.ts'
+import { Count, described, endpoint } from './define-endpoint.ts'
 import type { ServerEvent } from './server-sent-events.ts'
 
 const Value = described(

@@ -1,6 +1,6 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import * as v from 'valibot'
-import { type Description, FILE } from './endpoint.ts'
+import { type Description, FILE } from './define-endpoint.ts'
 import { EVENTS } from './server-sent-events.ts'
 
 const Failure = v.object({

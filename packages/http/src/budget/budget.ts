@@ -10,7 +10,7 @@ import { systemClock } from '@quorumlite/runtime'
 import type { GatewayLimits } from '../options.ts'
 import { Account, type Holder } from './account.ts'
 import type { ClientAddress } from './client-address.ts'
-import { Turns } from './turns.ts'
+import { Turns } from './thread-turns.ts'
 
 /**
  * The name of the account for all clients that have not shown a valid token. No principal can have

@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import type { GatewayContext, GatewayEnv } from '../route-context.ts'
-import { answerNodes, answerReady, answerStatus } from './cluster.ts'
-import { answerStatements } from './data.ts'
-import { answerBackup, answerLoad } from './files.ts'
+import { answerNodes, answerReady, answerStatus } from './status-and-nodes.ts'
+import { answerStatements } from './execute-and-query.ts'
+import { answerBackup, answerLoad } from './backup-and-load.ts'
 
 /** The HTTP API of rqlite: https://rqlite.io/docs/api/ */
 export function createRqliteRoutes(context: GatewayContext): Hono<GatewayEnv> {

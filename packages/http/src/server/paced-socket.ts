@@ -1,7 +1,7 @@
 import { maxHeaderSize } from 'node:http'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { Turns } from '../budget/turns.ts'
+import type { Turns } from '../budget/thread-turns.ts'
 import type { Connection } from './connection.ts'
 
 /** This much input holds at most 700 chunks of a body. */

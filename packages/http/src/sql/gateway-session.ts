@@ -8,7 +8,7 @@ import {
 import type { SqlValue } from '@quorumlite/wire'
 import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
-import { checkStrandedSetting } from './stranded-setting.ts'
+import { checkStrandedSetting } from './stranded-foreign-keys.ts'
 
 const ROW_OPTIONS = { values: true, columnTypes: true, integers: 'bigint' } as const
 

@@ -1,5 +1,5 @@
 import type { SlowStatement, RoleChange } from '@quorumlite/wire'
-import type { LogLevel } from './logger.ts'
+import type { LogLevel } from './logger-types.ts'
 
 /** Identifies a page by the name of its database and its page number. */
 export interface NamedPage {

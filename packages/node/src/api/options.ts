@@ -16,8 +16,13 @@ import {
   type ResolvedAddressOptions,
 } from './address-options.ts'
 import type { NodeEventListener } from './events.ts'
-import { resolveNodeLimits, type NodeLimits, LIMITS_RULE, type LimitOptions } from './limits.ts'
-import { type Logger, LOG_LEVELS } from './logger.ts'
+import {
+  resolveNodeLimits,
+  type NodeLimits,
+  LIMITS_RULE,
+  type LimitOptions,
+} from './resolve-limits.ts'
+import { type Logger, LOG_LEVELS } from './logger-types.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {

@@ -10,7 +10,7 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isUpToDate } from '../replica/state-machine/member-table.ts'
 import type { Discovery, FoundNode } from './discovery.ts'
-import { requestJoin } from './join.ts'
+import { requestJoin } from './request-join.ts'
 import { describeFailures, type Caller } from './peer-call.ts'
 import type { TimelineGuard } from './timeline-guard.ts'
 

@@ -2,7 +2,7 @@ import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, timelineNumber, type Timeline, type TimelineFork } from '@quorumlite/wire'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
 import type { FoundNode, Survey } from './discovery.ts'
-import type { Founding } from './founding.ts'
+import type { Founding } from './founding-state.ts'
 import { describeFailures } from './peer-call.ts'
 
 export type FormationStep =

@@ -6,7 +6,7 @@ import type { NodeEnd, NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, timelineNumber } from '@quorumlite/wire'
 import type { Discovery } from './discovery.ts'
-import { storeEnd, TimelineEndError } from './node-end.ts'
+import { storeEnd, TimelineEndError } from './store-end-reason.ts'
 import {
   describeNeedlessRecovery,
   describeWrongSurvivor,

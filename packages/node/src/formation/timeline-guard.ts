@@ -11,7 +11,7 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Discovery, FoundNode, MemberDescription } from './discovery.ts'
-import { TimelineEndError } from './node-end.ts'
+import { TimelineEndError } from './store-end-reason.ts'
 import { acceptCall, ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
 import {
   describeEnd,

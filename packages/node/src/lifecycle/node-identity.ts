@@ -3,14 +3,14 @@ import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
 import { decodeReplicatedState, type Member, QuorumliteError, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
-import { formCluster, type FormationOptions } from '../formation/formation.ts'
+import { formCluster, type FormationOptions } from '../formation/form-cluster.ts'
 import {
   assertFoundingVersion,
   createFounding,
   ensureFirstCheckpoint,
   toFounderIdentity,
-} from '../formation/founding.ts'
-import { TimelineEndError, wasRemoved } from '../formation/node-end.ts'
+} from '../formation/founding-state.ts'
+import { TimelineEndError, wasRemoved } from '../formation/store-end-reason.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
 import { FIRST_GROUP } from '../replica/replica.ts'
 import { KEY_FILE } from './data-directory.ts'

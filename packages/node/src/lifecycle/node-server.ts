@@ -8,12 +8,12 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
-import { storeEnd, wasRemoved } from '../formation/node-end.ts'
+import { storeEnd, wasRemoved } from '../formation/store-end-reason.ts'
 import { TimelineGuard } from '../formation/timeline-guard.ts'
 import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
-import { MetricRegistry } from '../monitoring/metrics.ts'
+import { MetricRegistry } from '../monitoring/metric-registry.ts'
 import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
@@ -34,7 +34,7 @@ import {
   toHandshakeSide,
   withRecordedPort,
 } from './node-identity.ts'
-import { prepareKeys } from './node-keys.ts'
+import { prepareKeys } from './prepare-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 
 export interface NodeServerEvents {

@@ -22,7 +22,7 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolveAddress } from '../formation/discovery.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
-import type { MetricRegistry } from '../monitoring/metrics.ts'
+import type { MetricRegistry } from '../monitoring/metric-registry.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
 import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {

@@ -1,7 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { ArchiveCheck, ArchiveReport, ArchiveStatus, NodeStatus } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
-import type { MetricRegistry } from './metrics.ts'
+import type { MetricRegistry } from './metric-registry.ts'
 
 export interface ArchiveMonitorOptions {
   readonly clock: Clock

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
-import type { NodeLimits } from '../api/limits.ts'
+import type { NodeLimits } from '../api/resolve-limits.ts'
 
 /** Free bytes on the disk of the data directory; undefined if they cannot be determined. */
 export type ReadFreeBytes = () => Promise<number | undefined>

@@ -1,6 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { Metrics } from '@quorumlite/wire'
-import { type MetricRegistry, SERIES_MAX } from './metrics.ts'
+import { type MetricRegistry, SERIES_MAX } from './metric-registry.ts'
 
 /** What one principal has used of one database on this node. */
 export interface UsageAccount {

@@ -5,7 +5,7 @@ import {
   type ClientResponseBody,
   type Failure,
 } from '@quorumlite/wire'
-import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metrics.ts'
+import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metric-registry.ts'
 
 const TIMED_KINDS = ['write', 'query', 'begin', 'step', 'commit'] as const
 /** The error series for these codes are created at 0, so that alerts see their first increase. */

@@ -11,7 +11,7 @@ import {
   type ReplicatedState,
   type RoleSettings,
 } from '@quorumlite/wire'
-import { CLUSTER_ID_BYTES } from '../formation/founding.ts'
+import { CLUSTER_ID_BYTES } from '../formation/founding-state.ts'
 import { FIRST_GROUP, FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'

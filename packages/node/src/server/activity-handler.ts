@@ -9,7 +9,7 @@ import {
 import type { Replica } from '../replica/replica.ts'
 import type { Principal } from '../replica/state-machine/access-table.ts'
 import { mayCancel, maySee } from './access/authorization.ts'
-import type { Login } from './access/login.ts'
+import type { Login } from './access/login-identity.ts'
 import type { LoginRegistry } from './access/login-registry.ts'
 import { createRedactor } from './activity-sql.ts'
 import type { ClientTask } from './client-activity.ts'

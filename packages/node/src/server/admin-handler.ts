@@ -2,7 +2,7 @@ import type { ClientRequest } from '@quorumlite/wire'
 import type { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
 import type { Replica } from '../replica/replica.ts'
 import { encodePrincipal } from '../replica/state-machine/access-table.ts'
-import type { Login } from './access/login.ts'
+import type { Login } from './access/login-identity.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Responder } from './responder.ts'
 

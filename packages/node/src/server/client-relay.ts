@@ -10,7 +10,7 @@ import {
 import { limitExceeded, QuorumliteError, type RelayRequest } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
-import { SECRET_HOLDER, type Login } from './access/login.ts'
+import { SECRET_HOLDER, type Login } from './access/login-identity.ts'
 import type { Quota } from './quotas/quota.ts'
 
 /**

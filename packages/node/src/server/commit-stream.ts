@@ -9,7 +9,7 @@ import { CommitReader } from '../replica/page-streams/commit-reader.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
-import { hasRole, type Login } from './access/login.ts'
+import { hasRole, type Login } from './access/login-identity.ts'
 import { CreditStream } from './credit-stream.ts'
 import type { Responder } from './responder.ts'
 

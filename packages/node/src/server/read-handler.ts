@@ -6,7 +6,7 @@ import {
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { Login } from './access/login.ts'
+import type { Login } from './access/login-identity.ts'
 import { CommitStream } from './commit-stream.ts'
 import type { CreditStream } from './credit-stream.ts'
 import { PageStream } from './page-stream.ts'

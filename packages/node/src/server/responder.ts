@@ -18,9 +18,9 @@ import {
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage, UsageAccount } from '../monitoring/principal-usage.ts'
-import type { WriteOrigin } from '../replica/writes/write-operation.ts'
-import type { Login } from './access/login.ts'
-import { redact } from './access/redaction.ts'
+import type { WriteOrigin } from '../replica/writes/write-operation-types.ts'
+import type { Login } from './access/login-identity.ts'
+import { redact } from './access/redact-response.ts'
 import { type ClientTurns, StreamTasks } from './client-turns.ts'
 import type { Quota } from './quotas/quota.ts'
 

@@ -16,7 +16,7 @@ import {
 } from '@quorumlite/wire'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
 import { unconfirmed } from '../replica/writes/write-service.ts'
 import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { peekStatement } from './activity-sql.ts'
@@ -26,7 +26,7 @@ import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireAttached, requireDatabase } from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
-import { grantTime } from './transaction-time.ts'
+import { grantTime } from './transaction-time-limits.ts'
 import { respondWith } from './write-handler.ts'
 
 type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' | 'rollback' }>

@@ -1,4 +1,4 @@
-// Entry point of the thread of the archiver. Started by node-archiver.ts.
+// Entry point of the thread of the archiver. Started by start-node-archiver.ts.
 
 import { MessageChannel, parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'

@@ -2,7 +2,7 @@
 
 import type { Command, OptionValues } from '@commander-js/extra-typings'
 import type { ProgressOptions } from '@quorumlite/archive'
-import type { CommandIo } from './command.ts'
+import type { CommandIo } from './command-types.ts'
 import { integer } from './option-parsers.ts'
 import { describeProgress } from './parse-size.ts'
 

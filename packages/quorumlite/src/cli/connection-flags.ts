@@ -5,7 +5,7 @@ import {
   type ConnectOptions,
   type ConsistencyLevel,
 } from '@quorumlite/client'
-import { JSON_HELP, usage } from './command.ts'
+import { JSON_HELP, usage } from './command-types.ts'
 import { commaSeparated, integer } from './option-parsers.ts'
 
 export type ConnectFlags = {

@@ -1,5 +1,5 @@
 import { LOG_LEVELS, type Logger, type LogLevel } from '@quorumlite/node'
-import type { CommandIo } from './command.ts'
+import type { CommandIo } from './command-types.ts'
 import { toJson } from './output.ts'
 
 /** The log of a command that keeps running, on standard error. */

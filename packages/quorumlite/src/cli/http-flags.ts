@@ -1,6 +1,6 @@
 import type { Command, OptionValues } from '@commander-js/extra-typings'
 import type { HttpOptions } from '../gateway/node-gateway.ts'
-import { usage } from './command.ts'
+import { usage } from './command-types.ts'
 import { commaSeparated, databaseName, repeatable } from './option-parsers.ts'
 
 type HttpFlags = {

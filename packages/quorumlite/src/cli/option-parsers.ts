@@ -8,7 +8,7 @@ import {
   durationMsOf,
   QuorumliteError,
 } from '@quorumlite/wire'
-import { usage } from './command.ts'
+import { usage } from './command-types.ts'
 
 type Parser<Value> = (text: string) => Value
 

@@ -1,7 +1,7 @@
 import { Command, CommanderError, type ParseOptionsResult } from '@commander-js/extra-typings'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import { usage, type CommandIo } from './command.ts'
+import { usage, type CommandIo } from './command-types.ts'
 import { COMMANDS } from './commands/index.ts'
 import { toJson } from './output.ts'
 

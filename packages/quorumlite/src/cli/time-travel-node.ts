@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { type ArchiveKeys, describeMoment } from '@quorumlite/archive'
 import type { ConnectOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import { openArchive } from '../archive/archive.ts'
+import { openArchive } from '../archive/lazy-exports.ts'
 import { open } from '../open.ts'
 import { type PointFlags, showProgress } from './archive-flags.ts'
-import type { CommandIo } from './command.ts'
+import type { CommandIo } from './command-types.ts'
 
 type PastFlags = PointFlags & { readonly db: string; readonly archiveKeys?: ArchiveKeys }
 

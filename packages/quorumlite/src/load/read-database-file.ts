@@ -10,8 +10,8 @@ import {
   SqliteError,
 } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { isPageSize, unreadable, type FileContent } from './database-pages.ts'
-import { readCommitted } from './read-committed.ts'
+import { isPageSize, unreadable, type FileContent } from './file-content.ts'
+import { readCommitted } from './read-committed-file.ts'
 import { TemporaryFile } from './temporary-file.ts'
 
 const CHUNK_BYTES = 256 * 1024

@@ -2,7 +2,7 @@
 // https://sqlite.org/fileformat2.html#the_rollback_journal, and pager_playback() in SQLite's
 // pager.c.
 import { existsSync, statSync } from 'node:fs'
-import { isPageSize, unreadable, withPages, type FileContent } from './database-pages.ts'
+import { isPageSize, unreadable, withPages, type FileContent } from './file-content.ts'
 
 const MAGIC = Buffer.from('d9d505f920a163d7', 'hex')
 const HEADER_BYTES = 28

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { FileContent } from './database-pages.ts'
+import type { FileContent } from './file-content.ts'
 
 const unused = new FinalizationRegistry(closeSync)
 

@@ -1,6 +1,6 @@
 // Applies the write-ahead log of a database file, as SQLite would when it opens the file. See
 // https://sqlite.org/fileformat2.html#the_write_ahead_log
-import { isPageSize, unreadable, withPages, type FileContent } from './database-pages.ts'
+import { isPageSize, unreadable, withPages, type FileContent } from './file-content.ts'
 
 const HEADER_BYTES = 32
 const FRAME_HEADER_BYTES = 24

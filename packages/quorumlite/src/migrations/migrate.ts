@@ -4,7 +4,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
 import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
 import { isRepeatable } from './migration-name.ts'
-import { readAppliedByOtherTool } from './other-tools.ts'
+import { readAppliedByOtherTool } from './other-tool-records.ts'
 import { upSection } from './up-section.ts'
 
 /** `timeoutMs` applies to each migration. Default: one hour. */

@@ -4,7 +4,7 @@ import { importFunctions, inspectFunctions, NODE_RULES } from '@quorumlite/node'
 import { checkDatabaseName, checkOptions, type LogPosition, rule } from '@quorumlite/wire'
 import { createLocalDatabase } from '../local/local-database.ts'
 import { DatabaseCopy } from './database-copy.ts'
-import type { ReadReplica, ReadReplicaOptions } from './read-replica.ts'
+import type { ReadReplica, ReadReplicaOptions } from './read-replica-types.ts'
 import { Replicator } from './replicator.ts'
 
 const GIB = 2 ** 30

@@ -23,7 +23,7 @@ import {
 } from '@quorumlite/wire'
 import { type DatabaseCopy, notFound } from './database-copy.ts'
 import { LeaderProbe, type Probe } from './leader-probe.ts'
-import type { ReadReplicaOptions } from './read-replica.ts'
+import type { ReadReplicaOptions } from './read-replica-types.ts'
 import { type Follower, SharedCommits } from './shared-commits.ts'
 
 type LoadOptions = Pick<ReadReplicaOptions, 'onProgress'> & { readonly timeoutMs: number }

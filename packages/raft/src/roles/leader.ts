@@ -21,7 +21,7 @@ import {
   maybeFinishTransfer,
   sendDueAppends,
   stepDownIfKnown,
-} from './replication.ts'
+} from './replicate-and-commit.ts'
 
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === 'candidate', 'only a candidate becomes leader')

@@ -5,7 +5,7 @@ import type { ConfChange } from '../membership/conf-change.ts'
 import type { Raft } from '../raft.ts'
 import type { ConfState } from '../log/entry.ts'
 import { changeConfiguration } from '../membership/membership.ts'
-import { catchUp, maybeCommit, stepDownIfKnown } from './replication.ts'
+import { catchUp, maybeCommit, stepDownIfKnown } from './replicate-and-commit.ts'
 
 /**
  * Applies a change and returns the resulting configuration. An invalid change, or one that could

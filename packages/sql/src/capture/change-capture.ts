@@ -7,7 +7,7 @@ import {
   quoteName,
   type StoredSchemaChange,
 } from '@quorumlite/wire'
-import { changesRows } from '../execution/statement-execution.ts'
+import { changesRows } from '../execution/prepare-and-run.ts'
 import type { StatementObserver } from '../execution/statement-runner.ts'
 import { CapturedSchema, type CapturedTable } from './captured-schema.ts'
 import { appendChanges, commitBytesMax, hasChangesTable } from './append-and-expire.ts'

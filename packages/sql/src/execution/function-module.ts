@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { createEngine, type FunctionDefinition } from '@quorumlite/sqlite'
 import { OptionError } from '@quorumlite/wire'
-import { toDefinitions } from './function-exports.ts'
+import { toDefinitions } from './validate-user-functions.ts'
 
 interface FunctionSignature {
   readonly name: string

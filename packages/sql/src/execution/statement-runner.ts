@@ -17,7 +17,7 @@ import { describeStatement } from './describe-statement.ts'
 import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
-import { prepareOrdinary, runPrepared } from './statement-execution.ts'
+import { prepareOrdinary, runPrepared } from './prepare-and-run.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */
 const BLOCK = 'quorumlite_block'

@@ -10,7 +10,7 @@ import type { Statement as StatementText } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { isUnreadable } from '../execution/errors.ts'
 import { areNamesShort } from '../execution/result-encoding.ts'
-import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
+import { bindParameters, prepareOne } from '../execution/prepare-and-run.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
 
 /** The whole result of a point read. */

@@ -26,11 +26,11 @@ import {
   type CapacityErrors,
   type FailureSource,
 } from '../execution/errors.ts'
-import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
+import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/prepare-and-run.ts'
 import type { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import { checkMigration } from './migration-check.ts'
+import { checkMigration } from './migration-foreign-keys.ts'
 
 const SQLITE_NOMEM = 7
 /**

@@ -7,7 +7,7 @@ import {
   executeShared,
   SHARED_REQUESTS_MAX,
   soleStatement,
-} from './shared-transaction.ts'
+} from './group-commit.ts'
 import type { WriterConnection } from './writer-connection.ts'
 import type { WriterQueue, WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'

@@ -5,7 +5,7 @@ import assert from 'node:assert'
 import { SqliteError } from '../errors.ts'
 import { type Pointer, SQLITE_NOMEM, SQLITE_OK } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
-import type { Connection } from './connection.ts'
+import type { Connection } from './connection-types.ts'
 import { WasmConnection } from './wasm-connection.ts'
 
 export interface CapturedColumn {

@@ -23,13 +23,13 @@ import type {
   ConnectionView,
   ConnectOptions,
   Prepared,
-} from './connection.ts'
+} from './connection-types.ts'
 import { SqlText } from './sql-text.ts'
 import { replaceTuningPragma } from './tuning-pragmas.ts'
 import { notOneStatement, sqliteError } from './sqlite-error.ts'
 import { StatementCache } from './statement-cache.ts'
 import { type Setting, SETTINGS, STATEMENT_KINDS } from './statement-kind.ts'
-import type { Statement } from './statement.ts'
+import type { Statement } from './statement-types.ts'
 import type { IntegerMode } from './values.ts'
 import { type StatementConnection, WasmStatement } from './wasm-statement.ts'
 import { type TableList, WrittenTables } from './written-tables.ts'

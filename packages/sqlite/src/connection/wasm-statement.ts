@@ -28,7 +28,13 @@ import {
 } from './encode-parameters.ts'
 import type { StatementKind } from './statement-kind.ts'
 import { StatementTimer } from './statement-timer.ts'
-import type { CellBatch, ColumnOrigin, RowBatch, Statement, StepOptions } from './statement.ts'
+import type {
+  CellBatch,
+  ColumnOrigin,
+  RowBatch,
+  Statement,
+  StepOptions,
+} from './statement-types.ts'
 import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './values.ts'
 
 /** The connection that a statement belongs to. */

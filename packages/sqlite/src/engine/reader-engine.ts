@@ -6,7 +6,7 @@ import {
   SQLITE_OK,
   SQLITE_PROTOCOL,
 } from '../module/abi.ts'
-import type { Connection, ConnectOptions } from '../connection/connection.ts'
+import type { Connection, ConnectOptions } from '../connection/connection-types.ts'
 import { type EngineBase, type EngineOptions, WasmEngineBase } from './engine-base.ts'
 import { ClosedError, PageStoreError } from '../errors.ts'
 import { loadModule } from '../module/instantiate.ts'
@@ -17,10 +17,10 @@ import {
   loadPageReader,
   RemotePages,
 } from './page-reader.ts'
-import type { ScratchFile } from './scratch-files.ts'
+import type { ScratchFile } from './scratch-handles.ts'
 import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
 import type { WebAssemblyModule } from '../module/web-assembly.ts'
-import type { AttachableStore } from '../page-store/page-store.ts'
+import type { AttachableStore } from '../page-store/page-store-types.ts'
 import type { WasmPageStore } from '../page-store/wasm-page-store.ts'
 import { Runtime } from '../module/runtime.ts'
 

@@ -11,7 +11,7 @@ import {
   SQLITE_OK,
 } from '../module/abi.ts'
 import type { EngineFunctions, HostFunction, Runtime } from '../module/runtime.ts'
-import type { AggregateDefinition, Callback, FunctionDefinition } from './function-definition.ts'
+import type { AggregateDefinition, Callback, FunctionDefinition } from './definition-types.ts'
 import {
   CallFailure,
   readArgument,

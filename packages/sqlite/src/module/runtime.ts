@@ -14,7 +14,7 @@ import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate, type StatementInputs } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
 import type { RemotePages } from '../engine/page-reader.ts'
-import { type ScratchFile, ScratchHandles } from '../engine/scratch-files.ts'
+import { type ScratchFile, ScratchHandles } from '../engine/scratch-handles.ts'
 
 export type RuntimeOptions = Omit<
   InstantiateOptions,

@@ -1,9 +1,9 @@
 // Lets one connection read several stores: see wasm/src/sql/attach.c.
 import assert from 'node:assert'
-import type { Connection } from '../connection/connection.ts'
+import type { Connection } from '../connection/connection-types.ts'
 import { WasmConnection } from '../connection/wasm-connection.ts'
 import { SQLITE_OK } from '../module/abi.ts'
-import type { AttachableStore } from './page-store.ts'
+import type { AttachableStore } from './page-store-types.ts'
 
 /**
  * Makes other stores of the connection's engine readable under their aliases. It pins the committed

@@ -1,6 +1,6 @@
 // Makes one commit of whole pages, in the format of "Commits" in docs/formats.md.
 import { ENTRY_HEADER_BYTES, PAGE_BYTES } from '../module/abi.ts'
-import type { PageStore } from './page-store.ts'
+import type { PageStore } from './page-store-types.ts'
 
 /** The new content of a page. Without `data`, the page is removed and leaves a hole. */
 export interface StagedPage {

@@ -1,6 +1,6 @@
 // The page store of the WebAssembly module (wasm/README.md).
 import assert from 'node:assert'
-import type { ConnectOptions } from '../connection/connection.ts'
+import type { ConnectOptions } from '../connection/connection-types.ts'
 import { WasmConnection } from '../connection/wasm-connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
@@ -18,7 +18,7 @@ import {
   SQLITE_OK,
 } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
-import { encodeNextCommit } from './encoded-commit.ts'
+import { encodeNextCommit } from './encode-commit.ts'
 import { copyIn, pageStoreError } from './page-store-error.ts'
 import type {
   ApplyOptions,
@@ -27,8 +27,8 @@ import type {
   RestoreWriter,
   StoreHandle,
   StoreInfo,
-} from './page-store.ts'
-import { WasmRestore } from './page-writers.ts'
+} from './page-store-types.ts'
+import { WasmRestore } from './wasm-restore.ts'
 import { type PinnedVersion, WasmPinnedVersion } from './pinned-version.ts'
 
 /** The engine that the store belongs to. */

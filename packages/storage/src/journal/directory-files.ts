@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 
 import { syncDirectory } from '@quorumlite/runtime'
-import type { JournalFile, JournalFiles } from './journal-files.ts'
+import type { JournalFile, JournalFiles } from './journal-file-types.ts'
 
 /**
  * On Linux, O_DSYNC makes write and sync one call of the thread pool. Other systems lack the flag,

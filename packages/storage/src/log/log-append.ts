@@ -7,7 +7,7 @@ import type { Entry, HardState, Index } from '@quorumlite/raft'
 import type { TermRun } from '../journal/journal-record.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { Superblock } from '../rows/superblock.ts'
-import type { AppendWrite } from '../storage.ts'
+import type { AppendWrite } from '../storage-types.ts'
 import type { LogRecord } from './log-index.ts'
 
 export interface Appended {

@@ -1,7 +1,7 @@
 // Reads rows from LevelDB. Errors of LevelDB become QuorumliteErrors that name the row.
 
 import { corrupted, readFailed } from '../errors.ts'
-import type { StorageLevel } from '../storage.ts'
+import type { StorageLevel } from '../storage-types.ts'
 import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 

@@ -1,7 +1,7 @@
 // The part of abstract-level that this package uses, so that all of it can go through `DiskQueue`.
 
 import type { DiskQueue } from '../disk-queue.ts'
-import type { StorageLevel } from '../storage.ts'
+import type { StorageLevel } from '../storage-types.ts'
 
 interface RangeOptions {
   readonly gt?: Uint8Array

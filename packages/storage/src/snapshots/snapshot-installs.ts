@@ -14,8 +14,8 @@ import type { HardState, Index } from '@quorumlite/raft'
 
 import type { GroupWriter } from '../group-writer.ts'
 import { stagingKey } from '../rows/keys.ts'
-import { type StagingRow, encodeStaging } from '../rows/rows.ts'
-import type { Checkpoint, SnapshotStaging } from '../storage.ts'
+import { type StagingRow, encodeStaging } from '../rows/row-codec.ts'
+import type { Checkpoint, SnapshotStaging } from '../storage-types.ts'
 import { type Coverage, type PagePosition, extendCoverage } from './staged-ranges.ts'
 
 /** Makes these roots the current ones, and deletes the staging row. */

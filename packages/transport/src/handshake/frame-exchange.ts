@@ -12,7 +12,7 @@ import {
   QuorumliteError,
 } from '@quorumlite/wire'
 import { HANDSHAKE_TIMEOUT_MS } from '../limits.ts'
-import type { Channel } from '../transport.ts'
+import type { Channel } from '../transport-types.ts'
 
 export interface FrameExchange {
   send(bytes: Uint8Array): void

@@ -42,7 +42,7 @@ import {
 import type { Clock, Random } from '@quorumlite/runtime'
 import { SecretRing } from '../keys/secret-ring.ts'
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
-import type { Channel } from '../transport.ts'
+import type { Channel } from '../transport-types.ts'
 import { exchange, expectFrame, expectUnproven, type FrameExchange } from './frame-exchange.ts'
 import { hmac, isClientProof, isSameMac, type ScramKeys } from './scram.ts'
 import { findTimelineConflict } from './timeline-check.ts'

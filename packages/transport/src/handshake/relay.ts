@@ -10,7 +10,7 @@
 
 import type { Clock } from '@quorumlite/runtime'
 import type { RelayRequest } from '@quorumlite/wire'
-import { type Channel, CLIENT_PROTOCOL } from '../transport.ts'
+import { type Channel, CLIENT_PROTOCOL } from '../transport-types.ts'
 import { exchange, expectFrame } from './frame-exchange.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Channel } from '../transport.ts'
-import { isKeyFile, type KeySource } from './generated-key.ts'
+import type { Channel } from '../transport-types.ts'
+import { isKeyFile, type KeySource } from './key-format.ts'
 import { fingerprintOf, loadSecrets } from './secret.ts'
 
 /**

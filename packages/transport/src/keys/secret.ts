@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { QuorumliteError, SECRETS_MAX } from '@quorumlite/wire'
 import { type Random, systemRandom } from '@quorumlite/runtime'
-import { generateKey, type KeyKind, type KeySource, loadKeys } from './generated-key.ts'
+import { generateKey, type KeyKind, type KeySource, loadKeys } from './key-format.ts'
 import { createPrivateFile, replacePrivateFile } from './private-file.ts'
 
 const SECRET: KeyKind = {

@@ -2,7 +2,7 @@
 
 import { type Random, systemRandom } from '@quorumlite/runtime'
 import { ScramKeys } from '../handshake/scram.ts'
-import { generateKey, type KeyKind, type KeySource, loadKey } from './generated-key.ts'
+import { generateKey, type KeyKind, type KeySource, loadKey } from './key-format.ts'
 
 const TOKEN: KeyKind = {
   prefix: 'qlt_',

@@ -23,7 +23,7 @@ import {
   type StrangerLimits,
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
-import type { Channel, OpenOptions, Transport } from '../transport.ts'
+import type { Channel, OpenOptions, Transport } from '../transport-types.ts'
 import { privateKeyFromProtobuf } from '@quorumlite/transport/vendor/libp2p-keys'
 import {
   createLibp2p,

@@ -2,7 +2,7 @@
 
 import type { Identity } from './identity.ts'
 import type { Libp2pTransportOptions } from './libp2p-transport.ts'
-import type { Transport } from '../transport.ts'
+import type { Transport } from '../transport-types.ts'
 
 /** Loads libp2p-transport.ts, and calls its function of this name. */
 export async function openLibp2pTransport(options?: Libp2pTransportOptions): Promise<Transport> {

@@ -10,7 +10,7 @@ import {
   DUPLICATE_CONNECTION_MS,
   PEER_CLOSE_TIMEOUT_MS,
 } from '../limits.ts'
-import type { Channel } from '../transport.ts'
+import type { Channel } from '../transport-types.ts'
 import { type DialledConnection, PeerDialer } from './peer-dialer.ts'
 import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
 

@@ -16,7 +16,7 @@ import {
 } from '../handshake/handshake.ts'
 import { PeerConnection } from './peer-connection.ts'
 import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
-import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
+import { type Channel, RAFT_PROTOCOL } from '../transport-types.ts'
 
 /** Starts to accept Raft connections from other nodes. Dialling begins only with `setPeers`. */
 export async function createPeerConnections(

@@ -18,7 +18,7 @@ import {
   REDIAL_MIN_MS,
   REFUSED_REDIAL_MS,
 } from '../limits.ts'
-import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
+import { type Channel, RAFT_PROTOCOL } from '../transport-types.ts'
 import type { Peer, PeerConnectionsOptions } from './peer-options.ts'
 
 /** The connection for which a dialer opens channels. */

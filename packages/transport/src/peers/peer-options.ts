@@ -3,7 +3,7 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import type { HandshakeSide, Credential } from '../handshake/handshake.ts'
-import type { Channel, Transport } from '../transport.ts'
+import type { Channel, Transport } from '../transport-types.ts'
 
 /** A node to stay connected to. */
 export interface Peer {

@@ -1,7 +1,7 @@
 // Encoding of the replicated state, for checkpoints and snapshots, and of its parts.
 
 import * as pb from '../../generated/messages.js'
-import { checksumFromHex, checksumToHex } from '../checksum.ts'
+import { checksumFromHex, checksumToHex } from '../checksum-hex.ts'
 import { malformed } from '../errors.ts'
 import type { DatabaseState, MemberChange, ReplicatedState } from '../messages/replicated-state.ts'
 import type { RoleChange, RoleRecords } from '../messages/roles.ts'

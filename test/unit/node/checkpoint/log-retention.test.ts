@@ -1,6 +1,6 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
 import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
 
 const ENTRY_BYTES = 1_000

@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { beforeEach, expect, test } from 'vitest'
-import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
+import { MetricRegistry } from '../../../../packages/node/src/monitoring/metric-registry.ts'
 import { ReadyLoop } from '../../../../packages/node/src/replica/raft/ready-loop.ts'
 
 // The leader sends the commit index in a separate message only if no further entries carry it.

@@ -2,7 +2,7 @@ import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
 import { QuorumliteError, encodeSnapshotFrame } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import type { NodeEvent } from '../../../../packages/node/src/api/events.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
 import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
 import {
   SnapshotSender,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
 import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
 import {
   PendingWrite,

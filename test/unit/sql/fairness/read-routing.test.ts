@@ -4,7 +4,7 @@ import type { RequestOwner } from '../../../../packages/sql/src/protocol/request
 import { placeRead, type ThreadLoad } from '../../../../packages/sql/src/reader/thread-placement.ts'
 import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
 
 const A: RequestOwner = { stream: 1, database: 1 }
 const B: RequestOwner = { stream: 2, database: 1 }

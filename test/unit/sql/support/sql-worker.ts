@@ -39,7 +39,7 @@ import type {
   WriteThreadSetup,
 } from '../../../../packages/sql/src/writer/long-writes/write-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
-import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/resolve-limits.ts'
 
 export interface TestWorkerOptions {
   readonly limits?: Partial<NodeLimits>

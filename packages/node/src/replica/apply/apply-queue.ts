@@ -7,7 +7,7 @@ import {
   type SqlClient,
 } from '@quorumlite/sql'
 import { COMMIT_HEADER, PAGE_BYTES, readCommitField } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
 import { FragmentStaging } from './fragment-staging.ts'
 

@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 
 type ScheduleLimits = Pick<NodeLimits, 'checkpointLogBytes' | 'checkpointIntervalMs'>
 

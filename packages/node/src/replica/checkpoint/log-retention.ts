@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 
 /**

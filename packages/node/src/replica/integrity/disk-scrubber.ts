@@ -3,11 +3,11 @@ import type { GroupStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { packPages, type SqlClient } from '@quorumlite/sql'
 import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
-import type { Repair } from './repair.ts'
+import type { Repair } from './corruption-repair.ts'
 
 /**
  * Stores the last page on disk that was checked, so that the scrubber continues after a restart.

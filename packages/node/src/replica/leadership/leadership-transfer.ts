@@ -1,6 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { AdminQueue } from '../membership/admin-queue.ts'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'

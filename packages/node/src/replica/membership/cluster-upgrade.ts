@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { NodeEventListener } from '../../api/events.ts'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'

@@ -17,7 +17,7 @@ import {
   type MemberChange,
   type RoleChange,
 } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'

@@ -1,4 +1,4 @@
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { MemberObserver } from './member-observer.ts'

@@ -13,7 +13,7 @@ import {
 } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
-import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
+import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metric-registry.ts'
 import { CommitDemand } from './commit-demand.ts'
 import { PeakDuration } from './peak-duration.ts'
 

@@ -1,8 +1,8 @@
 import type { Clock, Random } from '@quorumlite/runtime'
 import type { NodeEventListener } from '../../api/events.ts'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
-import type { MetricRegistry } from '../../monitoring/metrics.ts'
+import type { MetricRegistry } from '../../monitoring/metric-registry.ts'
 
 /** The environment of a replica, the same for all of its parts. It never holds a component. */
 export interface ReplicaContext {

@@ -1,7 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { QuorumliteError, type Consistency, type LogPosition } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { StallDetector } from '../../monitoring/stall-detector.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'

@@ -4,7 +4,7 @@ import type { NodeEventListener } from '../../api/events.ts'
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
-import type { Repair } from '../integrity/repair.ts'
+import type { Repair } from '../integrity/corruption-repair.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { SnapshotReceiver, StagedSnapshot } from './snapshot-receiver.ts'
 

@@ -12,8 +12,8 @@ import {
   type SnapshotProgress,
   type SnapshotRequest,
 } from '@quorumlite/wire'
-import type { LocatedDamage } from '../integrity/disk-damage.ts'
-import type { PeerPages } from '../integrity/repair.ts'
+import type { LocatedDamage } from '../integrity/locate-disk-damage.ts'
+import type { PeerPages } from '../integrity/corruption-repair.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'

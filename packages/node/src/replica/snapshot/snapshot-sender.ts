@@ -12,10 +12,10 @@ import {
   type SnapshotRequest,
 } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { LogRetention } from '../checkpoint/log-retention.ts'
-import type { Repair } from '../integrity/repair.ts'
+import type { Repair } from '../integrity/corruption-repair.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { Compression } from './compression.ts'

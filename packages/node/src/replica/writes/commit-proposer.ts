@@ -8,7 +8,7 @@ import {
 } from '@quorumlite/wire'
 import { type Clock, freeBuffer } from '@quorumlite/runtime'
 import type { Executed, Execution, SqlClient } from '@quorumlite/sql'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { Proposal, Proposals } from '../raft/proposals.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'

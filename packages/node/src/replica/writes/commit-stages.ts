@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
+import type { Histogram, MetricRegistry } from '../../monitoring/metric-registry.ts'
 import type { PendingWrite } from './pending-writes.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { SqlClient } from '@quorumlite/sql'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 
 export interface CheckpointCount {
   readonly metrics: { readonly checkpoints: number }

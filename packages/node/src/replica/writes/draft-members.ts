@@ -1,6 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import { PAGE_BYTES, limitExceeded, sizeOf } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import { requestPeer, type PeerRequester } from '../raft/peer-request.ts'

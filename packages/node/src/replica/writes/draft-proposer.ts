@@ -8,7 +8,7 @@ import {
   readCommitHeader,
   type AdoptDraft,
 } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer, Retry } from './commit-proposer.ts'

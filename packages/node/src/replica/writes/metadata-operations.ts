@@ -3,7 +3,7 @@
 import { checksumFromHex, type EntryPayload, type RequestKey } from '@quorumlite/wire'
 import type { Started } from '@quorumlite/sql'
 import type { DatabaseCatalog } from '../state-machine/database-catalog.ts'
-import type { WriteOperation } from './write-operation.ts'
+import type { WriteOperation } from './write-operation-types.ts'
 
 /**
  * An operation that changes only the tables of the state machine. No SQL is run: the state machine

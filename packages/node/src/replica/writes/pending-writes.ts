@@ -9,7 +9,7 @@ import {
   type RequestKey,
 } from '@quorumlite/wire'
 import type { StateMachine } from '../state-machine/state-machine.ts'
-import type { WriteOperation } from './write-operation.ts'
+import type { WriteOperation } from './write-operation-types.ts'
 
 /** What the sender of a request receives. */
 export type WriteOutcome =

@@ -5,7 +5,7 @@ import {
   encodeRecordedResult,
   encodeResultList,
 } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { PendingWrite } from './pending-writes.ts'
 

@@ -1,9 +1,9 @@
 import { type QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { obsoleteRequest, type PendingWrite, type PendingWrites } from './pending-writes.ts'
-import type { WriteOperation } from './write-operation.ts'
+import type { WriteOperation } from './write-operation-types.ts'
 
 /**
  * Operations that end something or free disk space. They are accepted when the disk is nearly full.

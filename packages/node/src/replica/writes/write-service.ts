@@ -35,7 +35,7 @@ import {
 } from './pending-writes.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
-import type { WriteOperation } from './write-operation.ts'
+import type { WriteOperation } from './write-operation-types.ts'
 import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
 
 export interface WriteServiceOptions {

@@ -10,8 +10,8 @@ import {
 } from '@quorumlite/wire'
 import { toAuditEvent, type AuditFacts } from '../../api/audit-event.ts'
 import type { AuditEvent, NodeEventListener } from '../../api/events.ts'
-import type { Counter, MetricFamily, MetricRegistry } from '../../monitoring/metrics.ts'
-import { forwardedAddress, type Login } from './login.ts'
+import type { Counter, MetricFamily, MetricRegistry } from '../../monitoring/metric-registry.ts'
+import { forwardedAddress, type Login } from './login-identity.ts'
 
 const LOGIN_FAILURES = [
   'wrong_secret',

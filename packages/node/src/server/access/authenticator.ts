@@ -11,7 +11,7 @@ import type { Replica } from '../../replica/replica.ts'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 import type { Quota } from '../quotas/quota.ts'
 import type { AuditLog, LoginFailure } from './audit-log.ts'
-import { SECRET_HOLDER, type Login, JOINING_NODE } from './login.ts'
+import { SECRET_HOLDER, type Login, JOINING_NODE } from './login-identity.ts'
 import type { LoginRegistry } from './login-registry.ts'
 
 /**

@@ -12,7 +12,7 @@ import {
 } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 import type { SessionTable } from '../../replica/state-machine/session-table.ts'
-import { hasRole, SECRET_HOLDER } from './login.ts'
+import { hasRole, SECRET_HOLDER } from './login-identity.ts'
 
 /** The error with which a request is refused, or undefined if it is allowed. */
 type Refusal = QuorumliteError | undefined

@@ -6,7 +6,7 @@ import {
   type AccessTable,
   type Principal,
 } from '../../replica/state-machine/access-table.ts'
-import { hasRole, type Login } from './login.ts'
+import { hasRole, type Login } from './login-identity.ts'
 import type { TokenUses } from './token-uses.ts'
 
 /**

@@ -2,7 +2,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { DiskQueue } from '@quorumlite/storage'
 import type { TokenUse } from '@quorumlite/wire'
 import type { AccessTable } from '../../replica/state-machine/access-table.ts'
-import { forwardedAddress, type Login } from './login.ts'
+import { forwardedAddress, type Login } from './login-identity.ts'
 
 type TokenLogin = Login & { readonly tokenId: string }
 

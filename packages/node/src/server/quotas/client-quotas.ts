@@ -1,5 +1,5 @@
 import type { LimitUsage } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { Quota } from './quota.ts'
 import { SessionOpener } from './session-opener.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert'
 import { limitExceeded, Tally, type LimitUsage, type QuorumliteError } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 
 /**
  * Who uses a resource. The optional fields are needed if the resource has a limit per stream (`id`)

@@ -2,7 +2,7 @@ import type { Timer } from '@quorumlite/runtime'
 import { scratchError, type ScratchDisk, type UploadedFile, type UploadFile } from '@quorumlite/sql'
 import type { DiskQueue } from '@quorumlite/storage'
 import { limitExceeded, PAGE_BYTES, QuorumliteError, sizeOf, Tally } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import { Quota, type QuotaUser } from './quota.ts'
 
 /**

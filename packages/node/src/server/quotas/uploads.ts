@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, type ImportChunk } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { NodeLimits } from '../../api/resolve-limits.ts'
 import { Quota, type StreamIds } from './quota.ts'
 import { FileUpload, type UploadDisk, type UploadTarget } from './upload-disk.ts'
 

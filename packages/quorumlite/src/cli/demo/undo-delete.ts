@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { QuorumliteError } from '@quorumlite/wire'
-import { openArchive } from '../../archive/archive.ts'
+import { openArchive } from '../../archive/lazy-exports.ts'
 import type { Display } from './display.ts'
 
 const ARCHIVE_TIMEOUT_MS = 30_000

@@ -1,6 +1,6 @@
 import { createInterface, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
-import type { CommandStreams } from '../command.ts'
+import type { CommandStreams } from '../command-types.ts'
 import { decodeLines } from '../utf8-lines.ts'
 import type { History } from './history.ts'
 

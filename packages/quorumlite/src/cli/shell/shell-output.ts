@@ -1,5 +1,5 @@
 import { QuorumliteError } from '@quorumlite/wire'
-import type { CommandStreams } from '../command.ts'
+import type { CommandStreams } from '../command-types.ts'
 import { printableLines } from '../output.ts'
 
 /** The shell's output, with backpressure. */

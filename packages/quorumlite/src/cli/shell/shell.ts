@@ -1,6 +1,6 @@
 import { parseStatement, type SplitStatement, StatementSplitter } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { CommandStreams } from '../command.ts'
+import type { CommandStreams } from '../command-types.ts'
 import { describeError } from './describe-error.ts'
 import { runDotCommand } from './dot-commands.ts'
 import { History } from './history.ts'

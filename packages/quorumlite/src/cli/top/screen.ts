@@ -1,5 +1,5 @@
 import { ReadStream } from 'node:tty'
-import type { CommandStreams } from '../command.ts'
+import type { CommandStreams } from '../command-types.ts'
 import { fit, pad } from '../shell/rendering/display-width.ts'
 import type { ViewLine } from './top-view.ts'
 

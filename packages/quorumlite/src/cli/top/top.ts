@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import { clusterOf, type MemberMetrics, toFigures } from '@quorumlite/cluster'
-import type { DefineCommand } from '../command.ts'
+import type { DefineCommand } from '../command-types.ts'
 import { connectBy, withConnection } from '../connection-flags.ts'
 import { integer } from '../option-parsers.ts'
 import { toJson } from '../output.ts'

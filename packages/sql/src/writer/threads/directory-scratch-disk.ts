@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync, statfsSync, unlinkSync, writeSync } from
 import { open, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ScratchFile } from '@quorumlite/sqlite'
-import type { ScratchDisk, UploadFile } from './scratch-files.ts'
+import type { ScratchDisk, UploadFile } from './scratch-disk-types.ts'
 
 /**
  * Scratch files in a directory. Each is unlinked as soon as it is open, so the system frees it when

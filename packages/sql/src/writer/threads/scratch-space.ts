@@ -5,7 +5,7 @@
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { limitExceeded, PAGE_BYTES, sizeOf, type NodeLimits } from '@quorumlite/wire'
 import type { LongWriteSetup } from '../long-writes/write-thread-messages.ts'
-import { DISK_HINT, type ScratchDisk } from './scratch-files.ts'
+import { DISK_HINT, type ScratchDisk } from './scratch-disk-types.ts'
 
 /**
  * The scratch files of a write may take this many times the size limit of its database. The rebuild

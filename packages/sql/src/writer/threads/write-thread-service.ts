@@ -31,7 +31,7 @@ import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
 import { TransactionStatements } from '../transactions/transaction-statements.ts'
 import { openChangedFile } from './changed-file.ts'
-import { scratchError } from './scratch-files.ts'
+import { scratchError } from './scratch-disk-types.ts'
 import type { ScratchSpace } from './scratch-space.ts'
 import type {
   Concluded,

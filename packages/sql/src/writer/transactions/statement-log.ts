@@ -18,7 +18,7 @@ import {
 import { failure } from '../../execution/errors.ts'
 import type { RequestTimer } from '../../execution/request-timer.ts'
 import { EMPTY_RESULT, ResultBudget } from '../../execution/result-encoding.ts'
-import { prepareOrNot } from '../../execution/statement-execution.ts'
+import { prepareOrNot } from '../../execution/prepare-and-run.ts'
 import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
 import type { WriterServices } from '../writer-services.ts'
 

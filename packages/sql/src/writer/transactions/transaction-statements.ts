@@ -20,7 +20,7 @@ import {
   type ResultBudget,
 } from '../../execution/result-encoding.ts'
 import type { RunningRequest } from '../../execution/running-request.ts'
-import { prepareOrNot } from '../../execution/statement-execution.ts'
+import { prepareOrNot } from '../../execution/prepare-and-run.ts'
 import { StatementRunner } from '../../execution/statement-runner.ts'
 import type { WriteOutcome, WriteRules } from '../batch-execution.ts'
 

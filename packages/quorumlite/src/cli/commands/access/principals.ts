@@ -1,6 +1,6 @@
 import { clusterOf, type ClusterAccess, type PrincipalInfo } from '@quorumlite/cluster'
 import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { checkedBy, databaseName, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'

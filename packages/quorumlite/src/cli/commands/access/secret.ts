@@ -5,7 +5,7 @@ import {
   openSecretRing,
   retireSecret,
 } from '@quorumlite/transport'
-import { usage, type DefineCommand } from '../../command.ts'
+import { usage, type DefineCommand } from '../../command-types.ts'
 import { toJson } from '../../output.ts'
 
 export const define: DefineCommand = (command, io) => {

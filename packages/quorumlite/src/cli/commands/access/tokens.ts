@@ -1,7 +1,7 @@
 import { clusterOf, type TokenInfo } from '@quorumlite/cluster'
 import { createPrivateFile } from '@quorumlite/transport'
 import { checkPrincipalName } from '@quorumlite/wire'
-import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
 import { checkedBy, durationMs } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'

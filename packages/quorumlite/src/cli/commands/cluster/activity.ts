@@ -1,5 +1,5 @@
 import { clusterOf, type Activity, type ClusterActivity } from '@quorumlite/cluster'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { printable, toJson } from '../../output.ts'
 import { fit } from '../../shell/rendering/display-width.ts'

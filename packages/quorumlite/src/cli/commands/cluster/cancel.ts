@@ -1,6 +1,6 @@
 import { clusterOf, nodeOfActivity } from '@quorumlite/cluster'
 import type { CancelOutcome } from '@quorumlite/wire'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { toJson } from '../../output.ts'
 import { checkedBy } from '../../option-parsers.ts'

@@ -1,5 +1,5 @@
 import { clusterOf, type MemberPurge, PurgeError } from '@quorumlite/cluster'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { toJson } from '../../output.ts'
 import { durationMs } from '../../option-parsers.ts'

@@ -1,5 +1,5 @@
 import { clusterOf, nodeIdOf } from '@quorumlite/cluster'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { nodeReference, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'

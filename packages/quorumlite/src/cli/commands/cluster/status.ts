@@ -5,7 +5,7 @@ import {
   type SqlValue,
   describeRoleChange,
 } from '@quorumlite/wire'
-import type { DefineCommand } from '../../command.ts'
+import type { DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'

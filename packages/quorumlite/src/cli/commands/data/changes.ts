@@ -15,7 +15,7 @@ import {
 } from '@quorumlite/feed'
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
+import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
 import {

@@ -1,6 +1,6 @@
 import type { Client, DatabaseInfo, OperationOptions } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
-import type { CommandIo, DefineCommand } from '../../command.ts'
+import type { CommandIo, DefineCommand } from '../../command-types.ts'
 import { connectBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
 import { checkedBy, databaseName } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'

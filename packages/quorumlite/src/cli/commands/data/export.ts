@@ -1,4 +1,4 @@
-import { usage, type DefineCommand } from '../../command.ts'
+import { usage, type DefineCommand } from '../../command-types.ts'
 import { connectBy, CONSISTENCY_LEVELS, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer, oneOf } from '../../option-parsers.ts'
 import { exportToFile } from '../../export-to-file.ts'

@@ -11,7 +11,7 @@ import {
   type MigrateAllResult,
 } from '../../../migrations/migrate-all.ts'
 import { migrate, type MigrateOptions } from '../../../migrations/migrate.ts'
-import { type CommandIo, type DefineCommand, usage } from '../../command.ts'
+import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
 import { connectBy, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'

@@ -9,7 +9,7 @@ import { parseSql } from '@quorumlite/client/internal'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
 import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'
-import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import {
   connectOptions,
   CONSISTENCY_LEVELS,

@@ -2,7 +2,7 @@ import { get } from 'node:http'
 import { json } from 'node:stream/consumers'
 import type { NodeHealth } from '@quorumlite/node'
 import { toHostPort, toMultiaddr } from '@quorumlite/transport'
-import { JSON_HELP, usage, type DefineCommand } from '../../command.ts'
+import { JSON_HELP, usage, type DefineCommand } from '../../command-types.ts'
 import { integer, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 

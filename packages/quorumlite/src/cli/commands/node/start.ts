@@ -22,7 +22,7 @@ import {
 } from '../../archive-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
-import { usage, type DefineCommand } from '../../command.ts'
+import { usage, type DefineCommand } from '../../command-types.ts'
 import {
   commaSeparated,
   duration,
@@ -57,7 +57,7 @@ export const define: DefineCommand = (command, io) => {
     const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
     const nodeArchive =
       archive &&
-      (await import('../../../archive/node-archive.ts')).prepareNodeArchive(archive, {
+      (await import('../../../archive/prepare-node-archive.ts')).prepareNodeArchive(archive, {
         ...keys,
         signal: io.signal,
       })

@@ -1,5 +1,5 @@
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
-import { JSON_HELP, usage, type DefineCommand } from '../../command.ts'
+import { JSON_HELP, usage, type DefineCommand } from '../../command-types.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 

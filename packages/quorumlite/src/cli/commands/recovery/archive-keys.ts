@@ -9,7 +9,7 @@ import {
   type RewriteProgress,
 } from '@quorumlite/archive'
 import { keyFile, KEYS_HELP } from '../../archive-flags.ts'
-import { usage, type CommandIo } from '../../command.ts'
+import { usage, type CommandIo } from '../../command-types.ts'
 import { counted, toJson } from '../../output.ts'
 import { toMib } from '../../parse-size.ts'
 

@@ -3,7 +3,7 @@ import type { ArchivedTimeline, ArchiverStatus, RestorableRange } from '@quoruml
 import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import { openArchive, runArchiver } from '../../../archive/archive.ts'
+import { openArchive, runArchiver } from '../../../archive/lazy-exports.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
 import {
   EVERY_HELP,
@@ -16,7 +16,7 @@ import {
   SINGLE_ARCHIVER_HELP,
   URL_HELP,
 } from '../../archive-flags.ts'
-import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import { connectOptions, withConnection } from '../../connection-flags.ts'
 import { createLogger } from '../../create-logger.ts'
 import { counted, printable, toJson } from '../../output.ts'

@@ -6,7 +6,7 @@ import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quo
 import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
 import type { DiskQueue } from './disk-queue.ts'
-import type { JournalFiles } from './journal/journal-files.ts'
+import type { JournalFiles } from './journal/journal-file-types.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 
 /** Any abstract-level database with `view` (or `buffer`) encodings of keys and values. */

@@ -8,7 +8,7 @@ import {
   type NodeStatus,
 } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
-import { hasRole } from './login.ts'
+import { hasRole } from './login-identity.ts'
 
 /**
  * The messages of these errors describe the node and may name any database, so they are replaced.

@@ -1,7 +1,7 @@
 // The interfaces of a page store: one database, with every version of a page that a reader can
 // still see. Pages that are not in memory are read from a *root*: a version on disk, named by 32
 // bytes.
-import type { Connection, ConnectOptions } from '../connection/connection.ts'
+import type { Connection, ConnectOptions } from '../connection/connection-types.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import type { Pointer } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'

@@ -1,6 +1,6 @@
 import type { LogPosition, TermStart } from '@quorumlite/wire'
 import type { ReadFrom } from './options.ts'
-import type { StoredDatabase } from './page-stream.ts'
+import type { StoredDatabase } from './page-stream-types.ts'
 
 export interface CommitStreamOptions {
   /**

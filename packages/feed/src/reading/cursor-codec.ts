@@ -1,7 +1,7 @@
 // The text of a cursor: see "Cursors" in docs/formats.md.
 
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Cursor } from '../change.ts'
+import type { Cursor } from '../change-types.ts'
 import { COMPLETE, type CopyProgress, isComplete, type PartialTable } from './copy-progress.ts'
 import { COLLATIONS, type KeyValue } from './row-order.ts'
 

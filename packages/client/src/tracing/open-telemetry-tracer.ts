@@ -7,7 +7,7 @@ import type {
   TracerProvider,
 } from '@opentelemetry/api'
 import { QuorumliteError, redactSql } from '@quorumlite/wire'
-import type { StatementInput } from '../api/statement.ts'
+import type { StatementInput } from '../api/sql-template.ts'
 import { findOpenTelemetryProvider } from './open-telemetry.ts'
 
 const CLIENT: SpanKind.CLIENT = 2

@@ -4,7 +4,7 @@ import type { QuorumliteError, TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ClockStep } from '../objects/catalog.ts'
-import { GROUP } from '../objects/layout.ts'
+import { GROUP } from '../objects/object-layout.ts'
 import {
   CLOCK_STEP_MS_MIN,
   clockStepsOf,

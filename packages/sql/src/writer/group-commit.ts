@@ -12,7 +12,7 @@ import { ChangeCapture } from '../capture/change-capture.ts'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
-import { changesRows, prepareOrNot, runPrepared } from '../execution/statement-execution.ts'
+import { changesRows, prepareOrNot, runPrepared } from '../execution/prepare-and-run.ts'
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { ExecuteTask } from './writer-queue.ts'
 

@@ -4,7 +4,7 @@ import { LeaderActivation } from './leader-activation.ts'
 import { LeaderFailureDetector } from './leader-failure-detector.ts'
 import { LeaderWaiters } from './leader-waiters.ts'
 import { type LeadershipTransferOptions, LeadershipTransfer } from './leadership-transfer.ts'
-import { type StepDownOptions, StepDown } from './step-down.ts'
+import { type StepDownOptions, StepDown } from './step-down-if-unhealthy.ts'
 
 /**
  * The components with which this node gains and gives up the leadership, and detects the failure of

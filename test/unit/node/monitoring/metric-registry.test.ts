@@ -5,7 +5,10 @@ import {
   toPrometheusText,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { MetricRegistry, SERIES_MAX } from '../../../../packages/node/src/monitoring/metrics.ts'
+import {
+  MetricRegistry,
+  SERIES_MAX,
+} from '../../../../packages/node/src/monitoring/metric-registry.ts'
 import { toFigures } from '../../../../packages/cluster/src/node-figures.ts'
 
 test('the text for Prometheus has cumulative buckets in seconds, and escaped labels', () => {

@@ -6,8 +6,8 @@ import type { ConfState } from '@quorumlite/raft'
 
 import { corrupted } from '../errors.ts'
 import type { Coverage } from '../snapshots/staged-ranges.ts'
-import type { JournalRange } from '../journal/journal-files.ts'
-import type { Checkpoint, NodeIdentity } from '../storage.ts'
+import type { JournalRange } from '../journal/journal-file-types.ts'
+import type { Checkpoint, NodeIdentity } from '../storage-types.ts'
 import {
   addChecksum,
   allocateRow,

@@ -1,5 +1,5 @@
 import { openArchive, type StoreOptions } from '@quorumlite/archive'
-import type { Archive } from './archive-api.ts'
+import type { Archive } from './archive-types.ts'
 import { openPastDatabase } from './past-database.ts'
 import { restoreCluster } from './restore-cluster.ts'
 

@@ -4,7 +4,7 @@
 
 import type * as base from '@quorumlite/archive'
 import type { Client } from '@quorumlite/client'
-import type { Archive } from './archive-api.ts'
+import type { Archive } from './archive-types.ts'
 
 /**
  * Opens an archive: `s3://BUCKET/PATH`, `file:///PATH` or a path. See docs/archive.md.
@@ -16,7 +16,7 @@ import type { Archive } from './archive-api.ts'
  * await archive.restoreFile('main', 'before.db', { at: '10 minutes ago' })
  */
 export async function openArchive(url: string, options?: base.StoreOptions): Promise<Archive> {
-  return (await import('./stored-archive.ts')).openStoredArchive(url, options)
+  return (await import('./open-stored-archive.ts')).openStoredArchive(url, options)
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 } from '../module/abi.ts'
 import { copyOut } from '../module/heap.ts'
 import { pageStoreError } from './page-store-error.ts'
-import type { CommitFragments, EncodedCommit, StoreHandle } from './page-store.ts'
+import type { CommitFragments, EncodedCommit, StoreHandle } from './page-store-types.ts'
 
 const NO_BYTES = new Uint8Array(0)
 

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { FileContent } from './database-pages.ts'
+import type { FileContent } from './file-content.ts'
 import { rollBack } from './rollback-journal.ts'
 import { applyWal } from './write-ahead-log.ts'
 

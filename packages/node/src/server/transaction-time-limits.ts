@@ -6,7 +6,7 @@ import {
   type NodeLimits,
   TRANSACTION_DEFAULT_MS,
 } from '@quorumlite/wire'
-import { SECRET_HOLDER } from './access/login.ts'
+import { SECRET_HOLDER } from './access/login-identity.ts'
 
 /** The duration of a transaction that has no time limit. Timers cannot be set for much longer. */
 const WEEK_MS = 7 * 24 * 3_600_000

@@ -1,6 +1,6 @@
 // The interface of one SQLite connection on a page store. wasm-connection.ts implements it.
 import type { Setting } from './statement-kind.ts'
-import type { Statement } from './statement.ts'
+import type { Statement } from './statement-types.ts'
 import type { IntegerMode } from './values.ts'
 import type { TableList } from './written-tables.ts'
 

@@ -10,9 +10,9 @@ import {
   type StoredPage,
 } from '@quorumlite/pages'
 
-import type { CheckpointRow } from './rows/rows.ts'
+import type { CheckpointRow } from './rows/row-codec.ts'
 import type { PagePosition } from './snapshots/staged-ranges.ts'
-import type { DatabasePage, InspectedPages, PinnedCheckpoint } from './storage.ts'
+import type { DatabasePage, InspectedPages, PinnedCheckpoint } from './storage-types.ts'
 
 export function pinCheckpoint(
   blocks: BlockStore,

@@ -4,7 +4,7 @@ import { PageStoreError } from '../errors.ts'
 import { type Pointer, HASH_BYTES, PAGE_BYTES, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { copyIn, pageStoreError } from './page-store-error.ts'
-import type { RestoreWriter, StoreHandle } from './page-store.ts'
+import type { RestoreWriter, StoreHandle } from './page-store-types.ts'
 
 export class WasmRestore implements RestoreWriter {
   readonly #store: StoreHandle

@@ -12,13 +12,13 @@ import type { NamedPage, NodeEventListener, RepairedEvent } from '../../api/even
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
-import type { StepDown } from '../leadership/step-down.ts'
+import type { StepDown } from '../leadership/step-down-if-unhealthy.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import type { DatabaseRebuild } from './database-rebuild.ts'
-import { locateDamage, type LocatedDamage } from './disk-damage.ts'
+import { locateDamage, type LocatedDamage } from './locate-disk-damage.ts'
 
 /** Fetches the pages of a peer's checkpoint, in place of those on disk. */
 export interface PeerPages {

@@ -12,7 +12,7 @@ import { respondJson, toBodyStream } from '../exchange/respond.ts'
 import { GatewaySession } from '../sql/gateway-session.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import { toScriptSteps } from '../sql/step-runner.ts'
-import { runSteps, throwIfNothingRan } from './data.ts'
+import { runSteps, throwIfNothingRan } from './execute-and-query.ts'
 import { errorText } from './encode.ts'
 
 const MAGIC = 'SQLite format 3\0'

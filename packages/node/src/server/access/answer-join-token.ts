@@ -2,7 +2,7 @@ import type { Channel, SecretRing } from '@quorumlite/transport'
 import { encodeJoinGrant, errorToFailure, QuorumliteError, type JoinGrant } from '@quorumlite/wire'
 import type { Replica } from '../../replica/replica.ts'
 import type { AuditLog } from './audit-log.ts'
-import type { Login } from './login.ts'
+import type { Login } from './login-identity.ts'
 
 const NO_SESSION = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
 

@@ -3,8 +3,8 @@
 import { checkArchiveOptions } from '@quorumlite/archive'
 import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
 import type { ArchiveOptions } from './archive-options.ts'
-import { checkArchiveBeforeFounding } from './before-founding.ts'
-import { type NodeArchiver, startNodeArchiver } from './node-archiver.ts'
+import { checkArchiveBeforeFounding } from './check-before-founding.ts'
+import { type NodeArchiver, startNodeArchiver } from './start-node-archiver.ts'
 
 export interface NodeArchive {
   readonly beforeFounding: BeforeFounding

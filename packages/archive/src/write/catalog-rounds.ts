@@ -10,9 +10,9 @@ import {
   type CatalogEntry,
   type Verification,
 } from '../objects/catalog.ts'
-import type { CatalogName } from '../objects/layout.ts'
+import type { CatalogName } from '../objects/object-layout.ts'
 import { collect, mapAhead } from '../waiting.ts'
-import type { LogWriter } from './log-writer.ts'
+import type { LogWriter } from './segment-log-writer.ts'
 import { LtxUpload } from './ltx-upload.ts'
 import { nextCatalog } from './next-catalog.ts'
 import { HistoryDiverged, isInHistory } from './history-divergence.ts'

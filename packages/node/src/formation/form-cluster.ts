@@ -21,8 +21,8 @@ import { noMajorityRemedy } from '../replica/replica-health.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
 import type { Discovery } from './discovery.ts'
 import { planFormation, wait, type FormationStep, type Join, type Wait } from './formation-plan.ts'
-import { createFounding, toFounderIdentity } from './founding.ts'
-import { requestJoin } from './join.ts'
+import { createFounding, toFounderIdentity } from './founding-state.ts'
+import { requestJoin } from './request-join.ts'
 import { ANONYMOUS, describeFailures, type Caller } from './peer-call.ts'
 
 export interface FormationOptions {

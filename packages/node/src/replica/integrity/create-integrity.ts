@@ -1,6 +1,6 @@
 import type { ReplicaContext, Collaborators } from '../raft/replica-context.ts'
 import { type DatabaseRebuildOptions, DatabaseRebuild } from './database-rebuild.ts'
-import { type RepairOptions, Repair } from './repair.ts'
+import { type RepairOptions, Repair } from './corruption-repair.ts'
 import { Scrubber, type ScrubberOptions } from './disk-scrubber.ts'
 
 /** Finds corrupt pages, and replaces them from the disk or from a peer. */
