@@ -40,7 +40,7 @@ export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from './transactions/running-function.ts'
 export { TransactionGuard } from './transactions/transaction-guard.ts'
-export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'
+export { findOpenTelemetryProvider } from './tracing/open-telemetry-tracer.ts'
 export { mayBeCommitted } from './api/write-error.ts'
 export {
   NO_RESULT,

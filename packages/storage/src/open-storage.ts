@@ -9,11 +9,11 @@ import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
 
-import { corrupted, locked, openFailed } from './errors.ts'
+import { corrupted, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
-import { holdsLock } from './directory-lock.ts'
+import { assertNotOpenHere, trackWhileOpen } from './directory-lock.ts'
 import {
   type BlockLocation,
   LevelNodeStorage,
@@ -64,17 +64,6 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
     if ('level' in options) await options.blocks.close().catch(() => {})
     throw openFailed(location, error)
   }
-}
-
-/**
- * Directories that this thread has opened: a file lock does not apply to the process that holds it.
- */
-const openHere = new Set<string>()
-
-/** Throws STORAGE_LOCKED if this process has the storage at `location` open. */
-export async function assertNotOpenHere(location: string): Promise<void> {
-  if (openHere.has(resolve(location)) || (await holdsLock(location)))
-    throw locked(location, new Error('this process has opened it'))
 }
 
 /** The directory of the journal. It is inside LevelDB's directory, and LevelDB ignores it. */
@@ -158,9 +147,7 @@ async function openDirectory({
     throw openFailed(location, error)
   }
   const level = openLevelDirectory(location)
-  const path = resolve(location)
-  level.on('open', () => openHere.add(path))
-  level.on('closed', () => openHere.delete(path))
+  trackWhileOpen(location, level)
   const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)
   const locations = { rows: location, blocks: blocksLocation(location), journal }
   const directories: StorageDirectories = {

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { FAN_OUT } from '@quorumlite/pages'
 import { QuorumliteError } from '@quorumlite/wire'
 
+import { assertNotOpenHere } from './directory-lock.ts'
 import { corrupted, locked, openFailed } from './errors.ts'
 import { fingerprint, inspectLevelFiles } from './leveldb/leveldb-directory.ts'
 import { journalDirectory } from './journal/directory-files.ts'
@@ -16,7 +17,6 @@ import { SEGMENT_BYTES } from './journal/journal.ts'
 import { type BlockLocation, LevelNodeStorage } from './node-storage.ts'
 import {
   assertBlocksExist,
-  assertNotOpenHere,
   blockDirectory,
   blocksLocation,
   journalLocation,

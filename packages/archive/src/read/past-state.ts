@@ -1,6 +1,6 @@
 // Works out the state of the cluster at a requested position, from a catalog and the segments after
-// it, and plans which LTX files and commits restore a database to that state. apply-restore-plan.ts executes
-// such a plan.
+// it, and plans which LTX files and commits restore a database to that state.
+// apply-restore-plan.ts executes such a plan.
 
 import type { StoredDatabase } from '@quorumlite/client'
 import { readCommitHeader } from '@quorumlite/wire'
