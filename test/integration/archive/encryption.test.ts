@@ -137,7 +137,9 @@ test(`${ATTACKS} random edits, swaps, cuts and forged names never give another s
     const outcome = await outcomeOf(world, archive, at)
     expect([expected, 'ARCHIVE_DAMAGED', 'NOT_IN_ARCHIVE'], `${kind} ${key}`).toContain(outcome)
     outcomes.add(outcome === sha256 ? 'restored' : outcome)
-    if (i % 8 > 0 || kind === 'forgeName' || key === 'README.txt' || key.includes('.idle')) continue
+    // The first segment can end before the first catalog. No restore reads it then, nor `verify`.
+    const isOptional = /^README|\.idle$|\/0{16}\.seg$/.test(key)
+    if (i % 8 > 0 || kind === 'forgeName' || isOptional) continue
     await expect(
       archive.then((it) => it.verify()),
       `${kind} ${key}`,

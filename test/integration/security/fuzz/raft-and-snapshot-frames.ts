@@ -74,7 +74,7 @@ export function drawSnapshotStream(
   })
 }
 
-const UINT32_FIELDS = /pgno|pageNumbers|absent|codec|checksum/i
+const UINT32_FIELDS = /pgno|pageNumbers|absent|codec|checksum|resumed/i
 
 /** The state that the receiver has already: if these frames are unchanged, it has no use for them. */
 function offer(random: Random, { raft }: Replica, { state }: Replica): SnapshotFrame[] {
