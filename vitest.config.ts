@@ -61,6 +61,8 @@ const NIGHTLY_TESTS = [
   'test/integration/databases/{large-database,large-loads}.test.ts',
   'test/integration/writes/{large-commits,large-transaction,large-values}.test.ts',
   'test/integration/archive/{hostile-objects,key-rotation,real-stores,start-and-stop}.test.ts',
+  'test/integration/archive/{random,single-archiver}.test.ts',
+  'test/sqllogictest/sqllogictest.test.ts',
   'test/integration/availability/{hung-names,relay-over-tcp}.test.ts',
   'test/integration/formation/processes.test.ts',
   'test/integration/http/bank.test.ts',

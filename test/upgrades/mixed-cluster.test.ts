@@ -141,6 +141,7 @@ test.runIf(release)(
 
 test.runIf(release)(
   'a cluster that new nodes have founded accepts an old one only if it knows the cluster version',
+  { tags: ['nightly'] },
   async () => {
     await found(NEW, NEW)
     await cluster.wipe(0)
@@ -150,6 +151,7 @@ test.runIf(release)(
 
 test.runIf(release)(
   'a recovered directory of the previous release yields to old members with a leader, and otherwise stops them',
+  { tags: ['nightly'] },
   async () => {
     await found(OLD, OLD, OLD)
     await using oldClient = await connectOldDriver()

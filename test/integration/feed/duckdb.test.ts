@@ -66,7 +66,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-describe('under random SQL', () => {
+describe('under random SQL', { tags: ['nightly'] }, () => {
   test('the copies of each tenant, and that of one database, equal them, also after a crash', async () => {
     const folderOf = (round: number): string => join(directory, `duckdb-${round}`)
     mkdirSync(folderOf(0))
