@@ -41,7 +41,7 @@ export const WRITE_LIMITS: LimitCases = {
     async exceed(scene) {
       const raw = await scene.openRaw()
       // An open transaction would keep other writers waiting for `transactionSilenceMs`.
-      await flood(scene, raw, 900, () => begin(false)).finally(() => raw.channel.close())
+      await flood(scene, raw, 900, () => begin(false)).finally(() => void raw.channel.close())
     },
   },
   concurrentTransactionsMax: {
@@ -54,8 +54,8 @@ export const WRITE_LIMITS: LimitCases = {
     async exceed(scene) {
       const raw = await scene.openRaw()
       const transaction = await raw.begin()
-      await flood(scene, raw, 50, () => step(transaction, 'select 1')).finally(() =>
-        raw.channel.close(),
+      await flood(scene, raw, 50, () => step(transaction, 'select 1')).finally(
+        () => void raw.channel.close(),
       )
     },
   },
