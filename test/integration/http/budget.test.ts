@@ -427,6 +427,27 @@ describe('the budget', () => {
   })
 })
 
+test('a new token replaces the one that has been idle longest', async () => {
+  const { token, status } = await serve({ tokensMax: 2 })
+  const others = [await fixture.tokenFor('read', 'main'), await fixture.tokenFor('read', 'main')]
+  for (const each of [...others, token, ...others]) expect(await status(each)).toBe(200)
+})
+
+test('a stream that is not used expires, and its memory is released', async () => {
+  const { url, token, budget } = await serve({ streamIdleMs: 100 })
+  const stream = new HranaStream(url, token)
+  await stream.run({ type: 'store_sql', sql_id: 1, sql: 'select 1'.padEnd(200_000, ' or 1') })
+  await expect.poll(() => budget.bytes, POLL).toBeLessThan(IDLE_BYTES)
+  const outcome = await stream.run({ type: 'execute', stmt: { sql_id: 1 } }).catch(String)
+  expect(String(outcome)).toContain('STREAM_EXPIRED')
+})
+
+test('a text above the limit of the nodes is refused without being parsed', async () => {
+  const { url, token } = await serve()
+  const response = await send(`${url}/db/request`, token, [`pragma ${'('.repeat(2 * MIB)}`])
+  expect(await response.text()).toMatch(/"error":".*(1048576|1 MiB)/)
+})
+
 test('a connection stays usable after an upload that the nodes have refused', async () => {
   const { open, token } = await serve()
   const file = 'SQLite format 3\0'.padEnd(200_000)

@@ -137,7 +137,7 @@ test('a node with a reserve refuses writes early, serves reads, and accepts writ
 })
 
 test('a node without a reserve fails when the disk is full, and has all acknowledged writes after a restart', async () => {
-  const limits = { diskReserveBytes: 0, checkpointLogBytes: 4 * MIB }
+  const limits = { diskReserveBytes: 0, checkpointLogBytes: 4 * MIB, statementTimeLimitMs: 60_000 }
   const node = await open({ dataDir, bootstrap: true, threads: 'inline', limits })
   await node.db.execute('create table t (k integer primary key, v blob)')
   const { acknowledged, refusal } = await writeUntilRefused(node, 0)

@@ -11,7 +11,6 @@ export class Scheduler {
   readonly #afterTask: () => void
   #sliceEndsAtMs = 0
   #atSliceEnd: (() => void)[] = []
-  #tasks = 0
   #isStopped = false
 
   constructor(
@@ -24,11 +23,6 @@ export class Scheduler {
     this.clock = clock
     this.#sliceMs = sliceMs
     this.#onError = onError
-  }
-
-  /** The number of the task that runs: a message, a timer, or deferred work. */
-  get task(): number {
-    return this.#tasks
   }
 
   /** True if the current slice has run long enough. Remaining work should then go to `defer`. */
@@ -77,7 +71,6 @@ export class Scheduler {
 
   #run<Message>(work: (message: Message) => void, message: Message): void {
     if (this.#isStopped) return
-    this.#tasks++
     try {
       work(message)
       this.#afterTask()

@@ -156,12 +156,6 @@ export class ReaderThreads {
     return false
   }
 
-  /** Whether any thread runs a query or a transaction on this store. */
-  isReading(store: PageStore): boolean {
-    for (const thread of this.#threads) if (thread.isReading(store)) return true
-    return false
-  }
-
   /** Fails all reads of a store. */
   closeStore(store: PageStore, why: Failure): void {
     for (const thread of this.#threads) thread.closeStore(store, why)
@@ -263,10 +257,6 @@ class ReaderThread implements ThreadLoad {
 
   hasOwner(matches: (owner: RequestOwner) => boolean): boolean {
     return this.#hasRead(({ owner }) => matches(owner))
-  }
-
-  isReading(store: PageStore): boolean {
-    return this.#hasRead((read) => usesStore(read, store))
   }
 
   run(requestId: number, read: Read): void {

@@ -55,10 +55,6 @@ export class Heap {
     if (end > this.u8.length) this.refresh()
   }
 
-  get byteLength(): number {
-    return this.memory.buffer.byteLength
-  }
-
   /** The buffer for functions with a parameter `out`. The next such call overwrites it. */
   get out(): Pointer {
     if (this.#out === 0) this.#out = this.allocate(OUT_BYTES)

@@ -54,10 +54,6 @@ export class ConnectionEnd {
     return this.#closed
   }
 
-  get localPeer(): string {
-    return this.#owner.peerId
-  }
-
   /** Resolves with the stream, or with undefined if the peer does not handle `protocol`. */
   openStream(protocol: string): Promise<SimulatedStream | undefined> {
     return new Promise((resolve, reject) => {

@@ -165,10 +165,6 @@ export class SessionTable {
     return this.#sessions.has(id)
   }
 
-  ttlMs(id: number): number | undefined {
-    return this.#sessions.get(id)?.ttlMs
-  }
-
   lowWatermark(id: number): number {
     return this.#sessions.get(id)?.lowWatermark ?? 0
   }
