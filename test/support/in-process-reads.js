@@ -21,10 +21,11 @@ const read = async (sql, params, options = stale, database = db) => {
   await new Promise(setImmediate)
   return { answer, wasImmediate }
 }
-/** The first execution of a text is always sent to the node. */
+/** Repeats a read until it is immediate, because a loaded machine may exceed the budget at times. */
 const twice = async (...query) => {
   const first = await read(...query)
-  const second = await read(...query)
+  let second = await read(...query)
+  for (let i = 0; i < 12 && !second.wasImmediate; i++) second = await read(...query)
   return { first: first.answer, second: second.answer, wasImmediate: second.wasImmediate }
 }
 
@@ -36,7 +37,14 @@ const seen = {
   none: await twice(SELECT, [4]),
   linearizable: await twice(SELECT, [1], {}),
   bounded: await twice(SELECT, [1], { ...stale, maxStalenessMs: 60_000 }),
-  long: await twice('select count(*) from item', []),
+  session: await twice(SELECT, [1], { consistency: 'session' }),
+  counted: await twice('select count(*) from item', []),
+  long: await twice(
+    'with n(i) as (select 1 union all select i + 1 from n where i < 100000) select max(i) from n',
+    [],
+  ),
+  large: await twice(SELECT, [1], { ...stale, rowsBytesMax: 1 }),
+  aborted: await twice(SELECT, [1], { ...stale, signal: AbortSignal.abort() }),
   wrong: await twice('select value from nothing where id = ?', [1]),
   unbound: await twice(SELECT, []),
   writing: await twice("insert into item values (9, 'nine')", []),

@@ -1,19 +1,12 @@
 // Functions through which the other packages of quorumlite reach the methods of `RemoteClient` that
 // the public interface `Client` does not have. internal.ts exports them.
 
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Client } from './api/client.ts'
 import type { Database } from './api/database.ts'
-import type { OperationOptions, QueryOptions } from './api/options.ts'
-import type { Rows } from './api/result.ts'
-import type { StatementInput } from './api/sql-template.ts'
-import {
-  type AdminRequest,
-  type BackgroundReads,
-  type InProcessReader,
-  RemoteClient,
-} from './remote-client.ts'
+import type { OperationOptions } from './api/options.ts'
+import { type AdminRequest, type BackgroundReads, RemoteClient } from './remote-client.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import type { Deadline } from './timing/deadline.ts'
 
@@ -96,23 +89,6 @@ export function originOf(database: Database): DatabaseOrigin {
     integers,
     timeoutMs,
   }
-}
-
-/**
- * Answers a query with the rows that `read` returns, as if a node had sent them: they get the same
- * format, and the client records their position. A process that embeds a node uses this. Returns
- * undefined if `read` does.
- *
- * @throws the errors of `Database.query` for invalid arguments and results
- */
-export function queryInProcess(
-  client: Client,
-  statement: StatementInput,
-  params: SqlParameters | undefined,
-  options: QueryOptions,
-  read: InProcessReader,
-): Rows | undefined {
-  return asRemote(client).queryInProcess(statement, params, options, read)
 }
 
 function asRemote(client: Client): RemoteClient {

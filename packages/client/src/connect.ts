@@ -15,6 +15,7 @@ import { type CredentialSource, openCredentialSource } from './connections/crede
 import type { GatewayHooks } from './gateway-hooks.ts'
 import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } from './limits.ts'
 import { OpenCalls } from './open-calls.ts'
+import { type EmbeddedNode, EmbeddedReads } from './reads/embedded-reads.ts'
 import { ReadRequests } from './reads/read-requests.ts'
 import { RemoteClient } from './remote-client.ts'
 import { Deadline } from './timing/deadline.ts'
@@ -43,13 +44,23 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  * await client.close()
  */
 export function connect(options: ConnectOptions): Promise<Client> {
-  return connectWithHooks(options, undefined)
+  return createClient(options, undefined, undefined)
+}
+
+/** As `connect`, for a process that embeds a node. Short queries run in the calling thread. */
+export function connectEmbedded(options: ConnectOptions, node: EmbeddedNode): Promise<Client> {
+  return createClient(options, undefined, node)
 }
 
 /** As `connect`, for the package `http`. */
-export async function connectWithHooks(
+export function connectWithHooks(options: ConnectOptions, hooks: GatewayHooks): Promise<Client> {
+  return createClient(options, hooks, undefined)
+}
+
+async function createClient(
   options: ConnectOptions,
   hooks: GatewayHooks | undefined,
+  node: EmbeddedNode | undefined,
 ): Promise<Client> {
   checkOptions(options, CONNECT_RULE)
   const { addresses, database = DEFAULT_DATABASE, timeoutMs = OPERATION_TIMEOUT_MS } = options
@@ -106,6 +117,7 @@ export async function connectWithHooks(
   const client = new RemoteClient(database, {
     clock,
     reads,
+    embedded: node && new EmbeddedReads(node, positions, topology),
     writes: writes.requests,
     transactions,
     calls: new OpenCalls(operations, majority),

@@ -7,7 +7,7 @@ import '@quorumlite/runtime'
 export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
 export { toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'
-export { connectWithHooks } from './connect.ts'
+export { connectEmbedded, connectWithHooks } from './connect.ts'
 export type { ResultMeter } from './gateway-hooks.ts'
 export { MIGRATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'
 export {
@@ -17,7 +17,6 @@ export {
   forwarding,
   nodeRequestsOf,
   originOf,
-  queryInProcess,
   sharedClientOf,
 } from './client-internals.ts'
 export { sendCaptureRequest } from './remote-database.ts'

@@ -12,9 +12,6 @@ import {
   PAGE_BYTES,
   type LogPosition,
   QuorumliteError,
-  type Rows as RowsChunk,
-  type SqlParameters,
-  type Statement,
   type WriteOperation,
 } from '@quorumlite/wire'
 import { checkHandle, checkCallOptions } from './api/check-options.ts'
@@ -27,13 +24,11 @@ import type {
   DropDatabaseOptions,
   ImportOptions,
   OperationOptions,
-  QueryOptions,
   SizeLimitOptions,
   CloseOptions,
 } from './api/options.ts'
 import type { PageStream, PageStreamOptions } from './api/page-stream-types.ts'
-import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
-import type { StatementInput } from './api/sql-template.ts'
+import type { WriteHandle, WriteOutcome } from './api/result.ts'
 import type { ClusterTopology } from './connections/cluster-topology.ts'
 import type { ConnectionPool } from './connections/connection-pool.ts'
 import type { MemberRefresh } from './connections/member-refresh.ts'
@@ -42,10 +37,8 @@ import type { PositionTracker } from './connections/position-tracker.ts'
 import type { Router } from './connections/request-router.ts'
 import { closedAsUnavailable } from './connections/target-errors.ts'
 import { toWriteOutcome } from './encoding/decode-result.ts'
-import { encodeQuery } from './encoding/encode-statement.ts'
-import { RowAssembler } from './encoding/row-assembler.ts'
 import { type FeedContext, openCommitStream, openPageStream } from './page-streams/open-streams.ts'
-import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, GROUP, IMPORT_TIMEOUT_MS } from './limits.ts'
+import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, IMPORT_TIMEOUT_MS } from './limits.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
@@ -253,25 +246,6 @@ export class RemoteClient extends RemoteDatabase implements Client {
     )
   }
 
-  queryInProcess(
-    statement: StatementInput,
-    params: SqlParameters | undefined,
-    options: QueryOptions,
-    read: InProcessReader,
-  ): Rows | undefined {
-    checkCallOptions(options)
-    const rows = read(encodeQuery(statement, params, options.columnTypes))
-    if (!rows) return undefined
-    const assembler = new RowAssembler(this.toQueryFormat(options))
-    const { columns, columnTypes, rowCount, cells, nodeId } = rows
-    const { timelineId, index } = rows.position
-    const position = this.context.reads.observe({ group: GROUP, timelineId, index })
-    const last = true
-    const chunk = { columns, rowCount, cells, nodeId, position, last, unfinished: false }
-    assembler.add(columnTypes ? { ...chunk, columnTypes } : chunk)
-    return assembler.finish(position)
-  }
-
   async close(options: CloseOptions = {}): Promise<void> {
     checkCallOptions(options)
     this.#closing ??= this.#close(options.drainMs ?? 0)
@@ -363,17 +337,6 @@ export interface BackgroundReads {
   commits(options: Omit<CommitStreamOptions, 'pages'>): CommitStream
   pages(options: PageStreamOptions): PageStream
 }
-
-/**
- * Runs a query synchronously on the node in this process. Returns all rows, or undefined if they
- * cannot be read at once.
- */
-export type InProcessReader = (statement: Statement) =>
-  | (Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells' | 'nodeId'> & {
-      /** The log position of the rows. The client adds the id of the Raft group. */
-      readonly position: Omit<LogPosition, 'group'>
-    })
-  | undefined
 
 function toPages(bytes: number): number {
   const pages = Math.floor(bytes / PAGE_BYTES)

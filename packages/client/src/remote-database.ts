@@ -51,6 +51,7 @@ import type { QueryFormat } from './encoding/row-assembler.ts'
 import type { ResultMeter } from './gateway-hooks.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
+import { type EmbeddedReads, toWorkerOptions } from './reads/embedded-reads.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { checkCounters } from './sql-text/check-counters.ts'
@@ -76,6 +77,8 @@ import { toSendBatch } from './writes/send-batch.ts'
 export interface ClientContext {
   readonly clock: Clock
   readonly reads: ReadRequests
+  /** Set in a process that embeds a node. */
+  readonly embedded?: EmbeddedReads | undefined
   readonly writes: ExactlyOnceRequests
   readonly transactions: TransactionRunner
   readonly calls: OpenCalls
@@ -208,21 +211,15 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: QueryOptions = {},
   ): Promise<Rows<T>> {
-    const format = this.toQueryFormat(options)
-    const deadline = this.createDeadline(options)
-    // The deadline is disposed by hand, because the code that `using` is compiled to takes a
-    // microsecond.
+    checkCallOptions(options)
     try {
       const encoded = this.#settingsOf(options).toQuery(
         encodeQuery(statement, params, options.columnTypes),
       )
       const span = this.#tracer.startStatement(statement)
-      const rows = this.context.reads.query(this.name, encoded, options, format, deadline)
-      return (await traced(span, rows)) as Rows<T>
+      return (await traced(span, this.#query(encoded, options))) as Rows<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
-    } finally {
-      deadline[Symbol.dispose]()
     }
   }
 
@@ -250,7 +247,7 @@ export class RemoteDatabase implements Database {
     try {
       const { tables: describeTables = false } = options
       const statement = { ...encodeStatement(sql), describe: true, describeTables }
-      const format = this.toQueryFormat({})
+      const format = this.#toQueryFormat({})
       const [row] = await this.context.reads.query(this.name, statement, options, format, deadline)
       return toDescription(row?.['description'], describeTables)
     } catch (error) {
@@ -298,15 +295,47 @@ export class RemoteDatabase implements Database {
     needsMajority?: boolean,
   ): Deadline {
     checkCallOptions(options)
+    return this.#deadlineOf(options, needsMajority ?? options.consistency !== 'stale')
+  }
+
+  #deadlineOf(options: OperationOptions, needsMajority: boolean): Deadline {
     const { clock, calls, forwardedFor } = this.context
     const { timeoutMs = this.context.timeoutMs, signal } = options
-    const parent = calls.callParent(needsMajority ?? options.consistency !== 'stale')
+    const parent = calls.callParent(needsMajority)
     return new Deadline({ clock, timeoutMs, signal, parent, forwardedFor })
   }
 
-  protected toQueryFormat(options: QueryOptions): QueryFormat {
-    // Spread operators are avoided here and in `queryInProcess`, because they double the processor
-    // time of a short read.
+  /**
+   * Runs a query in the calling thread if possible, and otherwise sends it to a node. A query that
+   * is answered at once gets no deadline, whose timer would take a fifth of its time.
+   */
+  async #query(statement: Statement, options: QueryOptions): Promise<Rows> {
+    const { reads, embedded, calls } = this.context
+    const format = this.#toQueryFormat(options)
+    const needsMajority = options.consistency !== 'stale'
+    let attempt
+    if (embedded && !options.signal?.aborted && !calls.callParent(needsMajority).reason) {
+      reads.throwIfTimelineChanged()
+      attempt = embedded.query(this.name, statement, options)
+      const result = attempt && !(attempt instanceof Promise) && embedded.toResult(attempt, format)
+      if (result) return result
+    }
+    const deadline = this.#deadlineOf(options, needsMajority)
+    // The deadline is disposed by hand, because the code that `using` is compiled to takes a
+    // microsecond.
+    try {
+      const answer = attempt instanceof Promise ? await deadline.race(attempt) : attempt
+      const result = answer && embedded?.toResult(answer, format)
+      if (result) return result
+      const requested = answer ? toWorkerOptions(options, answer) : options
+      return await reads.query(this.name, statement, requested, format, deadline)
+    } finally {
+      deadline[Symbol.dispose]()
+    }
+  }
+
+  #toQueryFormat(options: QueryOptions): QueryFormat {
+    // Spread operators are avoided here, because they double the processor time of a short read.
     const { values = false, integers = this.context.integers } = options
     const { rowsBytesMax: bytesMax = this.context.rowsBytesMax } = options
     return { values, integers, bytesMax }

@@ -180,7 +180,7 @@ export async function loadInlineNode(): Promise<void> {
 export async function openInlineNode(
   options: ResolvedNodeOptions,
   platform?: InlinePlatform,
-  listeners?: Omit<NodeServerEvents, 'onFailure'>,
+  listeners?: Omit<NodeServerEvents, 'onFailure' | 'onApplied'>,
 ): Promise<InlineNode> {
   const loaded = await import('./host/inline-node.ts')
   return loaded.openInlineNode(options, platform, listeners)

@@ -1,16 +1,10 @@
 import { join as joinPath } from 'node:path'
-import {
-  type Client,
-  type ClientOptions,
-  connect,
-  type Database,
-  type QueryOptions,
-  type StatementInput,
-} from '@quorumlite/client'
-import { CLIENT_RULES } from '@quorumlite/client/internal'
+import type { Client, ClientOptions, Database } from '@quorumlite/client'
+import { CLIENT_RULES, connectEmbedded } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import type { GatewayServer } from '@quorumlite/http'
 import {
+  type LocalAccess,
   type LocalDatabases,
   type LocalDatabasesOptions,
   type MonitoredNode,
@@ -27,7 +21,6 @@ import {
 import { createIdentity, type Dialer } from '@quorumlite/transport'
 import {
   QuorumliteError,
-  type SqlParameters,
   spareRefusal,
   checkOptions,
   type OptionRules,
@@ -36,7 +29,6 @@ import {
 } from '@quorumlite/wire'
 import type { ArchiveOptions } from './archive/archive-options.ts'
 import type { NodeArchiver } from './archive/start-node-archiver.ts'
-import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local/local-database.ts'
 import { InProcessTransport } from './in-process-transport.ts'
 import type { HttpOptions } from './gateway/node-gateway.ts'
@@ -249,15 +241,17 @@ export async function connectToNode(
     const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
     const { info } = node
     const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
-    const databases = await openLocalDatabases(node, options)
-    const client = await connect({
+    const { databases, reader } = await openLocalDatabases(node, options)
+    const connectOptions = {
       ...clientOptions,
       signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
       addresses: [...info.addresses, ...others.flatMap(({ addresses }) => addresses)],
       secret: options.secret ?? { file: joinPath(options.dataDir, SECRET_FILE) },
       transport,
       database,
-    })
+    }
+    const embedded = { nodeId: info.nodeId, health: () => node.health(), reader }
+    const client = await connectEmbedded(connectOptions, embedded)
     return new EmbeddedNode(node, client, databases, options, release, services)
   } catch (cause) {
     await release()
@@ -272,7 +266,7 @@ export async function connectToNode(
 async function openLocalDatabases(
   node: MonitoredNode,
   { local }: OpenOptions,
-): Promise<LocalDatabases> {
+): Promise<LocalAccess> {
   try {
     return await node.openLocalDatabases(local)
   } catch (cause) {
@@ -280,7 +274,10 @@ async function openLocalDatabases(
     const refuse = (): never => {
       throw cause
     }
-    return { connect: refuse, pointRead: () => undefined, close: () => undefined }
+    return {
+      databases: { connect: refuse, close: () => undefined },
+      reader: { timelineId: undefined, query: () => undefined },
+    }
   }
 }
 
@@ -292,7 +289,6 @@ class EmbeddedNode implements Quorumlite {
   readonly #archiver: NodeArchiver | undefined
   readonly #node: MonitoredNode
   readonly #localDatabases: LocalDatabases
-  readonly #inProcessReads: InProcessReads
   readonly #options: OpenOptions
   readonly #databases = new Map<string, EmbeddedDatabase>()
   readonly #release: () => Promise<void>
@@ -310,7 +306,6 @@ class EmbeddedNode implements Quorumlite {
     this.http = http
     this.#node = node
     this.#localDatabases = localDatabases
-    this.#inProcessReads = new InProcessReads(node, localDatabases, client)
     this.#options = options
     this.#release = release
     this.client = client
@@ -372,15 +367,7 @@ class EmbeddedNode implements Quorumlite {
         await remote.query('select 1', [], { ...options, ...requirement })
       },
     })
-    const queryRemote = remote.query.bind(remote)
-    const query = async (
-      statement: StatementInput,
-      params?: SqlParameters,
-      options: QueryOptions = {},
-    ): Promise<unknown> =>
-      this.#inProcessReads.query(name, statement, params, options) ??
-      queryRemote(statement, params, options)
-    return Object.assign(remote, { local, query: query as Database['query'] })
+    return Object.assign(remote, { local })
   }
 
   async #close(options: Required<StopOptions>): Promise<CloseResult> {

@@ -1,7 +1,7 @@
 // What the replica and the host thread use. The SQL worker itself is `@quorumlite/sql/service`.
 
 export { raisedTimeOf } from './reader/read-time.ts'
-export { type OpenReader, PointReads } from './client/point-reads.ts'
+export { type OpenReader, ReplicaReader } from './client/replica-reader.ts'
 export { PublishedIndex } from './client/published-index.ts'
 export {
   SqlClient,
@@ -15,6 +15,7 @@ export {
   type FunctionModule,
   importFunctions,
   inspectFunctions,
+  toFailingFunctions,
 } from './execution/function-module.ts'
 export { checkSize as checkImportSize } from './import/sqlite-file.ts'
 export type {
@@ -56,8 +57,9 @@ export type {
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'
 export { VersionHistory } from './execution/version-history.ts'
-export { PointReaderCache } from './reader/point-reader-cache.ts'
-export { POINT_READ, type PointRows } from './reader/point-reader.ts'
+export type { BudgetedRows } from './reader/budgeted-connection.ts'
+export { BudgetedReader } from './reader/budgeted-reader.ts'
+export { Publications } from './databases/publications.ts'
 export type { SqlOptions } from './service/sql-options.ts'
 export { startSqlWorker, type SqlWorkerData } from './service/start-sql-worker.ts'
 export { directoryScratchDisk } from './writer/threads/directory-scratch-disk.ts'

@@ -116,7 +116,7 @@ test('a database of ten times the page memory is queried, changed, forked, expor
       expect(await totalOn(i)).toEqual(main)
       expect(await totalOn(i, 'fork')).toEqual(forked)
       expect(await totalOn(i, 'imported')).toEqual(forked)
-      const local = await cluster.node(i).openLocalDatabases()
+      const { databases: local } = await cluster.node(i).openLocalDatabases()
       using connection = local.connect('main')
       expect(connection.cached(TOTAL).get()).toEqual([main.n, main.sum])
       await cluster.run(replica(i).checkpoint())

@@ -20,7 +20,7 @@ test('local reads never see the pages of an unfinished repair', async () => {
   const store = storeOf(cluster.machines[0]!.stores)
   flipInMemory(store, Math.floor(store.pageCount / 2))
 
-  const local = await cluster.node(0).openLocalDatabases()
+  const { databases: local } = await cluster.node(0).openLocalDatabases()
   const seen = new Set<string>()
   const look = (): void => {
     try {

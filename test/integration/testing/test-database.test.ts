@@ -54,8 +54,9 @@ test('leaves no timer and no memory behind, also after a failed migration', asyn
     }
     console.log(process.getActiveResourcesInfo().includes('Timeout'))
     while (memories.some((memory) => memory.deref())) await new Promise(setImmediate).then(() => gc())
-    console.log(memories.length)`
+    // Each node has one memory, and another one once it has run a query in the calling thread.
+    console.log(memories.length >= 8)`
   const args = ['--expose-gc', '--input-type=module', '--eval', program]
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 30_000 })
-  expect(stdout.split('\n')).toEqual(['SQL_ERROR', 'SQL_ERROR', 'false', '8', ''])
+  expect(stdout.split('\n')).toEqual(['SQL_ERROR', 'SQL_ERROR', 'false', 'true', ''])
 })

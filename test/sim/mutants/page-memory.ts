@@ -60,20 +60,20 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
-  ...mutantsOfTests('test/unit/sql/reader/point-reads.test.ts', {
-    'a point read leaves a page that is only on disk to the SQL worker': {
-      'a point read fails at a page that is only on disk': [
-        'sql/src/reader/point-reader.ts',
-        'if (isUnreadable(error)) this.#noteTime(sql, Infinity)',
-        'if (isUnreadable(error)) throw error',
+  ...mutantsOfTests('test/unit/sql/reader/replica-reader.test.ts', {
+    'a query leaves a page that is only on disk to the SQL worker': {
+      'a query with a budget fails at a page that is only on disk': [
+        'sql/src/reader/budgeted-connection.ts',
+        'if (!(error instanceof SqliteError) && !(error instanceof ParameterError)) throw error',
+        'if (!(error instanceof ParameterError)) throw error',
       ],
     },
   }),
   ...mutantsOfTests('test/unit/node/host/local-databases.test.ts', {
-    'a point read never reads the disk': {
-      'a point read of the embedded driver reads the disk': [
-        'node/src/host/local-databases.ts',
-        'this.#engine.setPageSource(undefined)',
+    'a query of the driver never reads the disk': {
+      'a query in the calling thread reads the disk': [
+        'sqlite/src/engine/engine-base.ts',
+        'runtime.pageSource = undefined',
         '',
       ],
     },

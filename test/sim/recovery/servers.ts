@@ -186,7 +186,7 @@ export class Servers {
   }
 
   async #valuesOn({ machine }: Server): Promise<number[]> {
-    const local = await this.#cluster.inline.node(machine).openLocalDatabases()
+    const { databases: local } = await this.#cluster.inline.node(machine).openLocalDatabases()
     using connection = local.connect('main')
     const [json] = connection.cached('select json_group_array(a) from t').get()!
     return JSON.parse(json as string) as number[]

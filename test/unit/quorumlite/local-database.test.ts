@@ -1,5 +1,5 @@
 import { MessageChannel } from 'node:worker_threads'
-import { VersionHistory } from '@quorumlite/sql'
+import { Publications, VersionHistory } from '@quorumlite/sql'
 import { createEngine } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
@@ -250,6 +250,7 @@ describe('the local copy of a node with threads', () => {
       createThreadPort(port1, systemClock),
       engine,
       new VersionHistory(),
+      new Publications(),
       () => undefined,
     )
     close = () => {

@@ -124,7 +124,11 @@ export interface ReadOptions {
    * stalled, for more than this many milliseconds. Default: no limit.
    */
   readonly maxStalenessMs?: number
-  /** Which node answers. Default: the leader if it is connected, otherwise any connected node. */
+  /**
+   * Which node answers. By default, a query is answered by the node in this process if there is
+   * one and it is recent enough. Other reads go to the leader if it is connected, and otherwise to
+   * any connected node.
+   */
   readonly readFrom?: ReadFrom
 }
 

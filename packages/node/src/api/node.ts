@@ -1,8 +1,8 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
-import type { PointRows } from '@quorumlite/sql'
+import type { BudgetedRows } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import type { LogPosition, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type { Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
 import type { NodeEvent } from './events.ts'
 import type { StopOptions } from './stop-options.ts'
 
@@ -40,7 +40,7 @@ export interface Node extends AsyncDisposable {
    *
    * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory
    */
-  openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalDatabases>
+  openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalAccess>
   /**
    * Collects the current metrics of the node. The promise may never settle if the node has failed
    * or stopped.
@@ -158,22 +158,38 @@ export interface LocalDatabases {
    * replaced by a snapshot; CLOSED
    */
   connect(database: string): Connection
-  /**
-   * Runs a query that takes only microseconds in the calling thread, and returns all its rows.
-   * Returns undefined if the query cannot be answered this way. The caller then sends it to the
-   * node, which returns the rows or the error.
-   */
-  pointRead(database: string, statement: Statement): LocalPointRows | undefined
   close(): void
 }
 
-export interface LocalPointRows extends PointRows {
-  /** The rows reflect exactly the commits up to this position. */
-  readonly position: LocalLogPosition
+/** How the calling thread reads the databases of its node. */
+export interface LocalAccess {
+  /** For `db.local`. Closing them also ends the reads of `reader`. */
+  readonly databases: LocalDatabases
+  /** For the queries of the driver. */
+  readonly reader: LocalReader
 }
 
-/** A position in the log of the node's group. */
-export type LocalLogPosition = Omit<LogPosition, 'group'>
+/** Answers short queries in the calling thread. */
+export interface LocalReader {
+  /** The timeline of the node's log indexes. Undefined while the reader cannot be used. */
+  readonly timelineId: Uint8Array | undefined
+  /** Tries a query on a state that has at least the log index `minimum`. */
+  query(database: string, statement: Statement, minimum: number): LocalAttempt
+}
+
+/**
+ * Undefined if the node is not known to be recent enough. A promise if the query has to wait, which
+ * takes a few milliseconds.
+ */
+export type LocalAttempt = LocalAnswer | undefined | Promise<LocalAnswer | undefined>
+
+export interface LocalAnswer {
+  readonly timelineId: Uint8Array
+  /** The log index of the rows. Without rows, any state from this index on is recent enough. */
+  readonly index: number
+  /** Undefined if the query has exceeded its budget or failed, so that a worker has to run it. */
+  readonly rows: BudgetedRows | undefined
+}
 
 export interface FoundingContext {
   /** Whether this node founds the cluster next. Otherwise one of its peers will. */

@@ -6,12 +6,14 @@ import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
-import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
+import type { LocalAccess, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import { resolveStopOptions, type StopOptions } from '../api/stop-options.ts'
 import { NodeServer, type NodeServerEvents } from '../lifecycle/node-server.ts'
 import { systemPlatform, type Platform } from '../lifecycle/platform.ts'
-import { InlineDatabases } from './local-databases.ts'
+import { CallingThreadReader } from './calling-thread-reader.ts'
+import { InlineDatabases } from './inline-databases.ts'
+import { SharedTimeline } from './shared-timeline.ts'
 import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 
 export interface InlinePlatform extends Platform {
@@ -35,13 +37,14 @@ export interface InlinePlatform extends Platform {
 export async function openInlineNode(
   options: ResolvedNodeOptions,
   platform: InlinePlatform = systemPlatform,
-  listeners: Omit<NodeServerEvents, 'onFailure'> = {},
+  listeners: Omit<NodeServerEvents, 'onFailure' | 'onApplied'> = {},
 ): Promise<InlineNode> {
   const { clock, random, portDelayMs, portClock = clock, scratchDisk } = platform
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
-  const databases = new InlineDatabases()
+  const databases: InlineDatabases = new InlineDatabases(() => sql.openLocalReader())
+  const timeline = new SharedTimeline()
   let storage: NodeStorage | undefined
   const openStorage: Platform['openStorage'] = async (...given) =>
     (storage = await platform.openStorage(...given))
@@ -51,12 +54,17 @@ export async function openInlineNode(
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {
-    const events = { onFailure: fail, ...listeners }
+    const events: NodeServerEvents = {
+      onFailure: fail,
+      onApplied: (state) => timeline.update(state.timelineId),
+      ...listeners,
+    }
     const server = await NodeServer.start(options, replicaPort, events, {
       ...platform,
       openStorage,
     })
-    return new InlineNode(server, sql, databases, failed, platform)
+    const reader = new CallingThreadReader(databases, timeline, clock)
+    return new InlineNode(server, sql, { databases, reader }, failed, platform)
   } catch (cause) {
     sql.close()
     throw cause
@@ -68,13 +76,13 @@ export class InlineNode implements Node {
   readonly failed: Promise<Error>
   readonly server: NodeServer
   readonly #sql: SqlSupervisor
-  readonly #databases: InlineDatabases
+  readonly #local: LocalAccess
   readonly #platform: InlinePlatform
 
   constructor(
     server: NodeServer,
     sql: SqlSupervisor,
-    databases: InlineDatabases,
+    local: LocalAccess,
     failed: Promise<Error>,
     platform: InlinePlatform,
   ) {
@@ -82,7 +90,7 @@ export class InlineNode implements Node {
     this.failed = failed
     this.server = server
     this.#sql = sql
-    this.#databases = databases
+    this.#local = local
     this.#platform = platform
   }
 
@@ -100,8 +108,8 @@ export class InlineNode implements Node {
     return this.server.replica.collectMetrics()
   }
 
-  openLocalDatabases(): Promise<LocalDatabases> {
-    return Promise.resolve(this.#databases)
+  openLocalDatabases(): Promise<LocalAccess> {
+    return Promise.resolve(this.#local)
   }
 
   endRemoteWrites(drainMs: number): Promise<void> {

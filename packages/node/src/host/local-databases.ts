@@ -14,18 +14,17 @@ import {
 } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
 import {
-  POINT_READ,
-  PointReaderCache,
+  BudgetedReader,
+  Publications,
   VersionHistory,
   openReader,
   type AddressCommand,
   type AddressReport,
   type DatabaseAddress,
 } from '@quorumlite/sql'
-import type { StoreListener, StoreState } from '@quorumlite/sql/service'
-import { QuorumliteError, type Statement } from '@quorumlite/wire'
-import type { LocalDatabases, LocalDatabasesOptions, LocalPointRows } from '../api/node.ts'
-import { SharedTimeline } from './shared-timeline.ts'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { LocalDatabases, LocalDatabasesOptions } from '../api/node.ts'
+import { CALLING_THREAD_BYTES_MAX, type PublishedDatabases } from './calling-thread-reader.ts'
 
 const TIME_LIMIT_MS = 1_000
 /**
@@ -33,25 +32,21 @@ const TIME_LIMIT_MS = 1_000
  * reported its new address.
  */
 const POLL_MS = 1
-/** The maximum number of SQL texts that `#isRepeated` remembers. */
-const TEXTS_MAX = 1_024
 const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 
 /**
  * Opens, for reads in this thread, the databases of the SQL worker at the other end of `port`.
- * Point reads are only possible while `timeline` has an id, because their results need a log
- * position.
  *
  * @throws QuorumliteError UNAVAILABLE
  */
 export async function openSharedMemoryDatabases(
   port: MessagePort,
   { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
-  timeline: SharedTimeline = new SharedTimeline(),
+  publications: Publications = new Publications(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
-): Promise<LocalDatabases> {
-  const databases = new AttachedDatabases(port, timeline, timeLimitMs, functions, pageSource)
+): Promise<LocalDatabases & PublishedDatabases> {
+  const databases = new AttachedDatabases(port, publications, timeLimitMs, functions, pageSource)
   try {
     await databases.attach()
   } finally {
@@ -65,9 +60,9 @@ export async function openSharedMemoryDatabases(
  * Keeps a reader engine attached to the memory of the SQL worker. It starts a new reader engine
  * when the current one, or the engine of the SQL worker, has failed.
  */
-class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
+class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorkerPort {
   readonly #port: MessagePort
-  readonly #timeline: SharedTimeline
+  readonly #publications: Publications
   readonly #timeLimitMs: number
   readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
@@ -80,7 +75,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
 
   constructor(
     port: MessagePort,
-    timeline: SharedTimeline,
+    publications: Publications,
     timeLimitMs: number,
     functions: readonly FunctionDefinition[],
     pageSource: PageSource | undefined,
@@ -88,7 +83,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     this.#pageSource = pageSource
     this.#functions = functions
     this.#port = port
-    this.#timeline = timeline
+    this.#publications = publications
     this.#timeLimitMs = timeLimitMs
     port.on('message', (batch: AddressReport[]) => this.#receive(batch))
     port.on('close', () => this.#onAnswer(undefined))
@@ -122,7 +117,6 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
       new VersionHistory(answer.versions),
       this.#directory,
       this,
-      this.#timeline,
       this.#timeLimitMs,
     )
   }
@@ -134,8 +128,19 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     throw new QuorumliteError('UNAVAILABLE', 'SQLite is being restarted after a failure')
   }
 
-  pointRead(database: string, statement: Statement): LocalPointRows | undefined {
-    return this.#current?.pointRead(database, statement, this.#pageSource)
+  get publishedIndex(): number {
+    return this.#publications.index
+  }
+
+  get reader(): BudgetedReader | undefined {
+    if (this.#current?.isClosed) this.#reattach()
+    return this.#current?.budgeted
+  }
+
+  addressOf(name: string): DatabaseAddress | undefined {
+    if (this.#closed || !this.#publications.areAllAnnouncements(this.#directory.updates))
+      return undefined
+    return this.#directory.find(name)
   }
 
   close(): void {
@@ -157,10 +162,15 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
 
   #receive(batch: readonly AddressReport[]): void {
     for (const report of batch) {
-      if (report.kind === 'databaseAddress') this.#directory.update(report)
+      if (report.kind === 'databaseAddress') this.#onAddress(report)
       else if (report.kind === 'engineFailed') this.#reattach()
       else if (report.requestId === this.#attempt) this.#onAnswer(report)
     }
+  }
+
+  #onAddress(address: DatabaseAddress): void {
+    this.#directory.update(address)
+    this.#current?.budgeted.forget(address.database)
   }
 
   #reattach(): void {
@@ -178,8 +188,11 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
 /** The addresses of the databases in the memory of the SQL worker, by name. */
 class StoreDirectory {
   readonly #stores = new Map<string, DatabaseAddress>()
+  /** The number of reports of the SQL worker that the directory has got. */
+  updates = 0
 
   update(address: DatabaseAddress): void {
+    this.updates++
     this.#stores.set(address.name, address)
   }
 
@@ -196,8 +209,9 @@ class StoreDirectory {
     return { ...found, store }
   }
 
-  find(name: string): StoreAddress | undefined {
-    return this.#stores.get(name)?.store
+  find(name: string): DatabaseAddress | undefined {
+    const found = this.#stores.get(name)
+    return found?.store && found
   }
 }
 
@@ -213,15 +227,13 @@ interface SqlWorkerPort {
 
 /** The databases as one reader engine sees them. */
 class SharedMemoryDatabases {
+  readonly budgeted: BudgetedReader
   readonly #engine: ReaderEngine
   readonly #reader: number
   readonly #directory: StoreDirectory
   readonly #worker: SqlWorkerPort
-  readonly #timeline: SharedTimeline
   readonly #timeLimitMs: number
   readonly #opened = new Map<string, { id: number; store: ReaderStore }>()
-  readonly #points: PointReaderCache<string>
-  readonly #texts = new Set<string>()
 
   constructor(
     engine: ReaderEngine,
@@ -229,16 +241,14 @@ class SharedMemoryDatabases {
     versions: VersionHistory,
     directory: StoreDirectory,
     worker: SqlWorkerPort,
-    timeline: SharedTimeline,
     timeLimitMs: number,
   ) {
     this.#engine = engine
     this.#reader = reader
     this.#directory = directory
     this.#worker = worker
-    this.#timeline = timeline
     this.#timeLimitMs = timeLimitMs
-    this.#points = new PointReaderCache(engine, versions, () => systemClock.nowMs())
+    this.budgeted = new BudgetedReader(engine, versions, CALLING_THREAD_BYTES_MAX)
   }
 
   get isClosed(): boolean {
@@ -265,54 +275,12 @@ class SharedMemoryDatabases {
     }
   }
 
-  /**
-   * Runs a point read without the page source, so that it never reads the disk. Afterwards it
-   * restores `pageSource`, which all other reads use.
-   */
-  pointRead(
-    database: string,
-    statement: Statement,
-    pageSource: PageSource | undefined,
-  ): LocalPointRows | undefined {
-    if (this.#engine.closed || this.#engine.isInFunction) return undefined
-    if (!this.#isRepeated(statement.sql)) return undefined
-    const address = this.#directory.find(database)
-    if (!address) {
-      this.#points.forget(database)
-      return undefined
-    }
-    this.#engine.setStepLimit(POINT_READ.stepsMax)
-    this.#engine.setPageSource(undefined)
-    try {
-      const rows = this.#points.query(database, address, statement)
-      // The timeline is read after the rows, because they may belong to a timeline that has begun
-      // during the query.
-      const timelineId = rows && this.#timeline.id
-      return timelineId && Object.assign(rows, { position: { timelineId, index: rows.index } })
-    } finally {
-      this.#engine.setPageSource(pageSource)
-      if (!this.#engine.closed) this.#engine.setStepLimit(undefined)
-    }
-  }
-
   close(): void {
     this.#engine[Symbol.dispose]()
     this.#worker.send({ kind: 'detachReader', reader: this.#reader })
   }
 
-  /**
-   * Whether this SQL text was seen before. A statement that is used only once is sent to the node,
-   * which is faster than compiling it here.
-   */
-  #isRepeated(sql: string): boolean {
-    if (this.#texts.has(sql)) return true
-    if (this.#texts.size >= TEXTS_MAX) this.#texts.clear()
-    this.#texts.add(sql)
-    return false
-  }
-
   #close(database: string): void {
-    this.#points.forget(database)
     if (!this.#engine.closed) this.#opened.get(database)?.store[Symbol.dispose]()
     this.#opened.delete(database)
   }
@@ -340,40 +308,15 @@ class SharedMemoryDatabases {
   }
 }
 
-/** The databases of a node whose SQL worker runs in the calling thread. */
-export class InlineDatabases implements LocalDatabases, StoreListener {
-  readonly #stores = new Map<string, StoreState>()
-  #closed = false
-
-  onStore(_database: number, name: string, store: StoreState): void {
-    this.#stores.set(name, store)
-  }
-
-  connect(database: string): Connection {
-    if (this.#closed) throw closed()
-    const store = this.#stores.get(database)
-    if (!store) throw this.#stores.has(database) ? absent(database) : notFound(database)
-    return store.connect({ view: 'committed', profile: 'reader' })
-  }
-
-  pointRead(): undefined {
-    return undefined
-  }
-
-  close(): void {
-    this.#closed = true
-  }
-}
-
-function notFound(database: string): QuorumliteError {
+export function notFound(database: string): QuorumliteError {
   return new QuorumliteError('DATABASE_NOT_FOUND', `this node has no database ${database}`)
 }
 
-function absent(database: string, cause?: unknown): QuorumliteError {
+export function absent(database: string, cause?: unknown): QuorumliteError {
   const message = `this node has no database ${database} at the moment: it was dropped, or is being replaced by a snapshot`
   return new QuorumliteError('UNAVAILABLE', message, { cause })
 }
 
-function closed(): QuorumliteError {
+export function closed(): QuorumliteError {
   return new QuorumliteError('CLOSED', 'the node was closed')
 }

@@ -9,11 +9,13 @@ import {
   systemClock,
 } from '@quorumlite/runtime'
 import {
+  type OpenReader,
   openReader,
   SQL_COMMAND_PACKING,
   SQL_REPORT_PACKING,
   type SqlCommand,
   type SqlReport,
+  toFailingFunctions,
 } from '@quorumlite/sql'
 import { errorToFailure, failureToError, type Failure, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
@@ -119,7 +121,7 @@ export function startReplicaWorker({
     if (refusal) throw failureToError(refusal)
   }
   const openStorage = () => openNodeStorage(options, openInHost)
-  const platform = { ...systemPlatform, openStorage, openReader }
+  const platform = { ...systemPlatform, openStorage, openReader: readerOpener(options) }
   const starting = new AbortController()
   const started = NodeServer.start(
     options,
@@ -178,5 +180,18 @@ export function startReplicaWorker({
     // If the handshake fails, the client gets the reason on its channel.
     if (server) await server.serveLocal(channel).catch(() => undefined)
     else channel.abort(new Error('the node did not start'))
+  }
+}
+
+/**
+ * The reader of this thread never calls the functions of the application. It only gets their names,
+ * by which it recognizes the queries that it has to leave to the SQL worker.
+ */
+function readerOpener({ functions }: ResolvedNodeOptions): OpenReader {
+  return async (attached) => {
+    const engine = await openReader(attached)
+    const error = new Error('the replica worker calls no functions')
+    engine.defineFunctions(toFailingFunctions(functions, error))
+    return engine
   }
 }

@@ -3,8 +3,8 @@ const TIMELINE_ID_BYTES = 16
 const UNKNOWN = 0
 const KNOWN = 1
 /**
- * The timeline has changed since the node started. The host thread then does no more point reads,
- * and sends its queries to the node.
+ * The timeline has changed since the node started. The host thread then sends all
+ * its queries to the node.
  */
 const CHANGED = 2
 

@@ -1,10 +1,10 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, onAbort, systemClock, workerEntry } from '@quorumlite/runtime'
-import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
+import { type FunctionModule, importFunctions, Publications, startSqlWorker } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import { errorToFailure, QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
-import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
+import type { LocalAccess, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import {
   resolveStopOptions,
@@ -12,6 +12,7 @@ import {
   type StopOptions,
 } from '../api/stop-options.ts'
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
+import { CallingThreadReader } from './calling-thread-reader.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
@@ -50,6 +51,7 @@ class WorkerNode implements Node {
   /** The port to the SQL worker, which reads in this thread use. */
   readonly #localPort: MessagePort
   readonly #timeline = new SharedTimeline()
+  readonly #publications = new Publications()
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
@@ -73,7 +75,12 @@ class WorkerNode implements Node {
     this.#hostPort = host.port1
     this.#localPort = local.port2
     this.#sqlWorker = startSqlWorker(
-      { options, port: sql.port1, localPort: local.port1 },
+      {
+        options,
+        port: sql.port1,
+        localPort: local.port1,
+        publicationsMemory: this.#publications.memory,
+      },
       RESOURCE_LIMITS,
     )
     const { memory: timelineMemory } = this.#timeline
@@ -122,10 +129,17 @@ class WorkerNode implements Node {
     this.#hostPort.postMessage([{ kind: 'acceptConnections', port } satisfies HostCommand], [port])
   }
 
-  async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
+  async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalAccess> {
     const functions = await importFunctions(this.#functions)
     const pages = (await this.#blocks)?.pages
-    return openSharedMemoryDatabases(this.#localPort, options, this.#timeline, functions, pages)
+    const databases = await openSharedMemoryDatabases(
+      this.#localPort,
+      options,
+      this.#publications,
+      functions,
+      pages,
+    )
+    return { databases, reader: new CallingThreadReader(databases, this.#timeline, systemClock) }
   }
 
   collectMetrics(): Promise<NodeMetrics> {

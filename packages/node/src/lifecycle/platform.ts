@@ -50,7 +50,7 @@ export interface Platform {
   /** The paths of the directories in which `recover --rejoin` has kept former data of this node. */
   readonly listSetAside?: (options: ResolvedNodeOptions) => Promise<string[]>
   /**
-   * Opens an SQLite engine on the memory of the SQL worker, for point reads. Absent if this thread
+   * Opens an SQLite engine on the memory of the SQL worker, for short queries. Absent if this thread
    * shares no memory with the SQL worker.
    */
   readonly openReader?: OpenReader

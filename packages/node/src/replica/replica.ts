@@ -1,6 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
-import type { PointReads, PublishedIndex, SqlClient } from '@quorumlite/sql'
+import type { PublishedIndex, ReplicaReader, SqlClient } from '@quorumlite/sql'
 import type { NodeMetrics, NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/resolve-limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
@@ -44,7 +44,7 @@ export interface Replica {
   readonly published: PublishedIndex
   readonly writes: WriteService
   readonly reads: ReadConsistency
-  readonly points: PointReads
+  readonly reader: ReplicaReader
   readonly messages: RaftMessageReceiver
   /**
    * The most recent members that this node knows. On a spare, they may be newer than the members in

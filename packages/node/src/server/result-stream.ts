@@ -163,7 +163,7 @@ export class ResultStream {
   #query(database: number, request: QueryRequest): void {
     const { statement } = request
     const attach = requireAttached(this.#replica.state, request.attach)
-    const rows = !attach && this.#replica.points.query(database, statement)
+    const rows = !attach && this.#replica.reader.query(database, statement)
     if (rows) {
       const origin = this.#originAt(rows.index)
       return this.#sendRows({ ...rows, last: true, unfinished: false, ...origin })
@@ -193,7 +193,7 @@ export class ResultStream {
   }
 
   #queryWorker(database: number, statement: Uint8Array, attach?: AttachedDatabase[]): void {
-    const { points, sql } = this.#replica
+    const { reader, sql } = this.#replica
     const { id: stream, principal } = this.#responder.stream
     const credit = this.#takeCredit()
     const time = raisedTimeOf({ principal }, this.#timeoutMs)
@@ -202,7 +202,7 @@ export class ResultStream {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
       const { columns, columnTypes, rowCount, cells, last } = report
-      if (last && !attach) points.noteAnswered(statement)
+      if (last && !attach) reader.noteAnswered(statement)
       const rows = {
         columns,
         rowCount,

@@ -99,7 +99,6 @@ function openFile(
       if (isClosed) throw new QuorumliteError('CLOSED', 'the database was closed')
       return store.connect({ view: 'committed', profile: 'reader' })
     },
-    pointRead: () => undefined,
     close() {
       if (isClosed) return
       isClosed = true

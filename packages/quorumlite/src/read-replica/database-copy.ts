@@ -81,10 +81,6 @@ export class DatabaseCopy implements LocalDatabases {
     return connection
   }
 
-  pointRead(): undefined {
-    return undefined
-  }
-
   /**
    * Brings the copy to the state of a catalog. `batches` has the changed pages of the database that
    * the copy has already, and all pages of any other. Readers see the new state in one synchronous

@@ -4,6 +4,7 @@ import { failure } from '../execution/errors.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
 import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
+import type { Publications } from './publications.ts'
 
 /** The store of a database, or undefined if the database was dropped or replaced. */
 export type StoreState = PageStore | undefined
@@ -11,6 +12,8 @@ export type StoreState = PageStore | undefined
 /** Receives the store of each named database, for reads in the host thread. */
 export interface StoreListener {
   onStore(database: number, name: string, store: StoreState): void
+  /** Called when reads see all changes up to this log index, and all their stores were passed. */
+  onPublished(index: number): void
 }
 
 /**
@@ -88,22 +91,23 @@ export class PageAddresses {
 
   /**
    * Called after all databases were dropped. The host thread gets no new addresses until
-   * `endReplay`.
+   * `onPublished`.
    */
   beginReplay(): void {
     this.#isReplaying = true
   }
 
   /**
-   * Sends the withheld addresses to the host thread. Called when the databases have caught up with
-   * the log.
+   * Tells the host thread that the databases have reached this log index. After a replay, it first
+   * sends the addresses that were withheld.
    */
-  endReplay(): void {
-    if (!this.#isReplaying) return
-    this.#isReplaying = false
-    for (const [name, { database, store }] of this.#newest) {
-      this.#hostThread?.onStore(database, name, store)
+  onPublished(index: number): void {
+    if (this.#isReplaying) {
+      this.#isReplaying = false
+      for (const [name, { database, store }] of this.#newest)
+        this.#hostThread?.onStore(database, name, store)
     }
+    this.#hostThread?.onPublished(index)
   }
 }
 
@@ -125,6 +129,7 @@ export function connectHostThread(
   port: Port<AddressReport, AddressCommand>,
   engine: Engine,
   versions: VersionHistory,
+  publications: Publications,
   loadDatabase: (database: number) => void,
 ): StoreListener {
   // The readers of this engine. The host thread may still detach a reader of an earlier engine that
@@ -142,7 +147,13 @@ export function connectHostThread(
       else if (readers.delete(command.reader)) engine.detachReader(command.reader)
     }
   })
-  return { onStore: (...store) => port.post(addressOf(...store)) }
+  return {
+    onStore: (...store) => {
+      publications.countAnnouncement()
+      port.post(addressOf(...store))
+    },
+    onPublished: (index) => publications.publish(index),
+  }
 }
 
 function addressOf(database: number, name: string, store: StoreState): DatabaseAddress {

@@ -20,7 +20,7 @@ interface Relation {
  * The first words of the statements that can be analyzed. PRAGMA is not among them, because it
  * reads the header of the file or the schema without opening a cursor.
  */
-const QUERY_WORDS: ReadonlySet<string> = new Set(['select', 'with', 'values'])
+export const QUERY_WORDS: ReadonlySet<string> = new Set(['select', 'with', 'values'])
 /** Table-valued functions that depend on their arguments only. */
 const PURE_FUNCTIONS = ['json_each', 'json_tree', 'jsonb_each', 'jsonb_tree']
 /**

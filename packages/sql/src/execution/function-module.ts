@@ -60,15 +60,21 @@ export async function importFunctions(
 export function importFunctionsLater(
   module: FunctionModule | undefined,
 ): Promise<readonly FunctionDefinition[]> {
-  return importFunctions(module).catch((error: unknown) => {
-    const fail = (): never => {
-      throw error
-    }
-    const parts = { start: fail, step: fail, inverse: fail, result: fail }
-    return module!.signatures.map((signature) =>
-      signature.isAggregate ? { ...signature, ...parts } : { ...signature, call: fail },
-    )
-  })
+  return importFunctions(module).catch((error: unknown) => toFailingFunctions(module, error))
+}
+
+/** Returns functions with the module's signatures that throw `error`, without importing it. */
+export function toFailingFunctions(
+  module: FunctionModule | undefined,
+  error: unknown,
+): readonly FunctionDefinition[] {
+  const fail = (): never => {
+    throw error
+  }
+  const parts = { start: fail, step: fail, inverse: fail, result: fail }
+  return (module?.signatures ?? []).map((signature) =>
+    signature.isAggregate ? { ...signature, ...parts } : { ...signature, call: fail },
+  )
 }
 
 async function digestOf(url: string): Promise<string> {

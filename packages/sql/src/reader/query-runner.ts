@@ -265,7 +265,7 @@ export class QueryRunner {
  * of its connection, and reports corruption if another connection has written since (a bug of
  * SQLite, seen in 3.53.2).
  */
-const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
+export const INTEGRITY_CHECK: RegExp = /\b(pragma_)?(integrity|quick)_check\b/i
 
 /** A client may always have this many queries open at rows of any size, as in nested loops. */
 const LARGE_ROWS_MIN = 3

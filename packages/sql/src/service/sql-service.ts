@@ -351,7 +351,7 @@ export class SqlService {
         return databases.beginEntry(command.index)
       case 'markApplied':
         databases.markApplied(command.index)
-        this.#addresses.endReplay()
+        this.#addresses.onPublished(command.index)
         return this.#report({ kind: 'applied', index: command.index })
       case 'ping':
         return this.#report({ kind: 'pong' })

@@ -10,6 +10,7 @@ import {
   startBufferCollector,
   createThreadPort,
 } from '@quorumlite/runtime'
+import { Publications } from '../databases/publications.ts'
 import { importFunctions } from '../execution/function-module.ts'
 import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
@@ -44,6 +45,7 @@ await startSqlService({
     startWriteThread({ ...setup, blocks, dataDir, functions: data.options.functions }),
   steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
+  publications: new Publications(data.publicationsMemory),
 })
 
 /**

@@ -3,11 +3,13 @@ import {
   type Engine,
   type FunctionDefinition,
   type PageSource,
+  type ReaderEngine,
   type WebAssemblyMemory,
 } from '@quorumlite/sqlite'
 import type { Clock, Random, Port, PortDelay } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
+import { Publications } from '../databases/publications.ts'
 import { toNodeFailure } from '../execution/errors.ts'
 import { VersionHistory } from '../execution/version-history.ts'
 import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
@@ -51,6 +53,8 @@ export interface StartSqlOptions {
   readonly portDelayMs?: PortDelay | undefined
   /** The port to the host thread, if that is not the calling thread. */
   readonly hostPort?: Port<AddressReport, AddressCommand>
+  /** Shared with the thread at the other end of `hostPort`. */
+  readonly publications?: Publications
   /** Receives the store of each database, for reads in the calling thread. */
   readonly storeListener?: StoreListener
   /**
@@ -98,6 +102,8 @@ export class SqlSupervisor {
   readonly #port: ReusablePort<SqlReport, SqlCommand>
   readonly #hostPort: ReusablePort<AddressReport, AddressCommand> | undefined
   #service: SqlService
+  #current: { readonly engine: Engine; readonly versions: VersionHistory } | undefined
+  #localReader: { readonly engine: ReaderEngine; readonly number: number } | undefined
 
   constructor(options: StartSqlOptions, engine: Engine) {
     this.#options = options
@@ -106,8 +112,31 @@ export class SqlSupervisor {
     this.#service = this.#serve(engine)
   }
 
+  /**
+   * Starts a second SQLite in this thread, which reads the pages of the service, and closes the one
+   * of an earlier call. An inline node reads with it as a host thread would. Returns undefined while
+   * the service has no engine.
+   */
+  openLocalReader(): { engine: ReaderEngine; versions: VersionHistory } | undefined {
+    this.#closeLocalReader()
+    if (!this.#current || this.#current.engine.closed) return undefined
+    const number = this.#current.engine.attachReader()
+    const engine = this.#current.engine.createLocalReader(number)
+    engine.defineFunctions(this.#options.functions ?? [])
+    this.#localReader = { engine, number }
+    return { engine, versions: this.#current.versions }
+  }
+
   close(): void {
+    this.#closeLocalReader()
     this.#service.close()
+  }
+
+  #closeLocalReader(): void {
+    if (!this.#localReader) return
+    this.#localReader.engine[Symbol.dispose]()
+    this.#current?.engine.detachReader(this.#localReader.number)
+    this.#localReader = undefined
   }
 
   #serve(engine: Engine, corruption?: Failure): SqlService {
@@ -118,6 +147,8 @@ export class SqlSupervisor {
     engine.setPageSource(this.#options.pageSource)
     engine.setMemoryLimit(memoryBytesMax)
     const versions = new VersionHistory()
+    const { publications = new Publications() } = this.#options
+    this.#current = { engine, versions }
     return new SqlService({
       port: this.#port,
       engine,
@@ -129,7 +160,7 @@ export class SqlSupervisor {
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       startWriteThread: (setup) => this.#startWriteThread(engine, setup),
       storeListener: this.#hostPort
-        ? connectHostThread(this.#hostPort, engine, versions, (database) =>
+        ? connectHostThread(this.#hostPort, engine, versions, publications, (database) =>
             this.#service.loadDatabase(database),
           )
         : storeListener,
@@ -149,6 +180,8 @@ export class SqlSupervisor {
 
   async #restart(why: Failure): Promise<void> {
     const { clock, random, createMemory, steps } = this.#options
+    this.#closeLocalReader()
+    this.#current = undefined
     this.#port.pause()
     this.#hostPort?.pause()
     this.#hostPort?.post({ kind: 'engineFailed' })

@@ -9,6 +9,8 @@ export interface SqlWorkerData {
   readonly port: MessagePort
   /** The port to the host thread. */
   readonly localPort: MessagePort
+  /** The memory of the host thread's `Publications`. */
+  readonly publicationsMemory: SharedArrayBuffer
 }
 
 /**

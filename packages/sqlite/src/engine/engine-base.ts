@@ -104,6 +104,11 @@ export interface EngineBase extends Disposable {
    */
   setTimeLimit(timeLimitMs: number | undefined, name?: string): void
   /**
+   * Calls `run` with this time limit and without the page source, so that no statement blocks the
+   * thread for long. `run` may set another time limit. Afterwards the earlier settings apply again.
+   */
+  withinBudget<T>(timeLimitMs: number, run: () => T): T
+  /**
    * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands.
    * Undefined: no limit. Most steps take a few tens of nanoseconds. It also bounds the work of
    * compilations and of single steps.
@@ -192,6 +197,21 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.assertOpen()
     this.#runtime.interrupts.timeLimitMs = timeLimitMs
     this.#runtime.interrupts.timeLimitName = name
+  }
+
+  withinBudget<T>(budgetMs: number, run: () => T): T {
+    const runtime = this.#runtime
+    const { interrupts, pageSource } = runtime
+    const { timeLimitMs, timeLimitName } = interrupts
+    this.setTimeLimit(budgetMs)
+    runtime.pageSource = undefined
+    try {
+      return run()
+    } finally {
+      runtime.pageSource = pageSource
+      interrupts.timeLimitMs = timeLimitMs
+      interrupts.timeLimitName = timeLimitName
+    }
   }
 
   setStepLimit(stepsMax: number | undefined): void {

@@ -41,7 +41,7 @@ export interface Engine extends EngineBase {
    * Creates a reader engine in this thread, with the clocks, the randomness and the page source of
    * this one. Needs the option `localReaders`.
    */
-  createLocalReader(reader: number, createScratchFile: () => ScratchFile): ReaderEngine
+  createLocalReader(reader: number, createScratchFile?: () => ScratchFile): ReaderEngine
   /**
    * Releases everything that a reader engine has pinned. Call it only after the reader engine was
    * disposed or its thread has exited, even during a read.
@@ -162,7 +162,7 @@ class WasmEngine extends WasmEngineBase implements Engine {
     return reader
   }
 
-  createLocalReader(reader: number, createScratchFile: () => ScratchFile): ReaderEngine {
+  createLocalReader(reader: number, createScratchFile?: () => ScratchFile): ReaderEngine {
     assert(this.#modules && this.#sharing, 'the engine was created with localReaders')
     const options = { ...this.#options, sharing: this.#sharing, reader, createScratchFile }
     const engine = instantiateReader(options, ...this.#modules)

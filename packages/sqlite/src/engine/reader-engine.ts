@@ -35,7 +35,7 @@ export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'loc
    */
   readonly mayGrow?: (bytes: number) => boolean
   /** Creates the scratch files that `ReaderStore.beginOverlay` needs. */
-  readonly createScratchFile?: () => ScratchFile
+  readonly createScratchFile?: (() => ScratchFile) | undefined
 }
 
 /**

@@ -2,8 +2,7 @@ import { MessageChannel, Worker } from 'node:worker_threads'
 import { createEngine, createMemory, type Engine, type PageStore } from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
 import { openSharedMemoryDatabases } from '../../../../packages/node/src/host/local-databases.ts'
-import { SharedTimeline } from '../../../../packages/node/src/host/shared-timeline.ts'
-import { type AddressReport, VersionHistory } from '@quorumlite/sql'
+import { type AddressReport, Publications, VersionHistory } from '@quorumlite/sql'
 import { sql, TestWorker } from '../../sql/support/sql-worker.ts'
 import { TestDisk } from '../../sql/support/test-disk.ts'
 
@@ -58,7 +57,7 @@ test('a read of a database that is being replaced waits for its new address', as
   await worker.terminate()
 })
 
-test('a point read never reads the disk, and other reads do', async () => {
+test('a query of the driver never reads the disk, and other reads do', async () => {
   using worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {})
   const { engine } = worker
   const disk = await TestDisk.open()
@@ -78,16 +77,17 @@ test('a point read never reads the disk, and other reads do', async () => {
     ...worker.of('databaseAddress'),
     { ...worker.of('readerAttached')[0], requestId: 1 },
   ])
-  const timeline = new SharedTimeline()
-  timeline.update(new Uint8Array(16))
-  const databases = await openSharedMemoryDatabases(port2, {}, timeline, [], disk.pages())
+  const publications = new Publications()
+  publications.countAnnouncement()
+  const databases = await openSharedMemoryDatabases(port2, {}, publications, [], disk.pages())
   const select = sql('SELECT id FROM t WHERE id = 7')
-  for (let i = 0; i < 5; i++) expect(databases.pointRead('name 1', select)).toBeUndefined()
+  const { database, store } = databases.addressOf('name 1')!
+  expect(databases.reader!.query(database, store!, select)).toBeUndefined()
   expect(disk.reads).toBe(0)
   expect(databases.connect('name 1').cached(select.sql).get()).toEqual([7])
   expect(disk.reads).toBeGreaterThan(0)
   await worker.rows(select.sql)
-  expect(databases.pointRead('name 1', select)).toMatchObject({ rowCount: 1 })
+  expect(databases.reader!.query(database, store!, select)).toMatchObject({ rowCount: 1 })
   databases.close()
   port1.close()
 })

@@ -8,12 +8,15 @@ import {
   type PageStore,
 } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
-import { type AddressCommand, type AddressReport, VersionHistory } from '@quorumlite/sql'
-// Internal to their packages: users call open() or openNode().
 import {
-  InlineDatabases,
-  openSharedMemoryDatabases,
-} from '../../../../packages/node/src/host/local-databases.ts'
+  type AddressCommand,
+  type AddressReport,
+  Publications,
+  VersionHistory,
+} from '@quorumlite/sql'
+// Internal to their packages: users call open() or openNode().
+import { InlineDatabases } from '../../../../packages/node/src/host/inline-databases.ts'
+import { openSharedMemoryDatabases } from '../../../../packages/node/src/host/local-databases.ts'
 import type { LocalDatabases } from '../../../../packages/node/src/api/node.ts'
 import {
   connectHostThread,
@@ -91,7 +94,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
   const port = createThreadPort<AddressReport, AddressCommand>(port1, systemClock)
   const pages = new Pages(
     engine,
-    connectHostThread(port, engine, new VersionHistory(), () => undefined),
+    connectHostThread(port, engine, new VersionHistory(), new Publications(), () => undefined),
   )
   const databases = await openSharedMemoryDatabases(
     port2,
@@ -107,7 +110,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
 
 /** Local reads of an inline node, which runs in the calling thread. */
 export async function openInline(): Promise<LocalCopy> {
-  const databases = new InlineDatabases()
+  const databases = new InlineDatabases(() => undefined)
   const pages = new Pages(await createEngine(), databases)
   return { pages, databases, close: () => pages.engine[Symbol.dispose]() }
 }

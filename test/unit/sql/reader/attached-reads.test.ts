@@ -25,7 +25,10 @@ beforeEach(async () => {
   const onStore = (id: number, _name: string, store: PageStore | undefined): void =>
     void (store && stores.set(id, store))
   const limits = { sliceRowsMax: 10 }
-  ;({ worker, readers } = await openLeaderWithReaders({ limits, storeListener: { onStore } }))
+  ;({ worker, readers } = await openLeaderWithReaders({
+    limits,
+    storeListener: { onStore, onPublished: () => undefined },
+  }))
   await worker.result(FILL)
   await worker.runPending()
   const { checksum } = stores.get(MAIN)!

@@ -58,7 +58,7 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
   teardown.add(() => core.loop.stop())
   teardown.add(() => requests.diskSpace.stop())
   teardown.add((reason) => requests.readIndexes.failAll(reason))
-  teardown.add(() => requests.points.close())
+  teardown.add(() => requests.reader.close())
   teardown.add(() => cluster.leadership.detector.stop())
   teardown.add(() => cluster.leadership.heartbeats.stop())
   teardown.add(() => pages.scrubber.stop())
@@ -146,7 +146,7 @@ function createReplica(parts: Parts): Replica {
   const { options, teardown, core } = parts
   const { nodeId, group, clock, limits, timing, metrics, onEvent } = parts.context
   const { raft, state, sql, published, checkpointer } = core
-  const { databases, diskSpace, proposals, writes, readIndexes, points, messages } = parts.requests
+  const { databases, diskSpace, proposals, writes, readIndexes, reader, messages } = parts.requests
   const { stalls } = parts.requests
   const { leadership, membership } = parts.cluster
   const { snapshots, repair, scrubber } = parts.pages
@@ -209,7 +209,7 @@ function createReplica(parts: Parts): Replica {
     published,
     writes,
     reads,
-    points,
+    reader,
     messages,
     membership,
     leadership,

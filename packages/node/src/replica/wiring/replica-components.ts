@@ -2,7 +2,7 @@
 // constructor returns, and uses only those that are built before it. open-replica.ts starts and
 // stops them.
 
-import { PointReads } from '@quorumlite/sql'
+import { ReplicaReader } from '@quorumlite/sql'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import type { StallDetector } from '../../monitoring/stall-detector.ts'
 import { Applier } from '../apply/applier.ts'
@@ -42,7 +42,7 @@ interface RequestComponents {
   readonly epochs: WriterEpochs
   readonly writes: WriteService
   readonly readIndexes: ReadIndexBatcher
-  readonly points: PointReads
+  readonly reader: ReplicaReader
   readonly messages: RaftMessageReceiver
   readonly stalls: StallDetector
 }
@@ -100,10 +100,10 @@ function buildRequests(
   // request of an earlier run of this node may still arrive.
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
-  const points = new PointReads({ sql, clock, openReader, onFailure })
+  const reader = new ReplicaReader({ sql, openReader, onFailure })
   const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
-  return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages, stalls }
+  return { databases, diskSpace, proposals, epochs, writes, readIndexes, reader, messages, stalls }
 }
 
 /** Builds the components that manage leadership and members, and that report their changes. */

@@ -30,7 +30,7 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   /** Returns the parts of the node's status that the replica does not know. */
   readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
   /**
-   * Opens a reader for point reads. Undefined if this thread shares no memory with the SQL worker.
+   * Opens a reader for short queries. Undefined if this thread shares no memory with the SQL worker.
    */
   readonly openReader: OpenReader | undefined
   readonly scrubPosition: ScrubPosition

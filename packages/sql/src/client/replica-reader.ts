@@ -1,18 +1,16 @@
 import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
-import type { Clock } from '@quorumlite/runtime'
 import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
 import { VersionHistory } from '../execution/version-history.ts'
-import { POINT_READ, TEXT_UNITS_MAX, type PointRows } from '../reader/point-reader.ts'
-import { PointReaderCache } from '../reader/point-reader-cache.ts'
+import { type BudgetedRows, READ_BUDGET } from '../reader/budgeted-connection.ts'
+import { BudgetedReader } from '../reader/budgeted-reader.ts'
 import type { ReaderAttached } from '../protocol/page-messages.ts'
 import type { SqlClient } from './sql-client.ts'
 
 /** Starts SQLite in this thread, on the pages of the SQL worker. */
 export type OpenReader = (attached: ReaderAttached) => Promise<ReaderEngine>
 
-export interface PointReadsOptions {
+export interface ReplicaReaderOptions {
   readonly sql: Pick<SqlClient, 'request' | 'send' | 'on'>
-  readonly clock: Pick<Clock, 'nowMs'>
   /** Starts the reader engine of this thread. Undefined if the threads share no memory. */
   readonly openReader: OpenReader | undefined
   readonly onFailure: (cause: unknown) => void
@@ -24,9 +22,14 @@ export interface PointReadsOptions {
  */
 const MEMORY_BYTES_MAX = 128 * 1024 * 1024
 const KNOWN_TEXTS_MAX = 1024
+/**
+ * The size limit of a request, a result and a value. It is low because a client can send thousands
+ * of queries at once, and these results do not wait for `QuerySlots`.
+ */
+const BYTES_MAX = 32 * 1024
 
 /**
- * Runs point reads, which end within microseconds, in the replica's own thread. That saves two
+ * Tries the queries of clients in the replica's own thread, with a `BudgetedReader`. That saves two
  * messages between it and the SQL worker. A read sees at least the published index, and at most the
  * applied index.
  *
@@ -34,15 +37,15 @@ const KNOWN_TEXTS_MAX = 1024
  * published, all earlier changes of databases are known too. A store whose closing was not reported
  * yet either cannot be read, or has a later state than that index.
  *
- * Only SQL texts that the SQL worker has already answered are compiled here, and the step limit
- * bounds their compilation as well.
+ * Only SQL texts that the SQL worker has already answered are compiled here, so that a client
+ * cannot keep this thread busy with texts that never compile.
  */
-export class PointReads {
-  readonly #env: PointReadsOptions
+export class ReplicaReader {
+  readonly #env: ReplicaReaderOptions
   readonly #stores = new Map<number, StoreAddress>()
   readonly #knownTexts = new Set<string>()
   #engine: ReaderEngine | undefined
-  #readers: PointReaderCache<number> | undefined
+  #reader: BudgetedReader | undefined
   /** The reader number that the SQL worker has assigned to this thread's engine. */
   #number = 0
   #closed = false
@@ -50,10 +53,10 @@ export class PointReads {
   #generation = 0
   #attaching: Promise<void> | undefined
 
-  constructor(env: PointReadsOptions) {
+  constructor(env: ReplicaReaderOptions) {
     this.#env = env
     env.sql.on('databaseAddress', ({ database, store }) => {
-      this.#readers?.forget(database)
+      this.#reader?.forget(database)
       if (typeof store === 'object') this.#stores.set(database, store)
       else this.#stores.delete(database)
     })
@@ -77,16 +80,16 @@ export class PointReads {
    * Returns all rows of a query, or undefined if the SQL worker has to run it. `statement` is an
    * encoded Statement.
    */
-  query(database: number, statement: Uint8Array): PointRows | undefined {
-    if (!this.#engine || !this.#readers) {
+  query(database: number, statement: Uint8Array): BudgetedRows | undefined {
+    if (!this.#engine || !this.#reader) {
       void this.attach()
       return undefined
     }
     const address = this.#stores.get(database)
-    if (!address || statement.length > POINT_READ.valueBytesMax) return undefined
+    if (!address || statement.length > BYTES_MAX) return undefined
     const decoded = decodeStatement(statement)
     if (!this.#knownTexts.has(decoded.sql)) return undefined
-    const rows = this.#readers.query(database, address, decoded)
+    const rows = this.#reader.query(database, address, decoded)
     if (this.#engine.closed) this.#detach()
     return rows
   }
@@ -96,11 +99,11 @@ export class PointReads {
    * here from now on.
    */
   noteAnswered(statement: Uint8Array): void {
-    if (!this.#env.openReader || statement.length > POINT_READ.valueBytesMax) return
+    if (!this.#env.openReader || statement.length > BYTES_MAX) return
     const { sql, describe } = decodeStatement(statement)
     if (describe) return
     if (this.#knownTexts.size >= KNOWN_TEXTS_MAX) this.#knownTexts.clear()
-    if (sql.length <= TEXT_UNITS_MAX) this.#knownTexts.add(sql)
+    if (sql.length <= READ_BUDGET.textUnitsMax) this.#knownTexts.add(sql)
   }
 
   close(): void {
@@ -109,7 +112,7 @@ export class PointReads {
   }
 
   #release(): void {
-    this.#readers = undefined
+    this.#reader = undefined
     this.#stores.clear()
     this.#engine?.[Symbol.dispose]()
     this.#engine = undefined
@@ -124,11 +127,10 @@ export class PointReads {
       attached = await sql.request({ kind: 'attachReader' }, 'readerAttached')
       const engine = await openReader(attached)
       if (this.#closed || generation !== this.#generation) return engine[Symbol.dispose]()
-      engine.setStepLimit(POINT_READ.stepsMax)
       engine.setMemoryLimit(MEMORY_BYTES_MAX)
       this.#engine = engine
       const versions = new VersionHistory(attached.versions)
-      this.#readers = new PointReaderCache(engine, versions, () => this.#env.clock.nowMs())
+      this.#reader = new BudgetedReader(engine, versions, BYTES_MAX)
       this.#number = attached.reader
     } catch (cause) {
       if (attached && generation === this.#generation)
@@ -145,7 +147,7 @@ export class PointReads {
    */
   #detach(): void {
     this.#engine = undefined
-    this.#readers = undefined
+    this.#reader = undefined
     this.#env.sql.send({ kind: 'detachReader', reader: this.#number })
   }
 }

@@ -7,23 +7,24 @@ import {
 import { createVirtualClock } from '@quorumlite/testing'
 import { decodeRows, encodeStatement, type SqlParameters, type SqlValue } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { PointReads } from '../../../../packages/sql/src/client/point-reads.ts'
+import { ReplicaReader } from '../../../../packages/sql/src/client/replica-reader.ts'
 import type { SqlClient } from '../../../../packages/sql/src/client/sql-client.ts'
-import { POINT_READ } from '../../../../packages/sql/src/reader/point-reader.ts'
+import { READ_BUDGET } from '../../../../packages/sql/src/reader/budgeted-connection.ts'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { TestWorker, MAIN, sql } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
 
 let worker: TestWorker
-/** How much each reading of the clock adds. */
+/** How much each reading of SQLite's clock adds. */
 let stepMs: number
 let engine: ReaderEngine
-let points: PointReads
+let replicaReader: ReplicaReader
 /** How many reports were passed to the listeners. */
 let delivered: number
 type Listener = (report: object) => void
 const listeners = new Map<string, Listener>()
 let attachments: number
+let clockReads = 0
 const failures: unknown[] = []
 
 beforeEach(async () => {
@@ -47,18 +48,21 @@ beforeEach(async () => {
     send: (command: Parameters<SqlClient['send']>[0]) => worker.post(command),
     on: (kind: string, listener: Listener) => listeners.set(kind, listener),
   }
-  points = new PointReads({
+  replicaReader = new ReplicaReader({
     sql: client as unknown as SqlClient,
-    clock: { ...clock, nowMs: () => (slowMs += stepMs) },
     openReader: async ({ sharing, reader }) => {
-      engine = await createReaderEngine({ sharing, reader })
+      const monotonicMs = (): number => {
+        clockReads++
+        return (slowMs += stepMs)
+      }
+      engine = await createReaderEngine({ sharing, reader, monotonicMs })
       return engine
     },
     onFailure: (cause) => failures.push(cause),
   })
   expect(read('SELECT 1')).toBeUndefined()
   expect(attachments).toBe(1)
-  await points.attach()
+  await replicaReader.attach()
   await commit('CREATE TABLE t (id INTEGER PRIMARY KEY, owner INTEGER, v)')
   await commit('CREATE INDEX t_owner ON t(owner)')
   await commit(
@@ -70,7 +74,7 @@ beforeEach(async () => {
 })
 
 afterEach(() => {
-  points.close()
+  replicaReader.close()
   worker[Symbol.dispose]()
   expect(failures).toEqual([])
 })
@@ -96,12 +100,14 @@ function read(
   database = MAIN,
 ): SqlValue[][] | undefined {
   const statement = encodeStatement(sql(text, parameters))
-  points.noteAnswered(statement)
-  const rows = points.query(database, statement)
+  replicaReader.noteAnswered(statement)
+  const rows = replicaReader.query(database, statement)
   return rows && decodeRows(rows.cells, rows.rowCount, rows.columns)
 }
 
-describe('a read that visits few entries', () => {
+const COUNT_TO = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)'
+
+describe('a query within the budget', () => {
   test.each([
     ['by its key', 'SELECT v FROM t WHERE id = ?', [7], [['value 7']]],
     ['by its key, without a row', 'SELECT v FROM t WHERE id = ?', [-7], []],
@@ -115,6 +121,12 @@ describe('a read that visits few entries', () => {
       [[5]],
     ],
     ['the last one', 'SELECT id FROM t ORDER BY id DESC LIMIT 1', [], [[5000]]],
+    ['that counts', 'SELECT count(*) FROM t', [], [[5000]]],
+    ['with a function', 'SELECT upper(v) FROM t WHERE id = 1', [], [['VALUE 1']]],
+    ['with a pattern', "SELECT id FROM t WHERE v LIKE '%e 4999'", [], [[4999]]],
+    ['that sorts', 'SELECT id FROM t WHERE owner = 3 ORDER BY v LIMIT ?', [1], [[1003]]],
+    ['of a virtual table', "SELECT value FROM json_each('[4]')", [], [[4]]],
+    ['that is recursive', `${COUNT_TO} SELECT max(i) FROM n`, [3], [[3]]],
   ])('%s is answered in the calling thread', (_, text, parameters, rows) => {
     expect(read(text, parameters)).toEqual(rows)
     expect(read(text, parameters)).toEqual(rows)
@@ -130,6 +142,14 @@ describe('a read that visits few entries', () => {
     expect(read(select)).toEqual([['new']])
   })
 
+  test('sees a change of the schema, also of a view that reads no table', async () => {
+    for (const select of ['SELECT 1', 'SELECT 2', 'SELECT 3 FROM t WHERE id = 1', 'SELECT 4']) {
+      await commit('DROP VIEW IF EXISTS w')
+      await commit(`CREATE VIEW w AS ${select}`)
+      expect(read('SELECT * FROM w')).toEqual([[Number(select[7])]])
+    }
+  })
+
   test('leaves no page pinned', async () => {
     for (let id = 1; id <= 10; id++) {
       expect(read('SELECT v FROM t WHERE id = ?', [id])).toHaveLength(1)
@@ -141,79 +161,75 @@ describe('a read that visits few entries', () => {
   })
 })
 
-describe('a read that might block the thread', () => {
-  test('runs in the SQL worker for a while after it was slow several times in a row', () => {
-    const select = 'SELECT v FROM t WHERE id = 1'
-    const run = (ms: number): boolean => {
-      stepMs = ms
-      return read(select) !== undefined
+describe('a query that might block the thread', () => {
+  test('is skipped for a growing number of calls after it was slow several times in a row', () => {
+    const select = `${COUNT_TO} SELECT max(i) FROM n`
+    const isAnswered = (rows: number): boolean => read(select, [rows]) !== undefined
+    const countSkips = (): number => {
+      let skips = 0
+      while (!isAnswered(1)) skips++
+      return skips
     }
-    const slow = POINT_READ.timeMaxMs + 0.1
-    for (let i = 1; i < POINT_READ.slowRunsMax; i++) expect(run(slow)).toBe(true)
-    expect(run(0)).toBe(true)
-    for (let i = 1; i <= POINT_READ.slowRunsMax; i++) expect(run(slow)).toBe(true)
-    expect(run(0)).toBe(false)
-    let passes = 1
-    while (!run(0)) passes++
-    expect(passes).toBe(1_000)
+    const fail = (times: number): void => {
+      for (let i = 0; i < times; i++) expect(isAnswered(1e12)).toBe(false)
+    }
+    stepMs = 0.25
+    fail(READ_BUDGET.failuresMax - 1)
+    expect(countSkips()).toBe(0)
+    fail(READ_BUDGET.failuresMax)
+    expect(countSkips()).toBe(8)
+    fail(READ_BUDGET.failuresMax + 8 + 1)
+    expect(countSkips()).toBe(16)
+    // However long it stays slow, it is tried again.
+    fail(10_000)
+    expect(countSkips()).toBeLessThanOrEqual(1_024)
   })
 
-  const fts = 'CREATE VIRTUAL TABLE doc USING fts5(body)'
   test.each([
-    ['counts', 'SELECT count(*) FROM t'],
-    ['calls a function', 'SELECT hex(zeroblob(1e8)) FROM t WHERE id = 1'],
-    ['matches a pattern', "SELECT v FROM t WHERE id = 1 AND v LIKE '%a%'"],
-    ['sorts', 'SELECT v FROM t WHERE owner = 3 ORDER BY v'],
-    ['walks a table', 'SELECT id FROM t WHERE v = 0'],
-    ['has many rows', 'SELECT id FROM t'],
-    ['reads a virtual table', "SELECT body FROM doc WHERE doc MATCH 'a'"],
-    [
-      'is recursive',
-      'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n LIMIT 3',
-    ],
+    ['has too many rows', `SELECT 1 FROM t LIMIT ${READ_BUDGET.rowsMax + 1}`],
+    ['has too many bytes', 'SELECT zeroblob(1000) FROM t LIMIT 100'],
+    ['computes a large value', 'SELECT length(hex(zeroblob(1e8)))'],
+    ['formats a large value', "SELECT printf('%.*c', 1e6, 'x') IS NULL"],
     ['has two statements', 'SELECT 1; SELECT 2'],
     ['has no statement', ' -- nothing'],
     ['writes', "UPDATE t SET v = '' WHERE id = 1"],
+    ['writes after WITH', 'WITH n AS (SELECT 1) DELETE FROM t'],
     ['explains', 'EXPLAIN SELECT 1'],
-    ['is invalid SQL', 'SELEC 1'],
+    ['is invalid SQL', 'SELECT FROM'],
+    ['fails', "SELECT json('{')"],
     ['reads a setting', 'PRAGMA page_count'],
-  ])('runs in the SQL worker if it %s', async (_, text) => {
-    await commit(fts)
+    ['checks the integrity', 'SELECT * FROM pragma_quick_check'],
+  ])('runs in the SQL worker if it %s', (_, text) => {
     expect(read(text)).toBeUndefined()
     expect(read(text)).toBeUndefined()
-    // The connection still works.
+    expect(read(`SELECT 1 FROM t LIMIT ${READ_BUDGET.rowsMax}`)).toHaveLength(READ_BUDGET.rowsMax)
+  })
+
+  test.each(Object.entries(SLOW_STATEMENTS))('is given up, and others go on: %s', (_, text) => {
+    stepMs = 0.25
+    expect(read(text)).toBeUndefined()
+    stepMs = 0
     expect(read('SELECT v FROM t WHERE id = 7')).toEqual([['value 7']])
   })
 
   test('runs in the SQL worker if a value is large', async () => {
-    await commit('UPDATE t SET v = zeroblob(?) WHERE id = 2', [POINT_READ.valueBytesMax + 1])
+    await commit('UPDATE t SET v = zeroblob(100000) WHERE id = 2')
     expect(read('SELECT v FROM t WHERE id = ?', [1])).toEqual([['value 1']])
     expect(read('SELECT v FROM t WHERE id = ?', [2])).toBeUndefined()
     expect(read('SELECT id FROM t WHERE id = ?', [2])).toEqual([[2]])
-    const compared = "SELECT id FROM t WHERE id = ? AND v <> ''"
-    expect(read(compared, [1])).toEqual([[1]])
-    expect(read(compared, [2])).toBeUndefined()
   })
 
-  test('is tried again after 1000 executions in the SQL worker', async () => {
-    const select = 'SELECT id FROM t WHERE v = ?'
-    expect(read(select, [''])).toBeUndefined()
-    await commit('CREATE INDEX t_v ON t(v)')
-    let passed = 1
-    while (passed < 2_000 && read(select, ['value 9']) === undefined) passed++
-    expect(passed).toBe(1_001)
-    expect(read(select, ['value 9'])).toEqual([[9]])
-  })
-
-  test('is detected after a change of the schema', async () => {
-    await commit('CREATE VIEW w AS SELECT id, v FROM t')
-    const select = 'SELECT v FROM w WHERE id = 1'
+  test('has more time for a new schema than for its run', async () => {
+    const select = 'SELECT v FROM t WHERE id = 1'
     expect(read(select)).toEqual([['value 1']])
-    await commit('DROP VIEW w')
-    await commit('CREATE VIEW w AS SELECT id, upper(v) AS v FROM t')
-    // The first execution may stay within the limits.
-    read(select)
-    expect(read(select)).toBeUndefined()
+    const tables = Array.from({ length: 500 }, (_, i) => `CREATE TABLE t${i} (a, b, c, d)`)
+    await commit(tables.join(';'))
+    clockReads = 0
+    expect(read(select)).toEqual([['value 1']])
+    // From now on, parsing the schema takes most of the time for a compilation.
+    stepMs = (0.8 * READ_BUDGET.compileMs) / clockReads
+    await commit('CREATE TABLE last (a)')
+    expect([read(select), read(select)]).toEqual([undefined, [['value 1']]])
   })
 
   test('runs in the SQL worker if it has wrong parameters, and in the calling thread afterwards', () => {
@@ -221,6 +237,7 @@ describe('a read that might block the thread', () => {
     expect(read('SELECT v FROM t WHERE id = ?', [7])).toEqual([['value 7']])
     expect(read('SELECT v FROM t WHERE id = ?', [7, 8])).toBeUndefined()
     expect(read('SELECT v FROM t WHERE id = ?', [7])).toEqual([['value 7']])
+    expect(read('SELECT v FROM t WHERE id = ?', [])).toBeUndefined()
   })
 })
 
@@ -281,18 +298,22 @@ test('a reader that fails is detached, and the SQL worker runs the queries', asy
 })
 
 test('a text that the SQL worker has not answered is not compiled', () => {
-  expect(points.query(MAIN, encodeStatement(sql('SELECT v FROM t WHERE id = 1')))).toBeUndefined()
+  expect(
+    replicaReader.query(MAIN, encodeStatement(sql('SELECT v FROM t WHERE id = 1'))),
+  ).toBeUndefined()
   expect(engine.memoryUsage().connections).toBe(0)
 })
 
-test('a known text that has become slow to compile is given up, and other reads resume', async () => {
-  await commit(`CREATE VIEW slow AS ${SLOW_STATEMENTS['common table expressions']}`)
-  expect(read('SELECT * FROM slow')).toBeUndefined()
-  const reads = Array.from({ length: 1000 }, () => read('SELECT v FROM t WHERE id = 1'))
-  expect([reads[0], reads.at(-1)]).toEqual([undefined, [['value 1']]])
+test('after several texts in a row were slow to compile, all are skipped for a while', () => {
+  stepMs = 1
+  for (let i = 0; i < READ_BUDGET.failuresMax; i++)
+    expect(read(`${SLOW_STATEMENTS['common table expressions']} -- ${i}`)).toBeUndefined()
+  stepMs = 0
+  const reads = Array.from({ length: 9 }, () => read('SELECT v FROM t WHERE id = 1'))
+  expect(reads.slice(-2)).toEqual([undefined, [['value 1']]])
 })
 
-test('a point read leaves a page that is only on disk to the SQL worker', async () => {
+test('a query leaves a page that is only on disk to the SQL worker', async () => {
   const disk = await TestDisk.open()
   disk.serve(worker)
   await disk.checkpoint(worker)

@@ -1,0 +1,137 @@
+// A process that embeds a node answers most queries in the calling thread. This file has the
+// driver's part of that: which queries may go there, and how their answers become results. Spans,
+// settings, errors and the format of rows are handled by the same code as for any other query.
+
+import {
+  isSameTimeline,
+  type LogPosition,
+  type Rows as RowsChunk,
+  type Statement,
+  type Timeline,
+} from '@quorumlite/wire'
+import type { AttachOptions, ReadOptions } from '../api/options.ts'
+import type { Row, Rows } from '../api/result.ts'
+import type { ClusterTopology } from '../connections/cluster-topology.ts'
+import type { PositionTracker } from '../connections/position-tracker.ts'
+import { formatRows, toRows } from '../encoding/decode-result.ts'
+import type { QueryFormat } from '../encoding/row-assembler.ts'
+import { GROUP } from '../limits.ts'
+
+/** The node in this process. */
+export interface EmbeddedNode {
+  readonly nodeId: number
+  health(): { readonly ready: boolean; readonly leader: boolean; readonly role?: string }
+  readonly reader: EmbeddedReader
+}
+
+export interface EmbeddedReader {
+  /** The timeline of the node's log indexes. Undefined while the reader cannot be used. */
+  readonly timelineId: Uint8Array | undefined
+  /** Tries a query on a state that has at least the log index `minimum`. */
+  query(database: string, statement: Statement, minimum: number): EmbeddedAttempt
+}
+
+/**
+ * Undefined if the node is not known to be recent enough. A promise if the query has to wait, which
+ * takes a few milliseconds.
+ */
+export type EmbeddedAttempt = EmbeddedAnswer | undefined | Promise<EmbeddedAnswer | undefined>
+
+export interface EmbeddedAnswer {
+  readonly timelineId: Uint8Array
+  /** The log index of the rows. Without rows, any state from this index on is recent enough. */
+  readonly index: number
+  /** Undefined if the query has exceeded its budget or failed, so that a worker has to run it. */
+  readonly rows: Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells'> | undefined
+}
+
+export class EmbeddedReads {
+  readonly #node: EmbeddedNode
+  readonly #positions: PositionTracker
+  readonly #topology: ClusterTopology
+  /** The client's timeline when it was last found to be the node's, too. */
+  #sharedTimeline: Timeline
+
+  constructor(node: EmbeddedNode, positions: PositionTracker, topology: ClusterTopology) {
+    this.#node = node
+    this.#positions = positions
+    this.#topology = topology
+  }
+
+  /** Tries a query in the calling thread, if its options allow that. */
+  query(
+    database: string,
+    statement: Statement,
+    options: ReadOptions & AttachOptions,
+  ): EmbeddedAttempt {
+    const { reader } = this.#node
+    const { timelineId } = reader
+    if (!timelineId || options.attach || !this.#mayAnswer(options, timelineId)) return undefined
+    const minimum = this.#minimumOf(options, timelineId)
+    return minimum === undefined ? undefined : reader.query(database, statement, minimum)
+  }
+
+  /**
+   * Converts an answer to the result of its query. Returns undefined if a worker has to run the
+   * query, which also reports a result that is too large.
+   *
+   * @throws QuorumliteError INTEGER_OUT_OF_RANGE
+   */
+  toResult(
+    { timelineId, index, rows }: EmbeddedAnswer,
+    format: QueryFormat,
+  ): Rows<Row> | undefined {
+    if (!rows || rows.cells.length > format.bytesMax) return undefined
+    const { columns, columnTypes } = rows
+    return toRows(formatRows(rows, columns, format) as Row[], {
+      columns,
+      columnTypes,
+      position: this.#positions.observe({ group: GROUP, timelineId, index }),
+      nodeId: this.#node.nodeId,
+    })
+  }
+
+  #mayAnswer({ readFrom = 'any' }: ReadOptions, timelineId: Uint8Array): boolean {
+    // A node that is not ready may be stalled. It decides itself whether it answers.
+    const { ready, leader, role } = this.#node.health()
+    if (!ready || role === 'spare' || !this.#isCurrentTimeline(timelineId)) return false
+    if (readFrom === 'leader') return leader
+    return readFrom === 'any' || readFrom === this.#node.nodeId
+  }
+
+  /** False if the client has moved to the timeline of a recovery, and has left this node behind. */
+  #isCurrentTimeline(timelineId: Uint8Array): boolean {
+    const { timeline } = this.#topology
+    if (timeline === this.#sharedTimeline) return true
+    if (timeline !== Buffer.from(timelineId).toString('hex')) return false
+    this.#sharedTimeline = timeline
+    return true
+  }
+
+  /** The state that a query needs; undefined if only the replica can tell whether it has that. */
+  #minimumOf(options: ReadOptions, timelineId: Uint8Array): number | undefined {
+    const { consistency = 'linearizable', maxStalenessMs = Infinity } = options
+    if (consistency === 'linearizable') return undefined
+    if (consistency === 'stale') return maxStalenessMs === Infinity ? 0 : undefined
+    const position = options.position ?? this.#positions.latest
+    if (!position) return 0
+    return isSameTimeline(position, { group: GROUP, timelineId, index: 0 })
+      ? position.index
+      : undefined
+  }
+}
+
+/**
+ * The options with which the workers run a query that the calling thread has left to them. The node
+ * is known to be recent enough, so it needs no leader for that. If it fails, another node waits for
+ * the same position.
+ */
+export function toWorkerOptions<Options extends ReadOptions>(
+  options: Options,
+  { timelineId, index }: EmbeddedAnswer,
+): Options {
+  const { consistency, readFrom = 'any' } = options
+  if (consistency === 'stale') return { ...options, readFrom }
+  const position: LogPosition = { group: GROUP, timelineId, index }
+  return { ...options, readFrom, consistency: 'session', position }
+}

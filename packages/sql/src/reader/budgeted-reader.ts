@@ -1,0 +1,74 @@
+import {
+  ClosedError,
+  PageStoreError,
+  type ReaderEngine,
+  type StoreAddress,
+} from '@quorumlite/sqlite'
+import type { Statement } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
+import type { VersionHistory } from '../execution/version-history.ts'
+import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
+
+/** The maximum number of databases for which a connection is kept open. */
+const CONNECTIONS_MAX = 32
+
+/**
+ * Tries queries of any shape in a thread that must not be blocked: the thread of the application,
+ * or the replica worker. A query has to stay within `READ_BUDGET`, and must need neither the disk
+ * nor a function in JavaScript. Otherwise, and after any error, there is no result. The workers
+ * then run the query and report its rows or its error, so errors are the same on every path.
+ */
+export class BudgetedReader {
+  readonly #engine: ReaderEngine
+  readonly #versions: VersionHistory
+  readonly #bytesMax: number
+  readonly #connections = new LRUCache<number, BudgetedConnection>({
+    max: CONNECTIONS_MAX,
+    dispose: (connection) => {
+      if (!this.#engine.closed) connection.close()
+    },
+  })
+
+  /** `bytesMax` limits the size of a result, and that of each value that a query computes. */
+  constructor(engine: ReaderEngine, versions: VersionHistory, bytesMax: number) {
+    this.#engine = engine
+    this.#versions = versions
+    this.#bytesMax = bytesMax
+  }
+
+  /** All rows of a query on the store at `address`; undefined if the workers have to run it. */
+  query(database: number, address: StoreAddress, statement: Statement): BudgetedRows | undefined {
+    if (statement.describe || statement.parameters.cells.length > this.#bytesMax) return undefined
+    return this.#use(database, address, (connection) => connection.query(statement))
+  }
+
+  /** Closes the connection to a database whose store was dropped or replaced. */
+  forget(database: number): void {
+    this.#connections.delete(database)
+  }
+
+  #use<T>(
+    database: number,
+    address: StoreAddress,
+    use: (connection: BudgetedConnection) => T,
+  ): T | undefined {
+    // A function of `db.local` may call the driver while the engine is in use.
+    if (this.#engine.isInFunction) return undefined
+    try {
+      return use(this.#connect(database, address))
+    } catch (error) {
+      if (!(error instanceof ClosedError) && !(error instanceof PageStoreError)) throw error
+      this.forget(database)
+      return undefined
+    }
+  }
+
+  #connect(database: number, address: StoreAddress): BudgetedConnection {
+    const known = this.#connections.get(database)
+    if (known?.storeId === address.id) return known
+    this.forget(database)
+    const connection = new BudgetedConnection(this.#engine, address, this.#versions, this.#bytesMax)
+    this.#connections.set(database, connection)
+    return connection
+  }
+}
