@@ -276,11 +276,13 @@ export class WasmStatement implements Statement {
     if (code !== SQLITE_OK) throw this.#connection.error(code)
   }
 
-  /** Resets the statement and clears its bindings. */
+  /**
+   * Resets the statement, so that its next run needs new parameters. SQLite keeps the old values
+   * until then. If a value has shaped the plan, as that of `LIMIT ?` does, `sqlite3_clear_bindings`
+   * would make it compile the statement again, whereas binding the same integer does not.
+   */
   clear(): void {
     this.reset()
-    if (!this.#bound) return
-    this.#runtime.exports.sqlite3_clear_bindings(this.#pointer)
     this.#bound = false
   }
 

@@ -7,6 +7,9 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { WasmStatement } from '../../../../packages/sqlite/src/connection/wasm-statement.ts'
+import type { WasmConnection } from '../../../../packages/sqlite/src/connection/wasm-connection.ts'
+import { SQLITE_STMTSTATUS_REPREPARE } from '../../../../packages/sqlite/src/module/abi.ts'
 import { type Database, openDatabase, thrownBy, value } from '../support.ts'
 
 let database: Database
@@ -389,5 +392,40 @@ describe('running', () => {
     ])
     expect(insert.get(['c', 'd'])).toEqual([3, 'c'])
     expect(value(connection, 'SELECT count(*) FROM returned')).toBe(4)
+  })
+})
+
+describe('a cached statement with a bound limit', () => {
+  const select = 'SELECT n FROM limited WHERE n > ? ORDER BY -n LIMIT ? OFFSET ?'
+
+  beforeAll(() => {
+    connection.exec('CREATE TABLE limited (n); INSERT INTO limited VALUES (1), (2), (3), (4), (5)')
+  })
+
+  function countCompilations(sql: string): number {
+    const pointer = (connection.cached(sql) as WasmStatement).usePointer()
+    const { exports } = (connection as WasmConnection).runtime
+    return exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
+  }
+
+  test('is not compiled again at each run', () => {
+    connection.cached(select).all([0, 2, 0])
+    const before = countCompilations(select)
+    for (let i = 0; i < 3; i++) {
+      expect(
+        connection
+          .cached(select)
+          .all([i - 1, 2, i])
+          .flat(),
+      ).toEqual([5 - i, 4 - i])
+      connection.resetRequestState()
+    }
+    expect(countCompilations(select)).toBe(before)
+  })
+
+  test('obeys each new limit, and never runs with the parameters of an earlier call', () => {
+    for (const limit of [2, 1, 0, 3, -1, 1, 4])
+      expect(connection.cached(select).all([0, limit, 0])).toHaveLength(limit < 0 ? 5 : limit)
+    expect(() => connection.cached(select).all()).toThrow(ParameterError)
   })
 })
