@@ -115,6 +115,18 @@ export interface RaftConfig {
    * function is never called for voters. By default there are no spares.
    */
   readonly isSpare?: (id: NodeId) => boolean
+  /**
+   * Tells the leader whether another member holds a read lease. The leader commits no entry that a
+   * holder has not acknowledged, and sends it each commit index at once. Call `retryCommit` when a
+   * lease has ended. By default there are no leases.
+   */
+  readonly holdsLease?: (id: NodeId) => boolean
+  /**
+   * Tells a new leader whether a read lease of an earlier leader may still be valid. It then commits
+   * nothing until all members have responded in its term. Call `retryCommit` while `heldBackIndex`
+   * is set. The function is ignored once the leader has committed an entry.
+   */
+  readonly mayEarlierLeasesLast?: () => boolean
 }
 
 /** The validated options with all defaults. */
@@ -141,6 +153,8 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     maxAppendsInFlight: config.maxAppendsInFlight ?? 1,
     deferCommits: config.deferCommits ?? false,
     isSpare: config.isSpare ?? (() => false),
+    holdsLease: config.holdsLease ?? (() => false),
+    mayEarlierLeasesLast: config.mayEarlierLeasesLast ?? (() => false),
   }
   check(resolved)
   return resolved

@@ -82,6 +82,10 @@ export class Raft {
   uncommittedBytes = 0
   /** Whether the leader has entries or a commit index to send with the next Ready. */
   appendsDue = false
+  /** The index that the leader would have committed without read leases; 0 if they delay nothing. */
+  heldBackIndex: Index = 0
+  /** Whether the log had an unapplied configuration change when this node became the leader. */
+  wasElectedWithConfChange = false
 
   /**
    * The last heartbeat round that this follower received in this term, and the tick at which it
@@ -260,6 +264,7 @@ export class Raft {
     this.stepDownCommit = 0
     this.uncommittedBytes = 0
     this.appendsDue = false
+    this.heldBackIndex = 0
     this.tracker.reset(this.log.lastIndex() + 1, this.ticks)
   }
 

@@ -12,6 +12,7 @@ import {
   type Entry,
   EntryType,
   type Index,
+  NO_ENTRIES,
   NO_NODE,
   type NodeId,
   type Term,
@@ -31,7 +32,7 @@ import { isTermInRange } from './message-validation.ts'
 import type { CampaignOutcome, ReadIndexOutcome, StepOutcome, TransferOutcome } from './outcomes.ts'
 import type { Ready, Role, SoftState } from './ready.ts'
 import { applyConfChange } from './roles/reconfigure.ts'
-import { shareCommit } from './roles/replicate-and-commit.ts'
+import { maybeCommit, shareCommit } from './roles/replicate-and-commit.ts'
 import { createStatus, type RaftStatus } from './status.ts'
 import { step } from './roles/step.ts'
 
@@ -78,6 +79,37 @@ export class RawNode {
 
   get lastIndex(): Index {
     return this.#raft.log.lastIndex()
+  }
+
+  /** Whether this node knows that an entry of the current term is committed. */
+  get hasCommittedInTerm(): boolean {
+    return this.#raft.hasCommittedInTerm()
+  }
+
+  /** Whether the log has a configuration change that is not applied, committed or not. */
+  get hasConfChangeInLog(): boolean {
+    return this.#raft.log.hasConfChange()
+  }
+
+  /** The index that the leader would have committed without read leases; 0 if they delay nothing. */
+  get heldBackIndex(): Index {
+    return this.#raft.heldBackIndex
+  }
+
+  /** On the leader, the last index that a member has acknowledged. Undefined for other nodes. */
+  matchOf(id: NodeId): Index | undefined {
+    return this.#raft.tracker.get(id)?.match
+  }
+
+  /**
+   * Returns entries from `first` on, up to `last` or the size of a message, including those that no
+   * Ready has had yet. Returns none if `first` is compacted, or replaced by a snapshot.
+   */
+  entries(first: Index, last: Index): readonly Entry[] {
+    const { log, config } = this.#raft
+    return first < log.firstIndex()
+      ? NO_ENTRIES
+      : log.slice(first, last + 1, config.maxBytesPerMessage)
   }
 
   /** Advances the time by one unit. */
@@ -233,6 +265,13 @@ export class RawNode {
   shareCommit(): void {
     if (this.#raft.role === 'leader') {
       shareCommit(this.#raft)
+    }
+  }
+
+  /** Commits what read leases no longer hold back. Does nothing unless this node is the leader. */
+  retryCommit(): void {
+    if (this.#raft.role === 'leader') {
+      maybeCommit(this.#raft)
     }
   }
 

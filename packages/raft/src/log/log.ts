@@ -205,6 +205,11 @@ export class RaftLog {
     }
   }
 
+  /** Whether the log has a configuration change that is not applied, committed or not. */
+  hasConfChange(): boolean {
+    return this.#confChanges.length > 0
+  }
+
   /** Whether a configuration change is committed but not applied yet. */
   hasUnappliedConfChange(): boolean {
     return this.#confChanges.length > 0 && this.#confChanges[0]! <= this.committed

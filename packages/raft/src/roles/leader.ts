@@ -35,6 +35,7 @@ export function becomeLeader(raft: Raft): void {
   // The unapplied entries may have a configuration change. No other is proposed before all of them
   // are applied.
   raft.pendingConfIndex = raft.log.lastIndex()
+  raft.wasElectedWithConfChange = raft.log.hasConfChange()
   // Entries of older terms commit only together with one of this term (Raft, 5.4.2).
   append(raft, EntryType.normal, [NO_BYTES])
 }

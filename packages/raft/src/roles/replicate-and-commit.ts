@@ -7,6 +7,7 @@ import { SnapshotTemporarilyUnavailableError } from '../errors.ts'
 import { type Message, MessageType, NEEDS_SNAPSHOT } from '../message.ts'
 import type { StepOutcome } from '../outcomes.ts'
 import type { Progress } from '../membership/progress.ts'
+import { commitCeiling } from './commit-ceiling.ts'
 
 /**
  * Sends missing entries to every peer. Called once per Ready, so that each peer gets one append for
@@ -29,7 +30,9 @@ export function catchUp(raft: Raft, progress: Progress): void {
   while (sendAppend(raft, progress, false)) {
     // Continues until the window is full or the peer has all entries.
   }
-  if (!raft.config.deferCommits || isConfChangeAwaitingApply(raft)) {
+  // The reads of a lease holder wait for the commit of what it has acknowledged.
+  const isAwaited = raft.config.holdsLease(progress.id) || isConfChangeAwaitingApply(raft)
+  if (!raft.config.deferCommits || isAwaited) {
     shareCommitWith(raft, progress)
   }
 }
@@ -211,11 +214,14 @@ export function handleOwnAppend(raft: Raft, stable: Index): void {
 }
 
 /**
- * Advances the commit index if a quorum has an entry of this term. The next Ready sends it to the
- * peers.
+ * Advances the commit index if a quorum and all holders of read leases have an entry of this term.
+ * The next Ready sends it to the peers.
  */
 export function maybeCommit(raft: Raft): boolean {
-  if (!raft.log.maybeCommit(raft.tracker.committedIndex(), raft.term)) {
+  const index = raft.tracker.committedIndex()
+  const ceiling = commitCeiling(raft)
+  raft.heldBackIndex = index > Math.max(ceiling, raft.log.committed) ? index : 0
+  if (!raft.log.maybeCommit(Math.min(index, ceiling), raft.term)) {
     return false
   }
   raft.appendsDue = true
