@@ -50,6 +50,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[]
     'replica/leadership',
     'replica/membership',
     'replica/writes',
+    'replica/leases',
     'replica/reads',
     'replica/checkpoint',
     'replica/raft',

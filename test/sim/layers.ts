@@ -1,6 +1,6 @@
 import type { Layer } from './layer.ts'
 
-export const LAYER_NAMES = ['core', 'full', 'formation', 'recovery'] as const
+export const LAYER_NAMES = ['core', 'leases', 'full', 'formation', 'recovery'] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
 
 /** Imports only the layer that is needed, since the full layer loads WebAssembly and the whole node. */
@@ -8,6 +8,8 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
   switch (name) {
     case 'core':
       return (await import('./core/run.ts')).coreLayer
+    case 'leases':
+      return (await import('./leases/run.ts')).leaseLayer
     case 'full':
       return (await import('./full/layer.ts')).fullLayer
     case 'formation':

@@ -9,6 +9,7 @@ export const USAGE = `Runs whole clusters in virtual time, under faults drawn fr
   npm run sim -- --layer full --seed 123 --trace
 
   --layer NAME        core (default): Raft alone on simulated disks and networks, thousands of steps a seed;
+                      leases: Raft with read leases and the reader of the calling thread, under fast faults and bad clocks;
                       full: whole nodes with SQLite, storage, server and driver;
                       formation: whole nodes that start in any order, move and lose their disks;
                       recovery: whole nodes, and an operator who recovers the wrong one, twice, or at the wrong time

@@ -1,4 +1,4 @@
-// For local-reads.test.ts: a service with an embedded node that sends `stale` reads. Prints the results as JSON.
+// For local-reads.test.ts: a service with an embedded node that sends short reads. Prints the results as JSON.
 import { open } from 'quorumlite'
 
 const dataDir = process.argv[2]
@@ -28,6 +28,9 @@ const twice = async (...query) => {
   for (let i = 0; i < 12 && !second.wasImmediate; i++) second = await read(...query)
   return { first: first.answer, second: second.answer, wasImmediate: second.wasImmediate }
 }
+
+// The first linearizable reads make the node ask for a lease.
+while (!(await read(SELECT, [1], {})).wasImmediate);
 
 const seen = {
   text: await twice(SELECT, [1]),

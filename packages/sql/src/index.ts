@@ -25,6 +25,7 @@ export type {
   CorruptPage,
   DatabaseAddress,
   DirtyLevel,
+  HostThreadReport,
   PinnedDatabase,
   PinnedPage,
   PinnedPages,

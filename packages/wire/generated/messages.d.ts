@@ -1073,6 +1073,8 @@ export interface NodeStatus {
   readonly failure: string
   /** Set while the node is stalled. It says which part makes no progress, and for how long. */
   readonly stall?: string | undefined
+  /** Whether the node holds a read lease, with which it answers linearizable reads by itself. */
+  readonly hasReadLease?: boolean | undefined
   readonly storage: StorageStatus
   /** Set while the node receives a snapshot. */
   readonly receiving?: SnapshotProgress | undefined
@@ -1588,9 +1590,59 @@ export interface RaftFrame {
   readonly stalledMs?: number | undefined
   /** The sender streams notices to a client, and wants the commit index without delay. */
   readonly awaitsCommits?: boolean | undefined
+  /**
+   * For how much longer a read lease may last. It accompanies heartbeats that confirm a lease, and
+   * votes. A receiver that is elected within this time has to wait for its end.
+   */
+  readonly leaseGuardMs?: number | undefined
+  /** A frame with this field has no other messages. It is sent from cluster version 4 on. */
+  readonly lease?: LeaseMessage | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>
+
+export interface LeaseMessage {
+  readonly body: OneOf<LeaseMessageAlternatives> | undefined
+}
+
+export interface LeaseMessageAlternatives {
+  readonly request: LeaseRequest
+  readonly grant: LeaseGrant
+  readonly recall: LeaseRecall
+  readonly release: LeaseRelease
+}
+
+export declare const LeaseMessage: MessageCodec<LeaseMessage>
+
+/** A node asks the leader of this term for a read lease. There is no response to a refusal. */
+export interface LeaseRequest {
+  readonly term: number
+  /** The requests of one run of a node have consecutive numbers, from a random one on. */
+  readonly request: number
+}
+
+export declare const LeaseRequest: MessageCodec<LeaseRequest>
+
+/** The leader of the request's term grants it. Reads under the lease need at least `index`. */
+export interface LeaseGrant {
+  readonly request: number
+  readonly index: number
+}
+
+export declare const LeaseGrant: MessageCodec<LeaseGrant>
+
+/** The leader asks a holder that delays commits to release its lease. */
+export interface LeaseRecall {}
+
+export declare const LeaseRecall: MessageCodec<LeaseRecall>
+
+/** The sender has dropped its lease, and will ignore the grants of these requests. */
+export interface LeaseRelease {
+  readonly firstRequest: number
+  readonly lastRequest: number
+}
+
+export declare const LeaseRelease: MessageCodec<LeaseRelease>
 
 /** The message of packages/raft (message.ts). Fields that a type does not use are absent. */
 export interface RaftMessage {

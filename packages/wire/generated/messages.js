@@ -7381,6 +7381,7 @@ export const NodeStatus = {
       for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
     }
     if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
+    if (m.hasReadLease != null && m.hasReadLease !== false) w.uint32(888).bool(m.hasReadLease)
     if (m.functions != null && m.functions.length) {
       for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
     }
@@ -7550,6 +7551,12 @@ export const NodeStatus = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.stall = v
           else delete m.stall
+          continue
+        }
+        case 111: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasReadLease = v
+          else delete m.hasReadLease
           continue
         }
         case 30: {
@@ -10657,7 +10664,7 @@ export const PageRun = {
 }
 
 export const RaftFrame = {
-  create: () => ({ group: 0, messages: [] }),
+  create: () => ({ group: 0, messages: [], lease: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -10677,6 +10684,8 @@ export const RaftFrame = {
     )
       w.uint32(880).uint64(m.stalledMs)
     if (m.awaitsCommits != null && m.awaitsCommits !== false) w.uint32(888).bool(m.awaitsCommits)
+    if (m.leaseGuardMs != null && m.leaseGuardMs !== 0) w.uint32(896).uint32(m.leaseGuardMs)
+    if (m.lease != null) LeaseMessage.encode(m.lease, w.uint32(906).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10724,6 +10733,373 @@ export const RaftFrame = {
           if (u !== 0) break
           if ((v = r.bool())) m.awaitsCommits = v
           else delete m.awaitsCommits
+          continue
+        }
+        case 112: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.leaseGuardMs = v
+          else delete m.leaseGuardMs
+          continue
+        }
+        case 113: {
+          if (u !== 2) break
+          m.lease = LeaseMessage.decode(r, r.size(), undefined, q + 1, m.lease)
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaseMessage = {
+  create: () => ({ body: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.body.kind === 'request')
+      LeaseRequest.encode(m.body.value, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.body.kind === 'grant')
+      LeaseGrant.encode(m.body.value, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.body.kind === 'recall')
+      LeaseRecall.encode(m.body.value, w.uint32(26).fork(), q + 1).ldelim()
+    if (m.body.kind === 'release')
+      LeaseRelease.encode(m.body.value, w.uint32(34).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaseMessage.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          const value = LeaseRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'request' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'request', value }
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          const value = LeaseGrant.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'grant' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'grant', value }
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          const value = LeaseRecall.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'recall' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'recall', value }
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          const value = LeaseRelease.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'release' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'release', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaseRequest = {
+  create: () => ({ term: 0, request: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(8).uint64(m.term)
+    if (
+      m.request != null &&
+      (typeof m.request === 'object' ? m.request.low || m.request.high : m.request !== 0)
+    )
+      w.uint32(16).uint64(m.request)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaseRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.request = v
+          else m.request = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaseGrant = {
+  create: () => ({ request: 0, index: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.request != null &&
+      (typeof m.request === 'object' ? m.request.low || m.request.high : m.request !== 0)
+    )
+      w.uint32(8).uint64(m.request)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(16).uint64(m.index)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaseGrant.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.request = v
+          else m.request = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaseRecall = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaseRecall.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaseRelease = {
+  create: () => ({ firstRequest: 0, lastRequest: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.firstRequest != null &&
+      (typeof m.firstRequest === 'object'
+        ? m.firstRequest.low || m.firstRequest.high
+        : m.firstRequest !== 0)
+    )
+      w.uint32(8).uint64(m.firstRequest)
+    if (
+      m.lastRequest != null &&
+      (typeof m.lastRequest === 'object'
+        ? m.lastRequest.low || m.lastRequest.high
+        : m.lastRequest !== 0)
+    )
+      w.uint32(16).uint64(m.lastRequest)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaseRelease.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.firstRequest = v
+          else m.firstRequest = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.lastRequest = v
+          else m.lastRequest = 0
           continue
         }
       }

@@ -32,6 +32,9 @@ export const TERM_STARTS_CLUSTER_VERSION = 4
 /** From this version on, an entry can erase the recorded results of sessions, which a purge needs. */
 export const PURGE_CLUSTER_VERSION = 4
 
+/** From this version on, nodes get read leases. A node of an older release would not honour them. */
+export const LEASES_CLUSTER_VERSION = 4
+
 export interface VersionRange {
   readonly version: number
   readonly versionMin: number

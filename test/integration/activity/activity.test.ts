@@ -12,7 +12,7 @@ import { startTenants, type Tenants } from '../access/tenants.ts'
 const MANY_ROWS = `with n(i) as (select 1 union all select i + 1 from n) select i, zeroblob(1000) from n`
 
 /** Transactions are not ended for being idle. */
-async function start(): Promise<
+async function start({ readLeases = true } = {}): Promise<
   Tenants & {
     /** Statements and transactions, after all requests have arrived. */
     work: (viewer?: Client) => Promise<Activity[]>
@@ -21,7 +21,7 @@ async function start(): Promise<
   }
 > {
   const limits = { contendedTransactionIdleMs: 60_000 }
-  const tenants = await startTenants({ node: { limits } })
+  const tenants = await startTenants({ node: { limits, readLeases } })
   const { cluster, root, run } = tenants
   return {
     ...tenants,
@@ -183,7 +183,7 @@ test('a write that has run waits for the majority, and is not reported as cancel
 })
 
 test('reads on a follower wait for the leader or their client, and are cancelled there', async () => {
-  const { cluster, run, tokenFor, openRaw, work, cancel } = await start()
+  const { cluster, run, tokenFor, openRaw, work, cancel } = await start({ readLeases: false })
   const raw = await openRaw(await tokenFor('app', 'admin', 'shop'), 2)
   const unread = outcomeOf(raw.send(query(MANY_ROWS, { database: 'shop', window: 1 })).answer)
   await cluster.clock.advance(50)

@@ -97,6 +97,8 @@ describe.each(['page', 'map block'] as const)('a damaged %s', (what) => {
     FLIPS[what](diskOf(victim), PGNO)
     await cluster.run(client.execute('update t set v = v + 1 where id between 190 and 209'))
     await untilRepaired(victim)
+    // The write may be in the log that follows the repaired checkpoint.
+    await cluster.clock.advance(500)
     expect(await query(victim)).toEqual([{ sum: 2 * ROWS + 20 }])
   })
 

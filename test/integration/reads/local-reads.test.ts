@@ -67,7 +67,7 @@ test('all threads read pages that are only on disk, and data that fits ends up i
 
 const IN_PROCESS = fileURLToPath(new URL('../../support/in-process-reads.js', import.meta.url))
 
-test('short stale reads are answered in the host thread, with the same results as from the node', async () => {
+test('short reads are answered in the host thread, with the same results as from the node', async () => {
   // If reads never returned to the event loop, the script would not end.
   const options = { timeout: 60_000 }
   const service = [IN_PROCESS, join(directory, 'in-process')]
@@ -83,7 +83,8 @@ test('short stale reads are answered in the host thread, with the same results a
     integer: same('INTEGER_OUT_OF_RANGE', true),
     bigint: same([['9007199254740993n']], true),
     none: same([], true),
-    linearizable: same([['one']], false),
+    // On a loaded machine the lease may have expired again.
+    linearizable: { ...(same([['one']], true) as object), wasImmediate: expect.any(Boolean) },
     bounded: same([['one']], false),
     session: same([['one']], true),
     counted: same([[3]], true),

@@ -7,6 +7,7 @@ import { SEED } from '../../support/seed.ts'
 
 test.each([
   [200, 'core'],
+  [50, 'leases'],
   [3, 'full'],
   [2, 'formation'],
   [1, 'recovery'],

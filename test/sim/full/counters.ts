@@ -64,6 +64,7 @@ const FAULT_COUNTERS: readonly string[] = [
   'stalled disk',
   'stalled node seen',
   'stalled SQL worker',
+  'suspend',
   'transfer',
   'wipe',
 ]
@@ -87,6 +88,7 @@ const CLIENT_COUNTERS: readonly string[] = [
   'list read',
   'list read with a rollback',
   'list transaction',
+  'local read',
   'long read',
   'note',
   'outcome unknown',

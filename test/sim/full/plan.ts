@@ -45,6 +45,7 @@ export const FAULTS = [
   'slow disk',
   'split',
   'split record',
+  'suspend',
   'lagging voter',
   'transfer',
   'isolate leader',
@@ -112,6 +113,8 @@ export interface FullPlan {
   readonly concurrency: number
   /** Mean time between two operations. */
   readonly thinkMs: number
+  /** Mean time between two reads in the calling threads of all nodes. */
+  readonly localReadMs: number
   readonly node: InlineNodeOptions
   readonly pipeline: boolean
   readonly fanOut: number
@@ -122,7 +125,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
   const chosen = FAULTS.filter((fault) =>
     MEMBERSHIP.includes(fault) ? changesMembers : ALWAYS.includes(fault) || random.chance(0.55),
   )
-  const drift = random.pick([0, 0.02, 0.1])
+  // Read leases allow the clocks of two machines to differ by 20 %.
+  const drift = random.pick([0, 0.02, 0.09])
   const fragmentBytesMax = random.pick([8 << 10, 32 << 10])
   const fragmentsInFlightMax = random.pick([1, 4])
   return {
@@ -151,6 +155,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
     clients: 3,
     concurrency: 8,
     thinkMs: random.pick([300, 600]),
+    // With the longer time, leases end and begin again between the reads.
+    localReadMs: random.pick([400, 4_000]),
     node: {
       // Small limits, so that fragmented commits, checkpoints and snapshots happen often.
       limits: {

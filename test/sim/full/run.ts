@@ -186,6 +186,8 @@ class FullRun {
         which === 'all'
           ? this.#machines.nodeIds
           : cluster.running().map((i) => cluster.node(i).info.nodeId),
+      awakeNodes: () =>
+        cluster.running().flatMap((i) => (this.#machines.isAwake(i) ? [cluster.node(i)] : [])),
     })
   }
 

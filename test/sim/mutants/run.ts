@@ -8,6 +8,7 @@ import { PAGE_STREAM_MUTANTS } from './page-streams.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
+import { LEASE_MUTANTS } from './leases.ts'
 import { LONG_WRITE_MUTANTS } from './long-writes.ts'
 import type { Mutant } from './mutant.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
@@ -18,6 +19,7 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...CORE_MUTANTS,
+  ...LEASE_MUTANTS,
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
   ...PAGE_MEMORY_MUTANTS,

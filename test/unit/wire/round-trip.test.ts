@@ -92,7 +92,8 @@ describe('the codecs', () => {
           ...message,
           snapshot: message.snapshot?.metadata,
         }))
-        const expected = referenceEncode('RaftFrame', { group: frame.group, messages })
+        const lease = frame.lease && { [frame.lease.kind]: frame.lease.value }
+        const expected = referenceEncode('RaftFrame', { ...frame, messages, lease })
         expect(Buffer.from(encodeRaftFrame(frame))).toEqual(Buffer.from(expected))
       }),
     )

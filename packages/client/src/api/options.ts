@@ -98,7 +98,7 @@ export interface OperationOptions {
 /**
  * How recent the state must be that a read sees:
  * - `linearizable`: the read sees all writes that were acknowledged to any client before it began.
- *   The node that answers asks the leader once.
+ *   The node that answers asks the leader once, unless it holds a read lease.
  * - `session`: the read sees everything that this client has seen. It waits until the node has
  *   caught up to that.
  * - `stale`: the read sees whatever state the node has now.

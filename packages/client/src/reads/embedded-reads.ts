@@ -27,8 +27,8 @@ export interface EmbeddedNode {
 export interface EmbeddedReader {
   /** The timeline of the node's log indexes. Undefined while the reader cannot be used. */
   readonly timelineId: Uint8Array | undefined
-  /** Tries a query on a state that has at least the log index `minimum`. */
-  query(database: string, statement: Statement, minimum: number): EmbeddedAttempt
+  /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
+  query(database: string, statement: Statement, minimum: number | 'linearizable'): EmbeddedAttempt
 }
 
 /**
@@ -109,9 +109,9 @@ export class EmbeddedReads {
   }
 
   /** The state that a query needs; undefined if only the replica can tell whether it has that. */
-  #minimumOf(options: ReadOptions, timelineId: Uint8Array): number | undefined {
+  #minimumOf(options: ReadOptions, timelineId: Uint8Array): number | 'linearizable' | undefined {
     const { consistency = 'linearizable', maxStalenessMs = Infinity } = options
-    if (consistency === 'linearizable') return undefined
+    if (consistency === 'linearizable') return consistency
     if (consistency === 'stale') return maxStalenessMs === Infinity ? 0 : undefined
     const position = options.position ?? this.#positions.latest
     if (!position) return 0

@@ -28,6 +28,7 @@ export interface Member {
   readonly version: string | null
   readonly uptimeMs: number | null
   readonly lagEntries: number | null
+  readonly hasReadLease: boolean
   readonly snapshotProgress: number | null
 }
 

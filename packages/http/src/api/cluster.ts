@@ -17,6 +17,7 @@ const Member = v.object({
   version: v.nullable(v.string()),
   uptimeMs: v.nullable(Count),
   lagEntries: described(v.nullable(Count), 'Committed entries that it lacks, as the leader knows.'),
+  hasReadLease: described(v.boolean(), 'Whether it answers linearizable reads without the leader.'),
   snapshotProgress: described(v.nullable(v.number()), 'From 0 to 1, while it receives a snapshot.'),
 })
 
@@ -210,6 +211,7 @@ function toMember(node: NodeReport, leader: NodeStatus | undefined): v.InferOutp
     version: status?.version ?? null,
     uptimeMs: status?.uptimeMs ?? null,
     lagEntries: hasLag ? Math.max(0, leader.commitIndex - peer.match) : null,
+    hasReadLease: status?.hasReadLease ?? false,
     snapshotProgress: snapshot ? snapshot.pagesDone / Math.max(1, snapshot.pagesTotal) : null,
   }
 }

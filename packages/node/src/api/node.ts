@@ -173,8 +173,8 @@ export interface LocalAccess {
 export interface LocalReader {
   /** The timeline of the node's log indexes. Undefined while the reader cannot be used. */
   readonly timelineId: Uint8Array | undefined
-  /** Tries a query on a state that has at least the log index `minimum`. */
-  query(database: string, statement: Statement, minimum: number): LocalAttempt
+  /** Tries a query, linearizably or on a state that has at least the log index `minimum`. */
+  query(database: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt
 }
 
 /**

@@ -104,6 +104,13 @@ export interface NodeOptions extends AddressOptions {
    * await open({ dataDir, bootstrap: true, functions: new URL('./functions.js', import.meta.url) })
    */
   readonly functions?: string | URL
+  /**
+   * Whether this node gets a read lease while it has linearizable reads. It then answers them
+   * without asking the leader, most of them in the calling thread. That assumes that the machine's
+   * clocks do not both stand still, and makes writes wait for this node: see docs/guarantees.md.
+   * With false, the node still honours the leases of others. Default: true.
+   */
+  readonly readLeases?: boolean
   readonly timing?: Partial<RaftTiming>
   /** Overrides the default limits, which docs/limits.md lists. Use the same values on all nodes. */
   readonly limits?: LimitOptions
@@ -158,6 +165,7 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly readerThreads: number
   /** The module of user-defined SQL functions. `withFunctions` sets this field. */
   readonly functions?: FunctionModule
+  readonly readLeases: boolean
   readonly timing: RaftTiming
   readonly limits: NodeLimits
   readonly metrics: boolean
@@ -200,6 +208,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   functions: rule.where('the path or file URL of a module', (it) =>
     typeof it === 'string' ? it !== '' : Object(it).protocol === 'file:',
   ),
+  readLeases: rule.boolean,
   timing: rule.object<RaftTiming>({
     tickMs: INTERVAL_RULE,
     heartbeatMs: INTERVAL_RULE,
@@ -246,6 +255,7 @@ export function resolveNodeOptions(
     joinToken: options.joinToken,
     keyGeneration: options.keyGeneration ?? FIRST_KEY_GENERATION,
     readerThreads: options.readerThreads ?? Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX),
+    readLeases: options.readLeases ?? true,
     timing: resolveTiming(options.timing),
     limits: resolveNodeLimits(
       metrics ? limits : { ...limits, slowStatementMs: limits?.slowStatementMs ?? Infinity },

@@ -1,15 +1,18 @@
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Wakeup } from '@quorumlite/runtime'
 import type { BudgetedReader, DatabaseAddress } from '@quorumlite/sql'
 import type { Statement } from '@quorumlite/wire'
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
+import type { SharedLease } from '../replica/leases/shared-lease.ts'
 import type { SharedTimeline } from './shared-timeline.ts'
 
 /** The databases of the SQL worker, as the calling thread sees them. */
 export interface PublishedDatabases {
   /** The log index up to which reads see all changes. */
   readonly publishedIndex: number
+  /** Returns what is woken after the next publication. Read `publishedIndex` after this call. */
+  watchPublications(): Pick<Wakeup, 'wait'>
   /** Undefined while SQLite is being started in this thread, and after the node was closed. */
-  readonly reader: Pick<BudgetedReader, 'query'> | undefined
+  readonly reader: Pick<BudgetedReader, 'query' | 'tablesOf'> | undefined
   /**
    * Returns the address of a database, the same object for as long as it is valid. Undefined if
    * there is no such database, or if the address may be out of date.
@@ -25,18 +28,29 @@ export const CALLING_THREAD_BYTES_MAX: number = 256 * 1024
  * because a caller that reads in a loop would otherwise block the process.
  */
 const TIME_SLICE_MS = 1
+/** A query waits this long for the commits that it needs. Then it is sent to the leader. */
+const WAIT_MS = 10
+/** A query without this word reads no table. */
+const FROM = /\bfrom\b/i
 
 /** Answers queries of the driver in the thread of the application, without any message. */
 export class CallingThreadReader implements LocalReader {
   readonly #databases: PublishedDatabases
   readonly #timeline: SharedTimeline
+  readonly #lease: SharedLease
   readonly #clock: Clock
   /** When the time slice of this turn ends; undefined before the first query of a turn. */
   #sliceEndMs: number | undefined
   /** The queries that wait for a time slice, in the order of their calls. */
   #queued: (() => void)[] = []
 
-  constructor(databases: PublishedDatabases, timeline: SharedTimeline, clock: Clock) {
+  constructor(
+    databases: PublishedDatabases,
+    timeline: SharedTimeline,
+    lease: SharedLease,
+    clock: Clock,
+  ) {
+    this.#lease = lease
     this.#databases = databases
     this.#timeline = timeline
     this.#clock = clock
@@ -46,10 +60,62 @@ export class CallingThreadReader implements LocalReader {
     return this.#timeline.id
   }
 
-  query(name: string, statement: Statement, minimum: number): LocalAttempt {
+  query(name: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt {
+    const nowMs = this.#clock.nowMs()
+    const isLinearizable = minimum === 'linearizable'
+    if (isLinearizable) this.#lease.noteRead(nowMs)
     const address = this.#databases.addressOf(name)
-    if (!address || minimum > this.#databases.publishedIndex) return undefined
-    return this.#runInTurn(address, statement, this.#clock.nowMs())
+    if (!address) return undefined
+    // The lease is checked first: indexes from before it began would say nothing.
+    if (isLinearizable && !this.#hasLease(nowMs)) return undefined
+    const index = isLinearizable ? this.#requiredIndex(address, statement.sql) : minimum
+    if (index <= this.#databases.publishedIndex) return this.#runInTurn(address, statement, nowMs)
+    // Only holders of a lease learn of commits at once. Other nodes do better to ask the leader.
+    if (!isLinearizable && !this.#hasLease(nowMs)) return undefined
+    return this.#runWhenPublished(index, address, statement, nowMs + WAIT_MS)
+  }
+
+  #hasLease(nowMs: number): boolean {
+    return this.#lease.isValid(nowMs, this.#clock.wallMs())
+  }
+
+  /**
+   * Returns the log index that a linearizable query needs. It goes from the coarsest index to the
+   * finest, and stops at the first that is published, because the finer ones cost more to find.
+   */
+  #requiredIndex({ database, store }: DatabaseAddress, sql: string): number {
+    const { required } = this.#lease
+    const { ofNode } = required
+    const { publishedIndex } = this.#databases
+    // Applications use a query without tables as a barrier: its position covers all earlier writes.
+    if (ofNode <= publishedIndex || !FROM.test(sql)) return ofNode
+    const { common } = required
+    const ofDatabase = Math.max(common, required.ofDatabase(database))
+    if (ofDatabase <= publishedIndex || common > publishedIndex) return ofDatabase
+    // The tables of a text are known only for the published schema.
+    const schema = required.ofSchema(database)
+    if (schema > publishedIndex) return Math.max(ofDatabase, schema)
+    const tables = store && this.#databases.reader?.tablesOf(database, store, sql, schema)
+    if (!tables) return ofDatabase
+    if (tables.length === 0) return ofNode
+    let index = common
+    for (const table of tables) index = Math.max(index, required.ofTable(database, table))
+    return index
+  }
+
+  async #runWhenPublished(
+    index: number,
+    address: DatabaseAddress,
+    statement: Statement,
+    endMs: number,
+  ): Promise<LocalAnswer | undefined> {
+    for (;;) {
+      const publication = this.#databases.watchPublications()
+      const nowMs = this.#clock.nowMs()
+      if (index <= this.#databases.publishedIndex) return this.#runInTurn(address, statement, nowMs)
+      if (nowMs >= endMs) return undefined
+      await publication.wait(endMs - nowMs)
+    }
   }
 
   #runInTurn(address: DatabaseAddress, statement: Statement, nowMs: number): LocalAttempt {
@@ -66,15 +132,19 @@ export class CallingThreadReader implements LocalReader {
   }
 
   #run(address: DatabaseAddress, statement: Statement): LocalAnswer | undefined {
-    const databases = this.#databases
-    const { publishedIndex } = databases
-    const rows =
-      address.store && databases.reader?.query(address.database, address.store, statement)
-    // The address and the timeline are checked after the query, because the SQL worker may have
-    // replaced the database before or while it ran.
+    const { publishedIndex } = this.#databases
+    // The required index may not cover a database that has got this name since it was determined.
+    if (!address.store || !this.#isCurrent(address)) return undefined
+    const rows = this.#databases.reader?.query(address.database, address.store, statement)
+    // The position of the rows would be wrong if the database was replaced while the query ran.
     const timelineId = this.#timeline.id
-    if (!timelineId || databases.addressOf(address.name) !== address) return undefined
+    if (!timelineId || !this.#isCurrent(address)) return undefined
+    if (rows) this.#lease.countQuery()
     return { timelineId, index: rows ? rows.index : publishedIndex, rows }
+  }
+
+  #isCurrent(address: DatabaseAddress): boolean {
+    return this.#databases.addressOf(address.name) === address
   }
 
   #hasTime(nowMs: number): boolean {

@@ -1,3 +1,4 @@
+import { type Clock, Wakeup } from '@quorumlite/runtime'
 import { BudgetedReader, type DatabaseAddress } from '@quorumlite/sql'
 import type { SqlSupervisor, StoreListener, StoreState } from '@quorumlite/sql/service'
 import type { Connection, ReaderEngine } from '@quorumlite/sqlite'
@@ -9,12 +10,14 @@ import { absent, closed, notFound } from './local-databases.ts'
 export class InlineDatabases implements LocalDatabases, PublishedDatabases, StoreListener {
   publishedIndex = 0
   readonly #stores = new Map<string, { store: StoreState; address: DatabaseAddress }>()
+  readonly #publication: Wakeup
   readonly #openReader: SqlSupervisor['openLocalReader']
   #current: { readonly engine: ReaderEngine; readonly reader: BudgetedReader } | undefined
   #closed = false
 
   /** `openReader` is called for the first query of the driver, and again after a failure. */
-  constructor(openReader: SqlSupervisor['openLocalReader']) {
+  constructor(clock: Clock, openReader: SqlSupervisor['openLocalReader']) {
+    this.#publication = new Wakeup(clock)
     this.#openReader = openReader
   }
 
@@ -26,6 +29,11 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
 
   onPublished(index: number): void {
     this.publishedIndex = index
+    this.#publication.wake()
+  }
+
+  watchPublications(): Wakeup {
+    return this.#publication
   }
 
   connect(database: string): Connection {

@@ -11,6 +11,7 @@ import type { ResolvedNodeOptions } from '../api/options.ts'
 import { resolveStopOptions, type StopOptions } from '../api/stop-options.ts'
 import { NodeServer, type NodeServerEvents } from '../lifecycle/node-server.ts'
 import { systemPlatform, type Platform } from '../lifecycle/platform.ts'
+import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { InlineDatabases } from './inline-databases.ts'
 import { SharedTimeline } from './shared-timeline.ts'
@@ -43,8 +44,9 @@ export async function openInlineNode(
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
-  const databases: InlineDatabases = new InlineDatabases(() => sql.openLocalReader())
+  const databases: InlineDatabases = new InlineDatabases(clock, () => sql.openLocalReader())
   const timeline = new SharedTimeline()
+  const sharedLease = new SharedLease()
   let storage: NodeStorage | undefined
   const openStorage: Platform['openStorage'] = async (...given) =>
     (storage = await platform.openStorage(...given))
@@ -62,8 +64,9 @@ export async function openInlineNode(
     const server = await NodeServer.start(options, replicaPort, events, {
       ...platform,
       openStorage,
+      sharedLease,
     })
-    const reader = new CallingThreadReader(databases, timeline, clock)
+    const reader = new CallingThreadReader(databases, timeline, sharedLease, clock)
     return new InlineNode(server, sql, { databases, reader }, failed, platform)
   } catch (cause) {
     sql.close()

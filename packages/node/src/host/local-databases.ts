@@ -12,7 +12,7 @@ import {
   type ReaderStore,
   type StoreAddress,
 } from '@quorumlite/sqlite'
-import { systemClock } from '@quorumlite/runtime'
+import { systemClock, Wakeup } from '@quorumlite/runtime'
 import {
   BudgetedReader,
   Publications,
@@ -21,6 +21,7 @@ import {
   type AddressCommand,
   type AddressReport,
   type DatabaseAddress,
+  type HostThreadReport,
 } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions } from '../api/node.ts'
@@ -66,6 +67,7 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   readonly #timeLimitMs: number
   readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
+  readonly #publication = new Wakeup(systemClock)
   readonly #pageSource: PageSource | undefined
   #current: SharedMemoryDatabases | undefined
   /** The request id of the last `attach`, which supersedes earlier ones. */
@@ -85,7 +87,7 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     this.#port = port
     this.#publications = publications
     this.#timeLimitMs = timeLimitMs
-    port.on('message', (batch: AddressReport[]) => this.#receive(batch))
+    port.on('message', (batch: HostThreadReport[]) => this.#receive(batch))
     port.on('close', () => this.#onAnswer(undefined))
   }
 
@@ -132,6 +134,11 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     return this.#publications.index
   }
 
+  watchPublications(): Wakeup {
+    this.#publications.requestReport()
+    return this.#publication
+  }
+
   get reader(): BudgetedReader | undefined {
     if (this.#current?.isClosed) this.#reattach()
     return this.#current?.budgeted
@@ -154,15 +161,18 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
 
   receivePending(): void {
     for (;;) {
-      const received = receiveMessageOnPort(this.#port) as { message: AddressReport[] } | undefined
+      const received = receiveMessageOnPort(this.#port) as
+        | { message: HostThreadReport[] }
+        | undefined
       if (!received) return
       this.#receive(received.message)
     }
   }
 
-  #receive(batch: readonly AddressReport[]): void {
+  #receive(batch: readonly HostThreadReport[]): void {
     for (const report of batch) {
       if (report.kind === 'databaseAddress') this.#onAddress(report)
+      else if (report.kind === 'published') this.#publication.wake()
       else if (report.kind === 'engineFailed') this.#reattach()
       else if (report.requestId === this.#attempt) this.#onAnswer(report)
     }

@@ -25,6 +25,7 @@ import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
+import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { type ConnectRequest, openPortChannel } from './thread-channel.ts'
 import { ThreadHeartbeat } from './thread-heartbeat.ts'
@@ -77,6 +78,8 @@ export interface ReplicaWorkerData {
   readonly hostPort: MessagePort
   /** Memory of a `SharedTimeline`. */
   readonly timelineMemory: SharedArrayBuffer
+  /** Memory of a `SharedLease`. */
+  readonly leaseMemory: SharedArrayBuffer
   /** Memory of a `ThreadHeartbeat`. */
   readonly heartbeatMemory: SharedArrayBuffer
 }
@@ -87,6 +90,7 @@ export function startReplicaWorker({
   sqlPort,
   hostPort,
   timelineMemory,
+  leaseMemory,
   heartbeatMemory,
 }: ReplicaWorkerData): void {
   startBufferCollector(systemClock)
@@ -121,7 +125,12 @@ export function startReplicaWorker({
     if (refusal) throw failureToError(refusal)
   }
   const openStorage = () => openNodeStorage(options, openInHost)
-  const platform = { ...systemPlatform, openStorage, openReader: readerOpener(options) }
+  const platform = {
+    ...systemPlatform,
+    openStorage,
+    openReader: readerOpener(options),
+    sharedLease: new SharedLease(leaseMemory),
+  }
   const starting = new AbortController()
   const started = NodeServer.start(
     options,

@@ -12,6 +12,7 @@ import {
   type StopOptions,
 } from '../api/stop-options.ts'
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
+import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
@@ -52,6 +53,7 @@ class WorkerNode implements Node {
   readonly #localPort: MessagePort
   readonly #timeline = new SharedTimeline()
   readonly #publications = new Publications()
+  readonly #lease = new SharedLease()
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
@@ -89,6 +91,7 @@ class WorkerNode implements Node {
       sqlPort: sql.port2,
       hostPort: host.port2,
       timelineMemory,
+      leaseMemory: this.#lease.memory,
       heartbeatMemory: this.#heartbeat.memory,
     }
     this.#replicaWorker = startReplicaWorker(data)
@@ -139,7 +142,8 @@ class WorkerNode implements Node {
       functions,
       pages,
     )
-    return { databases, reader: new CallingThreadReader(databases, this.#timeline, systemClock) }
+    const reader = new CallingThreadReader(databases, this.#timeline, this.#lease, systemClock)
+    return { databases, reader }
   }
 
   collectMetrics(): Promise<NodeMetrics> {

@@ -14,6 +14,7 @@ import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { MetricRegistry } from '../monitoring/metric-registry.ts'
+import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
@@ -183,6 +184,8 @@ export class NodeServer implements AsyncDisposable {
         }),
         compression: platform.compression,
         openReader: platform.openReader,
+        readLeases: options.readLeases,
+        sharedLease: platform.sharedLease ?? new SharedLease(),
         readFreeBytes:
           readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
         listSetAside: async () => (await platform.listSetAside?.(options)) ?? [],

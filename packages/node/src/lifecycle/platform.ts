@@ -23,6 +23,7 @@ import type { ResolveAddress } from '../formation/discovery.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metric-registry.ts'
+import type { SharedLease } from '../replica/leases/shared-lease.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
 import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {
@@ -54,6 +55,8 @@ export interface Platform {
    * shares no memory with the SQL worker.
    */
   readonly openReader?: OpenReader
+  /** Where the node keeps its read lease. Absent if no host thread reads under it. */
+  readonly sharedLease?: SharedLease
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
   /**
    * Returns the files of the node's private key, for rotations. Absent if the transport has no key.

@@ -11,6 +11,7 @@ import { describeStall, type StallDetector } from '../monitoring/stall-detector.
 import type { Checkpointer } from './checkpoint/checkpointer.ts'
 import type { Repair } from './integrity/corruption-repair.ts'
 import type { Scrubber } from './integrity/disk-scrubber.ts'
+import type { ReadLeases } from './leases/read-leases.ts'
 import { roleSettingsOf } from './membership/role-settings.ts'
 import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
@@ -26,6 +27,7 @@ export interface StatusSources {
   readonly snapshots: SnapshotExchange
   readonly repair: Repair
   readonly spare: SpareMode
+  readonly leases: ReadLeases
   readonly timing: RaftTiming
   readonly scrubber: Scrubber
   readonly diskSpace: DiskSpaceMonitor
@@ -84,6 +86,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     checkpointIndex: storage.checkpoint?.index ?? 0,
     failure: '',
     ...(stall && { stall: describeStall(stall) }),
+    ...(sources.leases.holder.isValid && { hasReadLease: true }),
     storage: {
       ...sources.checkpointer.metrics,
       diskFreeBytes: diskSpace.freeBytes,

@@ -1,5 +1,6 @@
 import { type Client, connect, type OperationOptions } from '@quorumlite/client'
-import { QuorumliteError, checkOptions, rule } from '@quorumlite/wire'
+import { sleep, systemClock } from '@quorumlite/runtime'
+import { LEASE_MS, QuorumliteError, checkOptions, rule } from '@quorumlite/wire'
 import { migrate } from '../migrations/migrate.ts'
 import type { Quorumlite } from '../open.ts'
 import { closeMachines, MemoryMachine } from './memory-machine.ts'
@@ -132,6 +133,7 @@ class MemoryCluster implements TestCluster {
   readonly #machines: readonly MemoryMachine[]
   readonly #network: MemoryNetwork
   readonly #nodeIds: readonly number[]
+  #partitionedMs = -Infinity
   #closing: Promise<void> | undefined
 
   constructor(db: Client, machines: readonly MemoryMachine[], network: MemoryNetwork) {
@@ -150,7 +152,12 @@ class MemoryCluster implements TestCluster {
   }
 
   async leader(options: OperationOptions = {}): Promise<number> {
-    // A former leader that is cut off still reports itself, but cannot answer a linearizable read.
+    // A former leader that is cut off still reports itself, but cannot answer a linearizable read
+    // once its lease has expired.
+    const { clock } = this.#network
+    const leaseEndMs = this.#partitionedMs + LEASE_MS
+    while (!this.#closing && clock.nowMs() < leaseEndMs)
+      await sleep(systemClock, leaseEndMs - clock.nowMs())
     for (;;) {
       const { nodeId } = await this.db.query('select 1', [], { ...options, readFrom: 'leader' })
       if (nodeId === this.db.leaderId) return this.#nodeIds.indexOf(nodeId)
@@ -167,7 +174,8 @@ class MemoryCluster implements TestCluster {
   }
 
   partition(...indexes: readonly number[]): void {
-    const { links } = this.#network
+    const { links, clock } = this.#network
+    this.#partitionedMs = clock.nowMs()
     const inside = indexes.flatMap((index) => this.#machine(index).peerIds)
     const outside = this.#machines
       .flatMap(({ peerIds }) => peerIds)

@@ -41,6 +41,8 @@ const BYTES_MAX = 32 * 1024
  * cannot keep this thread busy with texts that never compile.
  */
 export class ReplicaReader {
+  /** The number of queries that were answered in this thread. */
+  queries = 0
   readonly #env: ReplicaReaderOptions
   readonly #stores = new Map<number, StoreAddress>()
   readonly #knownTexts = new Set<string>()
@@ -90,6 +92,7 @@ export class ReplicaReader {
     const decoded = decodeStatement(statement)
     if (!this.#knownTexts.has(decoded.sql)) return undefined
     const rows = this.#reader.query(database, address, decoded)
+    if (rows) this.queries++
     if (this.#engine.closed) this.#detach()
     return rows
   }

@@ -2,7 +2,12 @@ import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
 import { failure } from '../execution/errors.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
-import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol/page-messages.ts'
+import type {
+  AddressCommand,
+  AddressReport,
+  HostThreadReport,
+  DatabaseAddress,
+} from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { Publications } from './publications.ts'
 
@@ -126,7 +131,7 @@ function attachReader(
 
 /** Reports the stores of all databases to the host thread, and handles its commands. */
 export function connectHostThread(
-  port: Port<AddressReport, AddressCommand>,
+  port: Port<HostThreadReport, AddressCommand>,
   engine: Engine,
   versions: VersionHistory,
   publications: Publications,
@@ -152,7 +157,9 @@ export function connectHostThread(
       publications.countAnnouncement()
       port.post(addressOf(...store))
     },
-    onPublished: (index) => publications.publish(index),
+    onPublished: (index) => {
+      if (publications.publish(index)) port.post({ kind: 'published' })
+    },
   }
 }
 

@@ -1,5 +1,6 @@
 const INDEX_BYTES = 8
 const ANNOUNCEMENTS = 0
+const IS_AWAITED = 1
 
 /**
  * What the SQL worker has published, in memory that it shares with the host thread. Messages would
@@ -23,8 +24,15 @@ export class Publications {
     return Number(Atomics.load(this.#index, 0))
   }
 
-  publish(index: number): void {
+  /** Sets the index. Returns true if the host thread waits for it, and has to be sent a report. */
+  publish(index: number): boolean {
     Atomics.store(this.#index, 0, BigInt(index))
+    return Atomics.exchange(this.#counters, IS_AWAITED, 0) === 1
+  }
+
+  /** Asks for a report after the next publication. The caller has to read `index` afterwards. */
+  requestReport(): void {
+    Atomics.store(this.#counters, IS_AWAITED, 1)
   }
 
   /** Counts a `databaseAddress` report. The SQL worker calls this before it posts the report. */

@@ -220,3 +220,8 @@ export interface EngineFailed {
   readonly kind: 'engineFailed'
 }
 export type AddressReport = EngineFailed | ReaderAttached | DatabaseAddress | Refused
+/** Wakes a host thread that has called `Publications.requestReport`. */
+export interface Published {
+  readonly kind: 'published'
+}
+export type HostThreadReport = AddressReport | Published

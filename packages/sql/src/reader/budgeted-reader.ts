@@ -42,6 +42,20 @@ export class BudgetedReader {
     return this.#use(database, address, (connection) => connection.query(statement))
   }
 
+  /**
+   * Returns the tables on which the result of a query depends; undefined if any commit may change
+   * it. Finding them takes much longer than a query, so they are kept for as long as `schema` is
+   * the same. That number has to change whenever the schema of the database may have changed.
+   */
+  tablesOf(
+    database: number,
+    address: StoreAddress,
+    sql: string,
+    schema: number,
+  ): readonly string[] | undefined {
+    return this.#use(database, address, (connection) => connection.tablesOf(sql, schema))
+  }
+
   /** Closes the connection to a database whose store was dropped or replaced. */
   forget(database: number): void {
     this.#connections.delete(database)

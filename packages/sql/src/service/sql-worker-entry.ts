@@ -12,7 +12,7 @@ import {
 } from '@quorumlite/runtime'
 import { Publications } from '../databases/publications.ts'
 import { importFunctions } from '../execution/function-module.ts'
-import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
+import type { AddressCommand, HostThreadReport } from '../protocol/page-messages.ts'
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import { startReaderThread } from '../reader/start-reader-thread.ts'
@@ -44,7 +44,7 @@ await startSqlService({
   startWriter: (setup) =>
     startWriteThread({ ...setup, blocks, dataDir, functions: data.options.functions }),
   steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
-  hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
+  hostPort: createThreadPort<HostThreadReport, AddressCommand>(data.localPort, systemClock),
   publications: new Publications(data.publicationsMemory),
 })
 

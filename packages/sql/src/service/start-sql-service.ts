@@ -12,7 +12,7 @@ import { connectHostThread, type StoreListener } from '../databases/page-address
 import { Publications } from '../databases/publications.ts'
 import { toNodeFailure } from '../execution/errors.ts'
 import { VersionHistory } from '../execution/version-history.ts'
-import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
+import type { AddressCommand, HostThreadReport } from '../protocol/page-messages.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { AttachedReader } from '../reader/open-reader.ts'
 import type { ReaderSetup, StartedReader } from '../reader/reader-threads.ts'
@@ -52,7 +52,7 @@ export interface StartSqlOptions {
   readonly scratchDisk?: ScratchDisk | undefined
   readonly portDelayMs?: PortDelay | undefined
   /** The port to the host thread, if that is not the calling thread. */
-  readonly hostPort?: Port<AddressReport, AddressCommand>
+  readonly hostPort?: Port<HostThreadReport, AddressCommand>
   /** Shared with the thread at the other end of `hostPort`. */
   readonly publications?: Publications
   /** Receives the store of each database, for reads in the calling thread. */
@@ -100,7 +100,7 @@ export function createNodeEngine(
 export class SqlSupervisor {
   readonly #options: StartSqlOptions
   readonly #port: ReusablePort<SqlReport, SqlCommand>
-  readonly #hostPort: ReusablePort<AddressReport, AddressCommand> | undefined
+  readonly #hostPort: ReusablePort<HostThreadReport, AddressCommand> | undefined
   #service: SqlService
   #current: { readonly engine: Engine; readonly versions: VersionHistory } | undefined
   #localReader: { readonly engine: ReaderEngine; readonly number: number } | undefined

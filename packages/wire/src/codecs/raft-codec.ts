@@ -3,6 +3,7 @@ import type { Entry, EntryType, Message, MessageType } from '@quorumlite/raft'
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
+import type { LeaseMessage } from '../messages/lease-message.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 
 // Upper bounds for the bytes that numbers, tags and lengths take in a message, and in each of its
@@ -18,6 +19,10 @@ export interface RaftFrame {
   readonly stalledMs?: number
   /** The sender wants the commit index without delay. */
   readonly awaitsCommits?: boolean
+  /** For how much longer a read lease may last that the next leader has to wait for. */
+  readonly leaseGuardMs?: number
+  /** Set only in a frame without messages. */
+  readonly lease?: LeaseMessage
 }
 
 /**
@@ -25,9 +30,11 @@ export interface RaftFrame {
  * entries are not encoded: they follow from that of their message.
  */
 export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
-  const { group, stalledMs = 0, awaitsCommits = false } = frame
+  const { group, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
   const messages = frame.messages.map(writeMessage)
-  return encodeMessage(pb.RaftFrame, { group, messages, stalledMs, awaitsCommits })
+  const lease = frame.lease && { body: frame.lease }
+  const fields = { group, messages, stalledMs, awaitsCommits, leaseGuardMs, lease }
+  return encodeMessage(pb.RaftFrame, fields)
 }
 
 /**
@@ -35,7 +42,7 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
  * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
 export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
-  const { group, messages, stalledMs = 0, awaitsCommits = false } = frame
+  const { group, messages, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
   const frames: Uint8Array[] = []
   let start = 0
   let bytes = 0
@@ -43,7 +50,13 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
     bytes += messageBytesMax(messages[end - 1]!)
     if (bytes < RAFT_FRAME_BYTES && end < messages.length) continue
     frames.push(
-      encodeRaftFrame({ group, messages: messages.slice(start, end), stalledMs, awaitsCommits }),
+      encodeRaftFrame({
+        group,
+        messages: messages.slice(start, end),
+        stalledMs,
+        awaitsCommits,
+        leaseGuardMs,
+      }),
     )
     start = end
     bytes = 0
@@ -53,10 +66,19 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
 
 /** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { group, messages, stalledMs, awaitsCommits } = decodeMessage(pb.RaftFrame, bytes)
-  const read = messages.map(readMessage)
-  const frame = awaitsCommits ? { group, messages: read, awaitsCommits } : { group, messages: read }
-  return stalledMs ? { ...frame, stalledMs } : frame
+  const { group, messages, stalledMs, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
+    pb.RaftFrame,
+    bytes,
+  )
+  const frame: { -readonly [Key in keyof RaftFrame]: RaftFrame[Key] } = {
+    group,
+    messages: messages.map(readMessage),
+  }
+  if (stalledMs) frame.stalledMs = stalledMs
+  if (awaitsCommits) frame.awaitsCommits = awaitsCommits
+  if (leaseGuardMs) frame.leaseGuardMs = leaseGuardMs
+  if (lease?.body) frame.lease = lease.body
+  return frame
 }
 
 // The valid types are a record instead of a list, so that the compiler reports a missing type.

@@ -196,6 +196,17 @@ export class Machines {
     this.freezeNetwork(i)
   }
 
+  /** As `pause`, and its monotonic clock stands still. */
+  suspend(i: number): void {
+    this.#clockOf(i)?.suspend()
+    this.freezeNetwork(i)
+  }
+
+  /** Whether the process runs, so that its application can read. It may be cut off. */
+  isAwake(i: number): boolean {
+    return this.isRunning(i) && !this.#clockOf(i)?.isPaused
+  }
+
   /** Until `resume`, neither nodes nor clients hear from the machine. Its timers go on. */
   freezeNetwork(i: number): void {
     this.statuses[i]!.isPaused = true

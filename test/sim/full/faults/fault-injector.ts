@@ -181,9 +181,11 @@ export class FaultInjector {
           })
         })
       case 'pause':
+      case 'suspend':
       case 'frozen network':
         return this.#run(fault, () => {
           if (fault === 'pause') machines.pause(i)
+          else if (fault === 'suspend') machines.suspend(i)
           else machines.freezeNetwork(i)
           machines.clock.setTimer(random.scale(50, 8_000), () => machines.resume(i))
         })

@@ -9,6 +9,7 @@ import {
   type Transaction,
   OutcomeUnknownError,
 } from '@quorumlite/client'
+import type { InlineNode } from '@quorumlite/node'
 import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ListStep } from '../../../checkers/list-append.ts'
@@ -20,6 +21,7 @@ import { copyLedger } from './database-copy.ts'
 import { EXPECTED_CODES } from './expected-errors.ts'
 import { History, type Sql, type Write } from './history.ts'
 import { checkReadDuration, checkWriteDuration, READ_MS } from '../checks/operation-timeouts.ts'
+import { readCounterLocally } from './local-read.ts'
 import { readSlowly } from './long-read.ts'
 import { queryPossiblyStale } from './stale-query.ts'
 import { thinkTimeFactor } from '../plan.ts'
@@ -54,6 +56,10 @@ export interface WorkloadOptions {
   readonly thinkMs: number
   /** Node ids that reads may be sent to. */
   readonly nodes: (which: 'running' | 'all') => readonly number[]
+  /** Mean time between two reads in the calling threads of all nodes. */
+  readonly localReadMs: number
+  /** The nodes whose process is not paused. */
+  readonly awakeNodes: () => readonly InlineNode[]
 }
 
 export class Workload {
@@ -74,7 +80,7 @@ export class Workload {
 
   start(): void {
     for (let i = 0; i < this.#options.concurrency; i++) this.#loops.push(this.#loop(i))
-    this.#loops.push(this.#loopLongReads())
+    this.#loops.push(this.#loopLongReads(), this.#loopLocalReads())
   }
 
   /** Sends `size` increments in quick succession. */
@@ -136,6 +142,27 @@ export class Workload {
       await this.#attempt('long read', () =>
         readSlowly(database, this.#where(), pause, this.history),
       )
+    }
+  }
+
+  async #loopLocalReads(): Promise<void> {
+    const { random, localReadMs } = this.#options
+    while (!this.#stopping) {
+      await this.#pause(random.next() * 2 * localReadMs)
+      this.#readLocally()
+    }
+  }
+
+  /** A linearizable read in the calling thread of each node. Nodes without a lease give no answer. */
+  #readLocally(): void {
+    const { awakeNodes, clock, coverage } = this.#options
+    const call = clock.nowMs()
+    for (const node of awakeNodes()) {
+      void readCounterLocally(node).then((value) => {
+        if (value === undefined) return
+        this.history.counterReads.push({ call, return: clock.nowMs(), value })
+        coverage.count('local read')
+      })
     }
   }
 
@@ -270,6 +297,8 @@ export class Workload {
       ]
       const results = await sender.database.batch(write.statements)
       counter.value = Number(results[1]?.rows[0]?.['n'])
+      // A read is most likely to miss a write right after its acknowledgement.
+      this.#options.clock.setTimer(0.01, () => this.#readLocally())
     })
   }
 

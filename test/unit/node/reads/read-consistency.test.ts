@@ -29,6 +29,7 @@ beforeEach(() => {
     state: { timelineId } as StateMachine,
     published,
     readIndexes: new ReadIndexBatcher({} as RawNode, clock, 1, 1000),
+    lease: { readIndex: () => undefined },
     clock,
     limits: { requestTimeoutMs: 10_000 },
     timing: { electionTimeoutMs: 1000 },

@@ -10,7 +10,7 @@ import {
 import { systemClock } from '@quorumlite/runtime'
 import {
   type AddressCommand,
-  type AddressReport,
+  type HostThreadReport,
   Publications,
   VersionHistory,
 } from '@quorumlite/sql'
@@ -91,7 +91,7 @@ export interface LocalCopy {
 export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
   const engine = await createEngine({ memory: createMemory({ shared: true }) })
   const { port1, port2 } = new MessageChannel()
-  const port = createThreadPort<AddressReport, AddressCommand>(port1, systemClock)
+  const port = createThreadPort<HostThreadReport, AddressCommand>(port1, systemClock)
   const pages = new Pages(
     engine,
     connectHostThread(port, engine, new VersionHistory(), new Publications(), () => undefined),
@@ -110,7 +110,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
 
 /** Local reads of an inline node, which runs in the calling thread. */
 export async function openInline(): Promise<LocalCopy> {
-  const databases = new InlineDatabases(() => undefined)
+  const databases = new InlineDatabases(systemClock, () => undefined)
   const pages = new Pages(await createEngine(), databases)
   return { pages, databases, close: () => pages.engine[Symbol.dispose]() }
 }

@@ -25,6 +25,7 @@ import { expect } from 'vitest'
 import type { Port } from '../../../../packages/runtime/src/port.ts'
 import type { StoreListener } from '../../../../packages/sql/src/databases/page-addresses.ts'
 import { heapCapacity } from '../../../../packages/sql/src/execution/heap-usage.ts'
+import { VersionHistory } from '../../../../packages/sql/src/execution/version-history.ts'
 import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'
 import type {
   Executed,
@@ -54,6 +55,7 @@ export interface TestWorkerOptions {
   readonly memoryLimitBytes?: number
   readonly readerThreads?: ReaderThreadsOptions
   readonly storeListener?: StoreListener
+  readonly versions?: VersionHistory
 }
 
 type SqlRequest = Extract<SqlCommand, { requestId: number }>
@@ -123,7 +125,12 @@ export class TestWorker implements Disposable {
         if (report.kind === 'dirtyPages' && report.level === 'full') this.onCheckpointRequested()
       }
     })
-    const { pipeline = true, readerThreads, storeListener } = options
+    const {
+      pipeline = true,
+      readerThreads,
+      storeListener,
+      versions = new VersionHistory(),
+    } = options
     const { clock } = this
     const limits = { ...DEFAULT_NODE_LIMITS, slowStatementMs: Infinity, ...options.limits }
     const startWriteThread = (setup: WriteThreadSetup): StartedWriteThread => {
@@ -135,7 +142,7 @@ export class TestWorker implements Disposable {
       this.writeThreads.push(started)
       return started
     }
-    const mode = { limits, pipeline, readerThreads, storeListener, startWriteThread }
+    const mode = { limits, pipeline, readerThreads, storeListener, startWriteThread, versions }
     this.service = new SqlService({ port: its, engine, clock, ...mode })
   }
 

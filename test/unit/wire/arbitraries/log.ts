@@ -49,10 +49,29 @@ const raftMessage: Arbitrary<Message> = fc
     })),
   }))
 
-export const raftFrame: Arbitrary<RaftFrame> = fc.record({
-  group: natural,
-  messages: list(raftMessage),
-})
+export const raftFrame: Arbitrary<RaftFrame> = fc.record(
+  {
+    group: natural,
+    messages: list(raftMessage),
+    leaseGuardMs: fc.integer({ min: 1, max: 300 }),
+    lease: fc.oneof(
+      fc.record({
+        kind: fc.constant('request' as const),
+        value: fc.record({ term: natural, request: natural }),
+      }),
+      fc.record({
+        kind: fc.constant('grant' as const),
+        value: fc.record({ request: natural, index: natural }),
+      }),
+      fc.record({ kind: fc.constant('recall' as const), value: fc.record({}) }),
+      fc.record({
+        kind: fc.constant('release' as const),
+        value: fc.record({ firstRequest: natural, lastRequest: natural }),
+      }),
+    ),
+  },
+  { requiredKeys: ['group', 'messages'] },
+)
 
 export const request: Arbitrary<RequestKey> = fc.record({
   session: natural,

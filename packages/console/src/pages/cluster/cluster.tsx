@@ -138,7 +138,7 @@ function MemberList({ members, reload }: { members: readonly Member[]; reload: (
   return (
     <ListTable
       label="Members"
-      headings={['Node', 'Role', 'Address', 'Version', '#Up for', '#Lag', '']}
+      headings={['Node', 'Role', 'Address', 'Version', 'Read lease', '#Up for', '#Lag', '']}
     >
       {members.map((member) => (
         <tr key={member.id}>
@@ -154,6 +154,7 @@ function MemberList({ members, reload }: { members: readonly Member[]; reload: (
           </td>
           <td class="mono muted">{member.address}</td>
           <td class="muted">{member.version ?? '–'}</td>
+          <td class="muted">{member.hasReadLease ? 'yes' : 'no'}</td>
           <td class="number">{member.uptimeMs === null ? '–' : formatDuration(member.uptimeMs)}</td>
           <td class="number">
             {member.lagEntries === null ? '–' : formatCount(member.lagEntries)}

@@ -12,6 +12,7 @@ import {
   decodeEntryPayload,
   decodeMemberChange,
   decodeRaftFrame,
+  type RaftFrame,
 } from '@quorumlite/wire'
 import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
@@ -20,7 +21,8 @@ export interface RaftMessageReceiverOptions {
   readonly group: number
   readonly raft: RawNode
   readonly loop: ReadyLoop
-  readonly network: PeerNetwork
+  readonly leases: { onFrame(from: number, frame: RaftFrame): void }
+  readonly network: Pick<PeerNetwork, 'reconnect'>
   readonly clock: Clock
   readonly onFailure: (cause: unknown) => void
 }
@@ -72,7 +74,7 @@ export class RaftMessageReceiver {
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
-    const { group, network, loop } = this.#options
+    const { group, network, loop, leases } = this.#options
     const decoded = decodeOrUndefined(frame)
     // After a frame that cannot be decoded, later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
@@ -80,6 +82,7 @@ export class RaftMessageReceiver {
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
     if (decoded.awaitsCommits) loop.demand.notePeer()
+    leases.onFrame(nodeId, decoded)
     for (const message of decoded.messages) {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.
@@ -113,7 +116,7 @@ function diverged(nodeId: number): QuorumliteError {
   )
 }
 
-function decodeOrUndefined(frame: Uint8Array): ReturnType<typeof decodeRaftFrame> | undefined {
+function decodeOrUndefined(frame: Uint8Array): RaftFrame | undefined {
   try {
     const decoded = decodeRaftFrame(frame)
     for (const { entries } of decoded.messages) entries.forEach(checkEntry)

@@ -34,6 +34,8 @@ const COMMIT_SHARE_DELAYS = 4
  */
 const APPEND_HALF_LIFE_MS = 120_000
 
+type LogStorage = Pick<GroupStorage, 'initialState' | 'append'>
+
 /** What the replica does for the Raft node. Every call is made within a turn of the loop. */
 export interface ReadyHandlers {
   /**
@@ -42,6 +44,8 @@ export interface ReadyHandlers {
   propose(): void
   /** Returns whether pending requests will probably become entries. */
   expectsEntries(): boolean
+  /** Called for each Ready, before any of it is sent, written or applied. */
+  beforeReady(): void
   onSoftState(state: SoftState): void
   /** Sends messages to one peer. The messages may be lost. */
   send(to: NodeId, messages: readonly Message[]): void
@@ -71,7 +75,7 @@ export class ReadyLoop {
   readonly appendDuration: PeakDuration
   readonly demand: CommitDemand
   readonly #raft: RawNode
-  readonly #storage: GroupStorage
+  readonly #storage: LogStorage
   readonly #clock: Clock
   readonly #syncDuration: Histogram
   readonly #writtenBytes: Counter
@@ -90,7 +94,7 @@ export class ReadyLoop {
    */
   constructor(
     raft: RawNode,
-    storage: GroupStorage,
+    storage: LogStorage,
     clock: Clock,
     metrics: MetricRegistry,
     onFailure: (cause: unknown) => void,
@@ -165,6 +169,7 @@ export class ReadyLoop {
   }
 
   #handle(ready: Ready, handlers: ReadyHandlers): void {
+    handlers.beforeReady()
     if (ready.hardState) this.#hardState = ready.hardState
     if (ready.softState) handlers.onSoftState(ready.softState)
     this.#send(ready.messages, handlers)

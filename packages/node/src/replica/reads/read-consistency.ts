@@ -23,6 +23,8 @@ export interface ReadConsistencyOptions {
   readonly state: StateMachine
   readonly published: PublishedIndex
   readonly readIndexes: ReadIndexBatcher
+  /** `readIndex` returns an index only while the node's read lease saves asking the leader. */
+  readonly lease: { readIndex(): number | undefined }
   readonly clock: Clock
   readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
   readonly timing: Pick<RaftTiming, 'electionTimeoutMs'>
@@ -70,7 +72,7 @@ export class ReadConsistency {
     onError: (error: unknown) => void,
     schedule: (task: () => void) => void = (task) => task(),
   ): void {
-    const { readIndexes } = this.#options
+    const { readIndexes, lease } = this.#options
     this.#assertReplicates()
     this.#assertAdvances()
     const runInTurn = (): void => schedule(() => this.#runOrFail(run, onError))
@@ -79,6 +81,8 @@ export class ReadConsistency {
       const deadlineMs = this.#deadlineMs(timeoutMs)
       const onConfirmed = (index: number): void =>
         this.#whenPublished(index, deadlineMs, runInTurn, fail)
+      const leasedIndex = lease.readIndex()
+      if (leasedIndex !== undefined) return onConfirmed(leasedIndex)
       return readIndexes.enqueue(onConfirmed, fail)
     }
     if (consistency === 'session' && minimum && minimum.index > 0) {

@@ -1,7 +1,8 @@
-import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
+import type { PublishedIndex, ReplicaReader, SqlClient } from '@quorumlite/sql'
 import { PAGE_BYTES, timelineNumber, timelineOf, roleOf } from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../../api/product-version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metric-registry.ts'
+import type { SharedLease } from '../leases/shared-lease.ts'
 import { toleratedFailures } from '../membership/removal-risk.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
@@ -15,6 +16,8 @@ export interface MetricSources extends StatusSources {
   readonly proposals: Proposals
   readonly writes: WriteService
   readonly readIndexes: ReadIndexBatcher
+  readonly reader: ReplicaReader
+  readonly sharedLease: SharedLease
 }
 
 /**
@@ -26,6 +29,7 @@ export function registerStateMetrics(sources: MetricSources): void {
   registerPeers(sources)
   registerRoles(sources)
   registerLoad(sources)
+  registerReads(sources)
   registerStorage(sources)
   registerMemory(sources)
 }
@@ -99,6 +103,22 @@ function registerLoad(sources: MetricSources): void {
     }),
   )
   metrics.gauge('sessions', 'Open sessions of the cluster.', () => state.sessions.count)
+}
+
+function registerReads({ metrics, leases, sharedLease, reader }: MetricSources): void {
+  metrics.gauge('has_read_lease', '1 if this node holds a read lease.', () =>
+    Number(leases.holder.isValid),
+  )
+  metrics.observedCounter(
+    'lease_recalls_total',
+    'Leases that this node has recalled because they delayed commits.',
+    () => leases.grantor.recalls,
+  )
+  metrics.observedCounter(
+    'short_queries_total',
+    'Queries that were answered without the SQL worker.',
+    () => by('path', { calling_thread: sharedLease.queries, replica_worker: reader.queries }),
+  )
 }
 
 function registerStorage(sources: MetricSources): void {

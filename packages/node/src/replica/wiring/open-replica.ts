@@ -56,6 +56,7 @@ interface Parts extends ReplicaComponents {
 /** Defines the order in which the components end. */
 function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): void {
   teardown.add(() => core.loop.stop())
+  teardown.add(() => requests.leases.stop())
   teardown.add(() => requests.diskSpace.stop())
   teardown.add((reason) => requests.readIndexes.failAll(reason))
   teardown.add(() => requests.reader.close())
@@ -70,7 +71,7 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
 async function startLoop({ options, core, requests, cluster, pages }: Parts): Promise<void> {
   const { group, network } = options
   const { sql, state, published, loop } = core
-  const { proposals, writes, readIndexes } = requests
+  const { proposals, writes, readIndexes, leases } = requests
   const { activation, waiters } = cluster.leadership
   const { applier, snapshots } = pages
   sql.on('batchEnd', () => loop.wake())
@@ -79,8 +80,10 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       activation.endIfLost()
       proposals.flush()
       readIndexes.flush()
+      leases.grantor.watchCommits()
     },
     expectsEntries: () => writes.isBusy || writes.openTransactions.size > 0,
+    beforeReady: () => leases.beforeReady(),
     onSoftState: () => {
       activation.endIfLost()
       waiters.refresh()
@@ -89,7 +92,8 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
     },
     send: (to, messages) => {
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
-      const whole = { group, messages, stalledMs, awaitsCommits: loop.demand.isOwn }
+      const leaseGuardMs = leases.beforeSend(messages)
+      const whole = { group, messages, stalledMs, awaitsCommits: loop.demand.isOwn, leaseGuardMs }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
@@ -147,7 +151,7 @@ function createReplica(parts: Parts): Replica {
   const { nodeId, group, clock, limits, timing, metrics, onEvent } = parts.context
   const { raft, state, sql, published, checkpointer } = core
   const { databases, diskSpace, proposals, writes, readIndexes, reader, messages } = parts.requests
-  const { stalls } = parts.requests
+  const { stalls, leases } = parts.requests
   const { leadership, membership } = parts.cluster
   const { snapshots, repair, scrubber } = parts.pages
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
@@ -157,6 +161,7 @@ function createReplica(parts: Parts): Replica {
     state,
     published,
     readIndexes,
+    lease: leases.holder,
     clock,
     limits,
     timing,
@@ -178,6 +183,9 @@ function createReplica(parts: Parts): Replica {
     proposals,
     writes,
     readIndexes,
+    leases,
+    sharedLease: options.sharedLease,
+    reader,
     snapshots,
     repair,
     scrubber,
@@ -277,6 +285,7 @@ function tick(parts: Parts): void {
   cluster.health.refresh()
   cluster.reporter.tick()
   requests.readIndexes.expire()
+  requests.leases.tick()
   // On a former leader, answers may be waiting without a deadline for the SQL worker to publish
   // their entries. A stalled node may never publish them, so the waits are ended.
   if (requests.stalls.stall && core.raft.role !== 'leader') core.published.abandon()

@@ -11,6 +11,7 @@ import { PageApplier } from '../apply/page-applier.ts'
 import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import { createIntegrity, type Integrity } from '../integrity/create-integrity.ts'
 import { createLeadership, type Leadership } from '../leadership/create-leadership.ts'
+import type { ReadLeases } from '../leases/read-leases.ts'
 import { AdminQueue } from '../membership/admin-queue.ts'
 import { ClusterUpgrade } from '../membership/cluster-upgrade.ts'
 import { createMembership, type Membership } from '../membership/create-membership.ts'
@@ -25,6 +26,7 @@ import { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import { WriterEpochs } from '../writes/writer-epochs.ts'
 import { createWrites } from '../writes/create-writes.ts'
+import { createReadLeases } from './create-read-leases.ts'
 import { createStallDetector } from './create-stall-detector.ts'
 import type { ReplicaCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
@@ -42,6 +44,7 @@ interface RequestComponents {
   readonly epochs: WriterEpochs
   readonly writes: WriteService
   readonly readIndexes: ReadIndexBatcher
+  readonly leases: ReadLeases
   readonly reader: ReplicaReader
   readonly messages: RaftMessageReceiver
   readonly stalls: StallDetector
@@ -74,9 +77,10 @@ export function buildComponents(
 /** Builds the components that handle writes, reads and the Raft messages of peers. */
 function buildRequests(
   context: ReplicaContext,
-  { network, disk, storage, openReader }: ReplicaOptions,
+  options: ReplicaOptions,
   core: ReplicaCore,
 ): RequestComponents {
+  const { network, disk, storage, openReader } = options
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
   const { group, clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
@@ -101,9 +105,21 @@ function buildRequests(
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
   const reader = new ReplicaReader({ sql, openReader, onFailure })
-  const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
-  return { databases, diskSpace, proposals, epochs, writes, readIndexes, reader, messages, stalls }
+  const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
+  const messages = new RaftMessageReceiver({ group, raft, loop, leases, network, clock, onFailure })
+  return {
+    databases,
+    diskSpace,
+    proposals,
+    epochs,
+    writes,
+    readIndexes,
+    leases,
+    reader,
+    messages,
+    stalls,
+  }
 }
 
 /** Builds the components that manage leadership and members, and that report their changes. */

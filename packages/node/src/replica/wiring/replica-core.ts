@@ -11,6 +11,7 @@ import { CommitHistory } from '../apply/commit-history.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
 import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
+import { LeaseRegistry } from '../leases/lease-registry.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import { SpareFeeds } from '../raft/spare-feeds.ts'
@@ -23,6 +24,7 @@ export interface ReplicaCore {
   readonly state: StateMachine
   readonly raft: RawNode
   readonly spareFeeds: SpareFeeds
+  readonly leaseRegistry: LeaseRegistry
   readonly loop: ReadyLoop
   readonly published: PublishedIndex
   readonly blank: Started
@@ -63,7 +65,8 @@ export async function restoreCore(
   const state = readState(storage, options.clusterId)
   options.onApplied(state)
   const spareFeeds = new SpareFeeds(clock)
-  const raft = createRaftNode(context, storage, state, spareFeeds)
+  const leaseRegistry = new LeaseRegistry(clock)
+  const raft = createRaftNode(context, storage, state, spareFeeds, leaseRegistry)
   const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
   const { readFreeBytes } = options
   const onChange = (): void => loop.wake()
@@ -90,6 +93,7 @@ export async function restoreCore(
     state,
     raft,
     spareFeeds,
+    leaseRegistry,
     loop,
     published,
     blank,
@@ -108,6 +112,7 @@ function createRaftNode(
   storage: RaftStorage,
   state: StateMachine,
   spareFeeds: SpareFeeds,
+  leaseRegistry: LeaseRegistry,
 ): RawNode {
   return new RawNode({
     id: nodeId,
@@ -115,6 +120,8 @@ function createRaftNode(
     random: () => random.next(),
     applied: state.appliedIndex,
     isSpare: (id) => state.members.get(id)?.spare === true && !spareFeeds.has(id),
+    holdsLease: (id) => leaseRegistry.has(id),
+    mayEarlierLeasesLast: () => leaseRegistry.guardMs > 0,
     electionTicks: Math.round(timing.electionTimeoutMs / timing.tickMs),
     heartbeatTicks: Math.max(1, Math.round(timing.heartbeatMs / timing.tickMs)),
     maxUncommittedBytes: limits.uncommittedBytesMax,

@@ -6,6 +6,7 @@ import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
 import type { ScrubPosition } from '../integrity/disk-scrubber.ts'
+import type { SharedLease } from '../leases/shared-lease.ts'
 import type { ClusterView } from '../membership/spare-mode.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
@@ -33,6 +34,9 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
    * Opens a reader for short queries. Undefined if this thread shares no memory with the SQL worker.
    */
   readonly openReader: OpenReader | undefined
+  /** Whether this node asks for read leases. */
+  readonly readLeases: boolean
+  readonly sharedLease: SharedLease
   readonly scrubPosition: ScrubPosition
   readonly readFreeBytes: ReadFreeBytes | undefined
   /** Lists the directories in which `recover --rejoin` has kept former data of this node. */

@@ -111,12 +111,13 @@ export function describeStatus(cluster: ClusterStatus): string {
   const rows = cluster.nodes.map((node) => [
     ...describeMember(node),
     node.status?.commitIndex ?? null,
+    node.status ? (node.status.hasReadLease ? 'yes' : 'no') : null,
     node.member.addresses[0] ?? '',
   ])
   const problems = cluster.problems.map((problem) => `! ${printable(problem)}`)
   return [
     [describeVerdict(cluster), ...problems].join('\n'),
-    table([...MEMBER_COLUMNS, 'commit', 'address'], rows),
+    table([...MEMBER_COLUMNS, 'commit', 'read lease', 'address'], rows),
     describeRoles(cluster),
     ...describeArchiver(cluster),
     ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),

@@ -81,6 +81,7 @@ export const define: DefineCommand = (command, io) => {
       keyGeneration: options.keyGeneration,
       limits: toLimits(options),
       logger,
+      readLeases: options.readLeases,
       metrics: options.metrics,
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
@@ -182,6 +183,7 @@ once. The exit code is 1 if the node has failed.`)
       'info',
     )
     .option('--json', 'logs one object in each line, with time, level, msg, event and its facts')
+    .option('--no-read-leases', 'asks the leader for each linearizable read, which needs no clock')
     .option('--no-metrics', 'measures nothing')
     .option('--expose-usage', '/metrics also has the usage, with names of databases and principals')
     .optionsGroup('Limits:')
