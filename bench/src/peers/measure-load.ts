@@ -62,12 +62,13 @@ async function start(
   const runs = await forAll(contestants, async (contestant) => {
     const { servers } = contestant
     const table = `t${++tableCount}`
-    const follower = 'embedded' in load ? await servers.follower?.() : undefined
-    const service = follower ?? contestant.service
+    const role = 'embedded' in load && load.embedded
+    const embedding = role ? await servers.processOf?.(role) : undefined
+    const service = embedding ?? contestant.service
     await service.call('start', {
       table,
       load: load.name,
-      target: follower ? { kind: 'embedded' } : await servers.target(),
+      target: embedding ? { kind: 'embedded' } : await servers.target(),
       concurrent: 'concurrent' in load && contestant.concurrent,
     })
     return { ...contestant, service, table }

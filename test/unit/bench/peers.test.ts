@@ -9,6 +9,7 @@ import { compareSamples, toResult, type Comparison } from '../../../bench/src/pe
 import { inserts, pointReads } from '../../../bench/src/peers/loads/key-value.ts'
 import { LOADS, type Rival } from '../../../bench/src/peers/loads/loads.ts'
 import { insertsBeside, transactions } from '../../../bench/src/peers/loads/transactions.ts'
+import { webRequests } from '../../../bench/src/peers/loads/web-requests.ts'
 import type { StartWorkload, Workload } from '../../../bench/src/peers/loads/workload.ts'
 import { findPostgres } from '../../../bench/src/peers/servers/programs.ts'
 
@@ -22,6 +23,12 @@ describe('a load fails if the database is wrong:', () => {
     ['a lost row', inserts({ callers: 3 }), 'DELETE FROM t WHERE k=1', 'rows is 5 instead of 6'],
     ['another value', inserts({ callers: 3 }), 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
     ['a wrong read', pointReads, 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
+    [
+      'a lost like',
+      webRequests({ callers: 20 }),
+      'UPDATE t_posts SET likes=0',
+      'likes is 1 instead of 2',
+    ],
     [
       'a lost update',
       transactions({ callers: 2, variant: 'hot row' }),

@@ -2,6 +2,7 @@
 
 import { bulkInserts, inserts, largeResults, pointReads } from './key-value.ts'
 import { insertsBeside, transactions } from './transactions.ts'
+import { webRequests } from './web-requests.ts'
 import type { StartWorkload } from './workload.ts'
 
 /** `base` is the build of `--base`. `default mode` is this build without `concurrent`. */
@@ -16,8 +17,8 @@ export interface RateLoad {
   readonly bars: Bars
   readonly workload: StartWorkload
   readonly concurrent?: true
-  /** The callers run in the process of a follower. Those of PostgreSQL and etcd cannot. */
-  readonly embedded?: true
+  /** The callers run in the process of this node. Those of PostgreSQL and etcd cannot. */
+  readonly embedded?: 'follower' | 'leader'
 }
 
 /** A cost. Its ratios have to be at most the bars. */
@@ -50,6 +51,36 @@ export const LOADS: readonly Load[] = [
     unit: 'ms',
   },
   {
+    name: "web requests in a follower's process",
+    bars: { PostgreSQL: 3 },
+    workload: webRequests({ callers: 1 }),
+    embedded: 'follower',
+  },
+  {
+    name: "web requests in the leader's process",
+    bars: { PostgreSQL: 3 },
+    workload: webRequests({ callers: 1 }),
+    embedded: 'leader',
+  },
+  {
+    name: 'web requests, 16 callers',
+    bars: { PostgreSQL: 4 },
+    workload: webRequests({ callers: 16 }),
+    embedded: 'follower',
+  },
+  {
+    name: 'web requests beside writes to another table',
+    bars: { PostgreSQL: 3 },
+    workload: webRequests({ callers: 1, busyWriter: 'other table' }),
+    embedded: 'follower',
+  },
+  {
+    name: 'web requests beside writes to the same table',
+    bars: { PostgreSQL: 2 },
+    workload: webRequests({ callers: 1, busyWriter: 'same table' }),
+    embedded: 'follower',
+  },
+  {
     name: 'inserts, 64 callers on one client',
     bars: { PostgreSQL: 3, etcd: null },
     workload: inserts({ callers: 64 }),
@@ -73,7 +104,7 @@ export const LOADS: readonly Load[] = [
     name: "inserts, 1 caller in a follower's process",
     bars: { PostgreSQL: null, etcd: 0.7 },
     workload: inserts({ callers: 1 }),
-    embedded: true,
+    embedded: 'follower',
   },
   {
     name: 'processor time when idle',
@@ -83,7 +114,7 @@ export const LOADS: readonly Load[] = [
     workload: inserts({ callers: 1 }),
   },
   { name: 'bulk rows, 1,000 in each commit', bars: { PostgreSQL: 1 }, workload: bulkInserts },
-  { name: 'point reads, 1 caller', bars: { PostgreSQL: null, etcd: 1.4 }, workload: pointReads },
+  { name: 'point reads, 1 caller', bars: { PostgreSQL: 0.55, etcd: 1.4 }, workload: pointReads },
   { name: 'results of 10,000 rows', bars: { PostgreSQL: 0.8 }, workload: largeResults },
   {
     name: 'default transactions, 16 callers',

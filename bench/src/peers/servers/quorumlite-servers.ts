@@ -39,9 +39,9 @@ export async function startQuorumlite(checkout: string, owner: Owner): Promise<S
     isJavaScript: true,
     pids: () => services.map(({ pid }) => pid),
     target: async () => ({ kind: 'remote', checkout, options }),
-    async follower() {
+    async processOf(role) {
       const leader = await withClient(leaderOf)
-      return services.find((service) => service !== leader)!
+      return role === 'leader' ? leader : services.find((service) => service !== leader)!
     },
     freezeLeader: () =>
       withClient(async (client) =>

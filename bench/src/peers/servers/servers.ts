@@ -7,8 +7,8 @@ export interface Servers {
   pids(): number[]
   /** Where clients connect now. */
   target(): Promise<Target>
-  /** Only in quorumlite: the process of a follower. */
-  follower?(): Promise<Service>
+  /** Only in quorumlite: the process of a node with this role. */
+  processOf?(role: 'follower' | 'leader'): Promise<Service>
   /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
   freezeLeader?(): Promise<number>
 }

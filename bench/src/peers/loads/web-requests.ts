@@ -1,0 +1,121 @@
+// A typical request of a web service: six queries, each of which needs the result of an earlier one.
+// Every twentieth request also writes.
+
+import type { SqlClient } from '../clients/client.ts'
+import { connectSql, expectEqual, type StartWorkload } from './workload.ts'
+
+const USERS = 1_000
+const TEAMS = 50
+const POSTS_PER_USER = 30
+const PAGE_POSTS = 20
+const REQUESTS_PER_WRITE = 20
+
+export interface WebRequestOptions {
+  readonly callers: number
+  /** A further caller that writes all the time, to a table that the requests read or to another. */
+  readonly busyWriter?: 'same table' | 'other table'
+}
+
+export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWorkload {
+  return async (context) => {
+    const site = new Site(await connectSql(context), context.table)
+    await site.create()
+    const write = busyWriter === 'same table' ? () => site.like() : () => site.log()
+    return {
+      callers: Array.from({ length: callers }, () => () => site.showPage()),
+      background: busyWriter ? [write] : [],
+      verify: () => site.verify(),
+    }
+  }
+}
+
+class Site {
+  readonly #client: SqlClient
+  readonly #prefix: string
+  #requests = 0
+  /** The acknowledged likes of each user's latest post. */
+  readonly #likes = Array.from({ length: USERS }, () => 0)
+  #likeCount = 0
+  #logCount = 0
+
+  constructor(client: SqlClient, prefix: string) {
+    this.#client = client
+    this.#prefix = prefix
+  }
+
+  async create(): Promise<void> {
+    const t = this.#prefix
+    const rows = (count: number): string =>
+      `WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<${count - 1})`
+    for (const sql of [
+      `CREATE TABLE ${t}_sessions(token INTEGER PRIMARY KEY, user_id INTEGER)`,
+      `CREATE TABLE ${t}_users(id INTEGER PRIMARY KEY, team_id INTEGER, name TEXT)`,
+      `CREATE TABLE ${t}_teams(id INTEGER PRIMARY KEY, name TEXT)`,
+      `CREATE TABLE ${t}_posts(id INTEGER PRIMARY KEY, user_id INTEGER, likes INTEGER, title TEXT)`,
+      `CREATE TABLE ${t}_log(id INTEGER PRIMARY KEY)`,
+      `CREATE INDEX ${t}_users_of_team ON ${t}_users(team_id)`,
+      `CREATE INDEX ${t}_posts_of_user ON ${t}_posts(user_id, id)`,
+      `${rows(USERS)} INSERT INTO ${t}_sessions SELECT i, ${USERS - 1}-i FROM n`,
+      `${rows(USERS)} INSERT INTO ${t}_users SELECT i, i%${TEAMS}, 'user ' || i FROM n`,
+      `${rows(TEAMS)} INSERT INTO ${t}_teams SELECT i, 'team ' || i FROM n`,
+      `${rows(USERS * POSTS_PER_USER)} INSERT INTO ${t}_posts SELECT i, i/${POSTS_PER_USER}, 0, 'the title of post ' || i FROM n`,
+    ])
+      await this.#client.execute(sql)
+  }
+
+  async showPage(): Promise<void> {
+    const t = this.#prefix
+    const { query } = this.#client
+    const request = ++this.#requests
+    const [session] = await query<{ user_id: number }>(
+      `SELECT user_id FROM ${t}_sessions WHERE token=?`,
+      [(request * 7919) % USERS],
+    )
+    const [user] = await query<{ id: number; team_id: number }>(
+      `SELECT id, team_id, name FROM ${t}_users WHERE id=?`,
+      [session!.user_id],
+    )
+    const [team] = await query<{ id: number }>(`SELECT id, name FROM ${t}_teams WHERE id=?`, [
+      user!.team_id,
+    ])
+    const [members] = await query<{ n: number | string }>(
+      `SELECT count(*) AS n FROM ${t}_users WHERE team_id=?`,
+      [team!.id],
+    )
+    const posts = await query<{ id: number }>(
+      `SELECT p.id, p.title, u.name FROM ${t}_posts p JOIN ${t}_users u ON u.id=p.user_id WHERE p.user_id=? ORDER BY p.id DESC LIMIT ?`,
+      [user!.id, PAGE_POSTS],
+    )
+    const acknowledged = this.#likes[user!.id]!
+    const [post] = await query<{ likes: number }>(`SELECT likes FROM ${t}_posts WHERE id=?`, [
+      posts[0]!.id,
+    ])
+    expectEqual('the size of a team', Number(members!.n), USERS / TEAMS)
+    expectEqual('the number of posts', posts.length, PAGE_POSTS)
+    if (post!.likes < acknowledged) throw new Error('a read has missed an acknowledged like')
+    if (request % REQUESTS_PER_WRITE === 0) await this.like()
+  }
+
+  async like(): Promise<void> {
+    const user = this.#likeCount++ % USERS
+    const latestPost = (user + 1) * POSTS_PER_USER - 1
+    await this.#client.execute(`UPDATE ${this.#prefix}_posts SET likes=likes+1 WHERE id=?`, [
+      latestPost,
+    ])
+    this.#likes[user]!++
+  }
+
+  async log(): Promise<void> {
+    await this.#client.execute(`INSERT INTO ${this.#prefix}_log VALUES(?)`, [this.#logCount++])
+  }
+
+  async verify(): Promise<void> {
+    const likes = await this.#client.aggregate(`${this.#prefix}_posts`, 'sum(likes)')
+    expectEqual('the sum of likes', likes, this.#likeCount)
+    expectEqual(
+      'the length of the log',
+      await this.#client.count(`${this.#prefix}_log`),
+      this.#logCount,
+    )
+  }
+}
