@@ -58,6 +58,7 @@ export type {
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'
 export { VersionHistory } from './execution/version-history.ts'
+export { ConnectionBudget, type ConnectionOwner } from './execution/connection-budget.ts'
 export type { BudgetedRows } from './reader/budgeted-connection.ts'
 export { BudgetedReader } from './reader/budgeted-reader.ts'
 export { Publications } from './databases/publications.ts'

@@ -1,9 +1,9 @@
 import { MessageChannel } from 'node:worker_threads'
 import { Publications, VersionHistory } from '@quorumlite/sql'
-import { createEngine } from '@quorumlite/sqlite'
+import { type Connection, createEngine } from '@quorumlite/sqlite'
 import { systemClock } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 // Internal to their packages: users call open() or openNode().
 import { openSharedMemoryDatabases } from '../../../packages/node/src/host/local-databases.ts'
 import type { LocalDatabases } from '../../../packages/node/src/api/node.ts'
@@ -227,7 +227,7 @@ describe('the local copy of a node with threads', () => {
   })
 
   test('interrupts a query that blocks the thread for too long', async () => {
-    use(await openThreaded(1))
+    use(await openThreaded({ timeLimitMs: 1 }))
     const endless =
       'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n'
     expect(codeOf(() => local.get(endless))).toBe('INTERRUPTED')
@@ -261,4 +261,36 @@ describe('the local copy of a node with threads', () => {
       code: 'UNAVAILABLE',
     })
   })
+})
+
+test('above the budget of connections, the idle ones of other databases are closed', async () => {
+  const copy = await openThreaded({ connectionMemoryBytes: 1 })
+  onTestFinished(copy.close)
+  copy.pages.fill(1_000)
+  const connect = vi.spyOn(copy.databases, 'connect')
+  const create = (): LocalDatabase =>
+    createLocalDatabase({
+      name: 'main',
+      databases: copy.databases,
+      waitFor: () => Promise.resolve(),
+    })
+  const [first, second] = [create(), create()]
+  const openConnections = (): number =>
+    connect.mock.results.filter(({ value }) => !(value as Connection).closed).length
+  const count = first.prepare('SELECT count(*) AS n FROM t')
+  for (let i = 0; i < 2; i++) {
+    expect(count.get()).toEqual({ n: 1_000 })
+    second.get('SELECT 1')
+    expect(openConnections()).toBe(1)
+  }
+  // A snapshot and an iteration keep their connections.
+  first.snapshot(() => {
+    copy.pages.commit('DELETE FROM t WHERE id = 1')
+    second.get('SELECT 1')
+    expect(count.get()).toEqual({ n: 1_000 })
+  })
+  const ids = []
+  for (const row of first.prepare('SELECT id FROM t').iterate())
+    ids.push([row, second.get('SELECT 1')])
+  expect(ids).toHaveLength(999)
 })

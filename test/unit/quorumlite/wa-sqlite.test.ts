@@ -150,7 +150,7 @@ describe.each([
 
 describe('wa-sqlite in a node with threads', () => {
   test('is interrupted when it blocks the thread for too long', async () => {
-    await open(openThreaded(1))
+    await open(openThreaded({ timeLimitMs: 1 }))
     const endless = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) '
     await expect(all(`${endless} SELECT max(i) FROM n`)).rejects.toMatchObject({
       code: 'INTERRUPTED',

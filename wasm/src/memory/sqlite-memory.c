@@ -6,8 +6,20 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/instance.h"
+#include "quorumlite.h"
 #include "sqlite3.h"
 #include "sql/watchdog.h"
+
+static QL_PER_INSTANCE size_t bytes_used;
+
+double ql_connection_memory(void) { return (double)bytes_used; }
+
+static void release(ql_allocations *links) {
+  bytes_used -= malloc_usable_size(links);
+  ql_allocations_detach(links);
+  free(links);
+}
 
 static void link_after(ql_allocations *before, ql_allocations *links) {
   links->prev = before;
@@ -32,8 +44,7 @@ void ql_allocations_free(ql_allocations *list) {
   while (list->next != list) {
     ql_allocations *links = list->next;
     QL_ASSERT(links->prev == list && links->next->prev == links);
-    ql_allocations_detach(links);
-    free(links);
+    release(links);
   }
 }
 
@@ -43,6 +54,7 @@ static void *memory_allocate(int bytes) {
   QL_CRITICAL_SECTION();
   ql_allocations *links = malloc(sizeof *links + (size_t)bytes), *owner = ql_current_run.owner;
   if (!links) return 0;
+  bytes_used += malloc_usable_size(links);
   if (owner) link_after(owner, links);
   else ql_allocations_init(links);
   return links + 1;
@@ -50,16 +62,17 @@ static void *memory_allocate(int bytes) {
 
 static void memory_free(void *memory) {
   QL_CRITICAL_SECTION();
-  ql_allocations_detach(links_of(memory));
-  free(links_of(memory));
+  release(links_of(memory));
 }
 
 static void *memory_resize(void *memory, int bytes) {
   QL_CRITICAL_SECTION();
   ql_allocations *links = links_of(memory);
   int is_alone = links->next == links;
+  size_t bytes_before = malloc_usable_size(links);
   links = realloc(links, sizeof *links + (size_t)bytes);
   if (!links) return 0;
+  bytes_used += malloc_usable_size(links) - bytes_before;
   if (is_alone) ql_allocations_init(links);
   else links->prev->next = links->next->prev = links;
   return links + 1;
@@ -85,4 +98,6 @@ __attribute__((constructor)) static void install(void) {
       .xInit = memory_init,
   };
   QL_ASSERT(sqlite3_config(SQLITE_CONFIG_MALLOC, &methods) == SQLITE_OK);
+  /* By default each page cache begins with 20 pages, which is half the memory of an idle connection. */
+  QL_ASSERT(sqlite3_config(SQLITE_CONFIG_PAGECACHE, (void *)0, 0, 0) == SQLITE_OK);
 }

@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Connection } from '@quorumlite/sqlite'
-import type { BudgetedRows } from '@quorumlite/sql'
+import type { BudgetedRows, ConnectionOwner } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type { Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
 import type { NodeEvent } from './events.ts'
@@ -158,6 +158,11 @@ export interface LocalDatabases {
    * replaced by a snapshot; CLOSED
    */
   connect(database: string): Connection
+  /**
+   * Has to be called before each use of connections that are kept open. They then count against
+   * `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close them.
+   */
+  touch?(owner: ConnectionOwner): void
   close(): void
 }
 

@@ -1,5 +1,5 @@
 import { type Clock, Wakeup } from '@quorumlite/runtime'
-import { BudgetedReader, type DatabaseAddress } from '@quorumlite/sql'
+import { BudgetedReader, ConnectionBudget, type DatabaseAddress } from '@quorumlite/sql'
 import type { SqlSupervisor, StoreListener, StoreState } from '@quorumlite/sql/service'
 import type { Connection, ReaderEngine } from '@quorumlite/sqlite'
 import type { LocalDatabases } from '../api/node.ts'
@@ -12,11 +12,17 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
   readonly #stores = new Map<string, { store: StoreState; address: DatabaseAddress }>()
   readonly #publication: Wakeup
   readonly #openReader: SqlSupervisor['openLocalReader']
+  readonly #connectionBytesMax: number
   #current: { readonly engine: ReaderEngine; readonly reader: BudgetedReader } | undefined
   #closed = false
 
   /** `openReader` is called for the first query of the driver, and again after a failure. */
-  constructor(clock: Clock, openReader: SqlSupervisor['openLocalReader']) {
+  constructor(
+    clock: Clock,
+    connectionBytesMax: number,
+    openReader: SqlSupervisor['openLocalReader'],
+  ) {
+    this.#connectionBytesMax = connectionBytesMax
     this.#publication = new Wakeup(clock)
     this.#openReader = openReader
   }
@@ -54,7 +60,12 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
       const opened = this.#openReader()
       this.#current = opened && {
         engine: opened.engine,
-        reader: new BudgetedReader(opened.engine, opened.versions, CALLING_THREAD_BYTES_MAX),
+        reader: new BudgetedReader(
+          opened.engine,
+          opened.versions,
+          new ConnectionBudget(opened.engine, this.#connectionBytesMax),
+          CALLING_THREAD_BYTES_MAX,
+        ),
       }
     }
     return this.#current?.reader

@@ -44,7 +44,11 @@ export async function openInlineNode(
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
-  const databases: InlineDatabases = new InlineDatabases(clock, () => sql.openLocalReader())
+  const databases: InlineDatabases = new InlineDatabases(
+    clock,
+    options.limits.connectionMemoryBytes,
+    () => sql.openLocalReader(),
+  )
   const timeline = new SharedTimeline()
   const sharedLease = new SharedLease()
   let storage: NodeStorage | undefined

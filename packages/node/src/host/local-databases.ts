@@ -15,16 +15,19 @@ import {
 import { systemClock, Wakeup } from '@quorumlite/runtime'
 import {
   BudgetedReader,
+  ConnectionBudget,
   Publications,
   VersionHistory,
   openReader,
   type AddressCommand,
   type AddressReport,
+  type ConnectionOwner,
   type DatabaseAddress,
   type HostThreadReport,
 } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { LocalDatabases, LocalDatabasesOptions } from '../api/node.ts'
+import { DEFAULT_NODE_LIMITS } from '../api/resolve-limits.ts'
+import type { LocalDatabases } from '../api/node.ts'
 import { CALLING_THREAD_BYTES_MAX, type PublishedDatabases } from './calling-thread-reader.ts'
 
 const TIME_LIMIT_MS = 1_000
@@ -35,6 +38,11 @@ const TIME_LIMIT_MS = 1_000
 const POLL_MS = 1
 const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 
+interface LocalLimits {
+  readonly timeLimitMs: number
+  readonly connectionMemoryBytes: number
+}
+
 /**
  * Opens, for reads in this thread, the databases of the SQL worker at the other end of `port`.
  *
@@ -42,12 +50,16 @@ const SLEEP = new Int32Array(new SharedArrayBuffer(4))
  */
 export async function openSharedMemoryDatabases(
   port: MessagePort,
-  { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
+  {
+    timeLimitMs = TIME_LIMIT_MS,
+    connectionMemoryBytes = DEFAULT_NODE_LIMITS.connectionMemoryBytes,
+  }: Partial<LocalLimits>,
   publications: Publications = new Publications(),
   functions: readonly FunctionDefinition[] = [],
   pageSource?: PageSource,
 ): Promise<LocalDatabases & PublishedDatabases> {
-  const databases = new AttachedDatabases(port, publications, timeLimitMs, functions, pageSource)
+  const limits = { timeLimitMs, connectionMemoryBytes }
+  const databases = new AttachedDatabases(port, publications, limits, functions, pageSource)
   try {
     await databases.attach()
   } finally {
@@ -64,7 +76,7 @@ export async function openSharedMemoryDatabases(
 class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorkerPort {
   readonly #port: MessagePort
   readonly #publications: Publications
-  readonly #timeLimitMs: number
+  readonly #limits: LocalLimits
   readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
   readonly #publication = new Wakeup(systemClock)
@@ -78,7 +90,7 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   constructor(
     port: MessagePort,
     publications: Publications,
-    timeLimitMs: number,
+    limits: LocalLimits,
     functions: readonly FunctionDefinition[],
     pageSource: PageSource | undefined,
   ) {
@@ -86,7 +98,7 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     this.#functions = functions
     this.#port = port
     this.#publications = publications
-    this.#timeLimitMs = timeLimitMs
+    this.#limits = limits
     port.on('message', (batch: HostThreadReport[]) => this.#receive(batch))
     port.on('close', () => this.#onAnswer(undefined))
   }
@@ -112,14 +124,14 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     if (this.#closed || requestId !== this.#attempt) return engine[Symbol.dispose]()
     engine.defineFunctions(this.#functions)
     engine.setPageSource(this.#pageSource)
-    engine.setTimeLimit(this.#timeLimitMs, 'local.timeLimitMs')
+    engine.setTimeLimit(this.#limits.timeLimitMs, 'local.timeLimitMs')
     this.#current = new SharedMemoryDatabases(
       engine,
       answer.reader,
       new VersionHistory(answer.versions),
       this.#directory,
       this,
-      this.#timeLimitMs,
+      this.#limits,
     )
   }
 
@@ -128,6 +140,10 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     if (this.#current?.isClosed) this.#reattach()
     if (this.#current) return this.#current.connect(database)
     throw new QuorumliteError('UNAVAILABLE', 'SQLite is being restarted after a failure')
+  }
+
+  touch(owner: ConnectionOwner): void {
+    this.#current?.connections.touch(owner)
   }
 
   get publishedIndex(): number {
@@ -238,6 +254,8 @@ interface SqlWorkerPort {
 /** The databases as one reader engine sees them. */
 class SharedMemoryDatabases {
   readonly budgeted: BudgetedReader
+  /** Covers the connections of `budgeted` and of `db.local`. */
+  readonly connections: ConnectionBudget
   readonly #engine: ReaderEngine
   readonly #reader: number
   readonly #directory: StoreDirectory
@@ -251,14 +269,15 @@ class SharedMemoryDatabases {
     versions: VersionHistory,
     directory: StoreDirectory,
     worker: SqlWorkerPort,
-    timeLimitMs: number,
+    { timeLimitMs, connectionMemoryBytes }: LocalLimits,
   ) {
     this.#engine = engine
     this.#reader = reader
     this.#directory = directory
     this.#worker = worker
     this.#timeLimitMs = timeLimitMs
-    this.budgeted = new BudgetedReader(engine, versions, CALLING_THREAD_BYTES_MAX)
+    this.connections = new ConnectionBudget(engine, connectionMemoryBytes)
+    this.budgeted = new BudgetedReader(engine, versions, this.connections, CALLING_THREAD_BYTES_MAX)
   }
 
   get isClosed(): boolean {

@@ -57,6 +57,7 @@ class WorkerNode implements Node {
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
+  readonly #connectionMemoryBytes: number
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #blocks: Promise<OpenBlocks | undefined> | undefined
   /** Resolves when both workers have ended. */
@@ -71,6 +72,7 @@ class WorkerNode implements Node {
   constructor(options: ResolvedNodeOptions, listeners: Listeners) {
     this.#listeners = listeners
     this.#functions = options.functions
+    this.#connectionMemoryBytes = options.limits.connectionMemoryBytes
     const sql = new MessageChannel()
     const host = new MessageChannel()
     const local = new MessageChannel()
@@ -137,7 +139,7 @@ class WorkerNode implements Node {
     const pages = (await this.#blocks)?.pages
     const databases = await openSharedMemoryDatabases(
       this.#localPort,
-      options,
+      { ...options, connectionMemoryBytes: this.#connectionMemoryBytes },
       this.#publications,
       functions,
       pages,

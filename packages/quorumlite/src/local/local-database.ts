@@ -162,6 +162,8 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
   readonly #assertReadable: () => void
   #connection: Connection | undefined
   #isInSnapshot = false
+  /** The number of running reads. One may begin another, from an SQL function or from a getter. */
+  #reads = 0
 
   constructor(options: LocalDatabaseOptions) {
     const { name, databases, integers = 'number', waitFor } = options
@@ -225,6 +227,12 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     this.#cursors.closeIdle()
   }
 
+  disconnectIfIdle(): boolean {
+    if (this.#isInSnapshot || this.#reads > 0) return false
+    this.disconnect()
+    return true
+  }
+
   /**
    * Begins an iteration. It reads from the open snapshot, or without one from a snapshot of its
    * own.
@@ -232,19 +240,27 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
   openCursor(sql: string, params: SqlParameters): LocalCursor {
     const { integers } = this.integers
     const inSnapshot = this.#isInSnapshot ? this.#connection : undefined
-    return this.#retryReplaced(sql, () => this.#cursors.open({ sql, params, integers, inSnapshot }))
+    return this.#run(sql, () => this.#cursors.open({ sql, params, integers, inSnapshot }))
   }
 
   read<T>(sql: string, work: (connection: Connection) => T): T {
     if (this.#connection?.closed && !this.#isInSnapshot) this.#connection = undefined
-    return this.#retryReplaced(sql, () =>
-      work((this.#connection ??= this.#databases.connect(this.#name))),
-    )
+    return this.#run(sql, () => work((this.#connection ??= this.#databases.connect(this.#name))))
+  }
+
+  #run<T>(sql: string, attempt: () => T): T {
+    this.#assertReadable()
+    this.#reads++
+    try {
+      this.#databases.touch?.(this)
+      return this.#retryReplaced(sql, attempt)
+    } finally {
+      this.#reads--
+    }
   }
 
   /** Tries again with a new connection if the database was replaced since the last read. */
   #retryReplaced<T>(sql: string, attempt: () => T): T {
-    this.#assertReadable()
     try {
       return attempt()
     } catch (error) {

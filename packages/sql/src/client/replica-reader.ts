@@ -1,5 +1,6 @@
 import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
-import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
+import { decodeStatement, type NodeLimits, QuorumliteError } from '@quorumlite/wire'
+import { ConnectionBudget } from '../execution/connection-budget.ts'
 import { VersionHistory } from '../execution/version-history.ts'
 import { type BudgetedRows, READ_BUDGET } from '../reader/budgeted-connection.ts'
 import { BudgetedReader } from '../reader/budgeted-reader.ts'
@@ -13,14 +14,12 @@ export interface ReplicaReaderOptions {
   readonly sql: Pick<SqlClient, 'request' | 'send' | 'on'>
   /** Starts the reader engine of this thread. Undefined if the threads share no memory. */
   readonly openReader: OpenReader | undefined
+  readonly limits: Pick<NodeLimits, 'connectionMemoryBytes'>
   readonly onFailure: (cause: unknown) => void
 }
 
-/**
- * The memory limit of the reader engine, for the page caches of all databases and for SQLite
- * itself.
- */
-const MEMORY_BYTES_MAX = 128 * 1024 * 1024
+/** The memory of the reader engine beyond that of its idle connections: for one query, and for SQLite itself. */
+const WORKING_BYTES = 64 * 1024 * 1024
 const KNOWN_TEXTS_MAX = 1024
 /**
  * The size limit of a request, a result and a value. It is low because a client can send thousands
@@ -122,7 +121,7 @@ export class ReplicaReader {
   }
 
   async #attach(): Promise<void> {
-    const { sql, openReader } = this.#env
+    const { sql, openReader, limits } = this.#env
     if (!openReader || this.#closed) return
     const generation = this.#generation
     let attached: ReaderAttached | undefined
@@ -130,10 +129,11 @@ export class ReplicaReader {
       attached = await sql.request({ kind: 'attachReader' }, 'readerAttached')
       const engine = await openReader(attached)
       if (this.#closed || generation !== this.#generation) return engine[Symbol.dispose]()
-      engine.setMemoryLimit(MEMORY_BYTES_MAX)
+      engine.setMemoryLimit(limits.connectionMemoryBytes + WORKING_BYTES)
       this.#engine = engine
       const versions = new VersionHistory(attached.versions)
-      this.#reader = new BudgetedReader(engine, versions, BYTES_MAX)
+      const budget = new ConnectionBudget(engine, limits.connectionMemoryBytes)
+      this.#reader = new BudgetedReader(engine, versions, budget, BYTES_MAX)
       this.#number = attached.reader
     } catch (cause) {
       if (attached && generation === this.#generation)

@@ -83,7 +83,9 @@ export class DatabaseFactory {
   #add(id: number, name: string, store: PageStore, origin?: ForkOrigin): void {
     const writer = new DatabaseWriter(this.#services, { id, name }, store)
     const readers = new ConnectionPool(store, this.#services.limits)
-    this.#databases.add(id, { name, store, writer, readers, origin })
+    const disconnectIfIdle = (): boolean =>
+      readers.isIdle && writer.disconnect() && readers.disconnectIfIdle()
+    this.#databases.add(id, { name, store, writer, readers, origin, disconnectIfIdle })
   }
 
   #createStore(database: number): PageStore {

@@ -1,9 +1,10 @@
 import type { PageStore } from '@quorumlite/sqlite'
+import type { ConnectionOwner } from '../execution/connection-budget.ts'
 import type { ForkOrigin } from '../protocol/page-messages.ts'
 import type { ConnectionPool } from '../reader/connection-pool.ts'
 import type { DatabaseWriter } from '../writer/database-writer.ts'
 
-export interface Database {
+export interface Database extends ConnectionOwner {
   readonly name: string
   readonly store: PageStore
   readonly writer: DatabaseWriter

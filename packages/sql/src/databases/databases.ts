@@ -1,6 +1,7 @@
 import assert from 'node:assert'
 import type { PageStore } from '@quorumlite/sqlite'
 import type { Failure } from '@quorumlite/wire'
+import type { ConnectionBudget } from '../execution/connection-budget.ts'
 import { diverged, failure } from '../execution/errors.ts'
 import type { SizeLimits } from '../execution/size-limit-settings.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
@@ -12,13 +13,7 @@ export interface DatabasesOptions {
   readonly sizeLimits: SizeLimits
   readonly versions: VersionHistory
   readonly addresses: PageAddresses
-  /** The maximum number of databases with open connections. */
-  readonly connectedMax: number
-  /**
-   * While this returns true, the connections of idle databases are closed, because their caches
-   * compete with transactions for memory.
-   */
-  readonly isMemoryLow: () => boolean
+  readonly connections: ConnectionBudget
   /** Called whenever a database is read or changed. */
   readonly onUse: (store: PageStore) => void
   /** Called before a store is closed, so that the reads of that store can be ended. */
@@ -29,13 +24,11 @@ export interface DatabasesOptions {
 export class Databases {
   readonly pins: CheckpointPins = new CheckpointPins()
   readonly #options: DatabasesOptions
-  readonly #connected: ConnectionLru
   readonly #byId = new Map<number, Database>()
   #entryIndex = 0
 
   constructor(options: DatabasesOptions) {
     this.#options = options
-    this.#connected = new ConnectionLru(options)
   }
 
   /**
@@ -45,14 +38,14 @@ export class Databases {
   use(id: number): Database | undefined {
     const found = this.#byId.get(id)
     if (!found) return undefined
-    this.#connected.touch(found)
+    this.#options.connections.touch(found)
     this.#options.onUse(found.store)
     return found
   }
 
   /** Closes idle connections if memory is low. */
   trimConnections(): void {
-    this.#connected.trim()
+    this.#options.connections.trim()
   }
 
   find(id: number): Database | undefined {
@@ -115,7 +108,7 @@ export class Databases {
     this.#options.sizeLimits.forget(id)
     this.#options.addresses.onClosing(id, name)
     this.#byId.delete(id)
-    this.#connected.forget(found)
+    this.#options.connections.forget(found)
     this.#options.onClosing(store, why)
     writer.close(why)
     readers.close()
@@ -143,65 +136,5 @@ export class Databases {
 
   #endVersion({ address, committedVersion }: PageStore, nextIndex: number): void {
     this.#options.versions.record(nextIndex, { id: address.id, version: committedVersion })
-  }
-}
-
-/**
- * The search for a database to disconnect gives up after skipping this many busy ones, which bounds
- * the work of one call.
- */
-const BUSY_MAX = 16
-
-/**
- * The databases with open connections, in the order of their last use. Their number is limited
- * because the page cache and the compiled statements of a connection take more memory than a small
- * database.
- */
-class ConnectionLru {
-  readonly #options: DatabasesOptions
-  readonly #recent = new Set<Database>()
-  #last: Database | undefined
-
-  constructor(options: DatabasesOptions) {
-    this.#options = options
-  }
-
-  /** Called before a database is used. Disconnects the least recently used ones that are idle. */
-  touch(database: Database): void {
-    this.trim(database)
-    if (this.#last === database) return
-    this.#last = database
-    this.#recent.delete(database)
-    this.#recent.add(database)
-  }
-
-  forget(database: Database): void {
-    this.#recent.delete(database)
-    if (this.#last === database) this.#last = undefined
-  }
-
-  /** Closes the connections of a database, unless it is busy. Returns whether it did. */
-  #disconnect(database: Database): boolean {
-    const { writer, readers } = database
-    if (!readers.isIdle || !writer.disconnect()) return false
-    readers.close()
-    this.forget(database)
-    return true
-  }
-
-  /**
-   * Disconnects idle databases until there is room for `next`. The connections of `next` itself are
-   * closed only if memory is low.
-   */
-  trim(next?: Database): void {
-    const { connectedMax, isMemoryLow } = this.#options
-    const added = next && !this.#recent.has(next) ? 1 : 0
-    let busy = 0
-    for (const database of this.#recent) {
-      if (busy > BUSY_MAX) return
-      const isSurplus = this.#recent.size + added > connectedMax && database !== next
-      if (!isSurplus && !isMemoryLow()) return
-      if (!this.#disconnect(database)) busy++
-    }
   }
 }

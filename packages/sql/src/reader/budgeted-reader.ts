@@ -5,12 +5,13 @@ import {
   type StoreAddress,
 } from '@quorumlite/sqlite'
 import type { Statement } from '@quorumlite/wire'
-import { LRUCache } from 'lru-cache'
+import type { ConnectionBudget, ConnectionOwner } from '../execution/connection-budget.ts'
 import type { VersionHistory } from '../execution/version-history.ts'
 import { BudgetedConnection, type BudgetedRows } from './budgeted-connection.ts'
 
-/** The maximum number of databases for which a connection is kept open. */
-const CONNECTIONS_MAX = 32
+interface Connected extends ConnectionOwner {
+  readonly connection: BudgetedConnection
+}
 
 /**
  * Tries queries of any shape in a thread that must not be blocked: the thread of the application,
@@ -22,15 +23,17 @@ export class BudgetedReader {
   readonly #engine: ReaderEngine
   readonly #versions: VersionHistory
   readonly #bytesMax: number
-  readonly #connections = new LRUCache<number, BudgetedConnection>({
-    max: CONNECTIONS_MAX,
-    dispose: (connection) => {
-      if (!this.#engine.closed) connection.close()
-    },
-  })
+  readonly #budget: ConnectionBudget
+  readonly #connected = new Map<number, Connected>()
 
   /** `bytesMax` limits the size of a result, and that of each value that a query computes. */
-  constructor(engine: ReaderEngine, versions: VersionHistory, bytesMax: number) {
+  constructor(
+    engine: ReaderEngine,
+    versions: VersionHistory,
+    budget: ConnectionBudget,
+    bytesMax: number,
+  ) {
+    this.#budget = budget
     this.#engine = engine
     this.#versions = versions
     this.#bytesMax = bytesMax
@@ -58,7 +61,11 @@ export class BudgetedReader {
 
   /** Closes the connection to a database whose store was dropped or replaced. */
   forget(database: number): void {
-    this.#connections.delete(database)
+    const known = this.#connected.get(database)
+    if (!known) return
+    this.#connected.delete(database)
+    this.#budget.forget(known)
+    if (!this.#engine.closed) known.connection.close()
   }
 
   #use<T>(
@@ -78,11 +85,20 @@ export class BudgetedReader {
   }
 
   #connect(database: number, address: StoreAddress): BudgetedConnection {
-    const known = this.#connections.get(database)
-    if (known?.storeId === address.id) return known
-    this.forget(database)
-    const connection = new BudgetedConnection(this.#engine, address, this.#versions, this.#bytesMax)
-    this.#connections.set(database, connection)
-    return connection
+    let known = this.#connected.get(database)
+    if (known?.connection.storeId !== address.id) {
+      this.forget(database)
+      known = {
+        connection: new BudgetedConnection(this.#engine, address, this.#versions, this.#bytesMax),
+        // A connection is always idle, because a query ends within the call that begins it.
+        disconnectIfIdle: () => {
+          this.forget(database)
+          return true
+        },
+      }
+      this.#connected.set(database, known)
+    }
+    this.#budget.touch(known)
+    return known.connection
   }
 }

@@ -1,5 +1,6 @@
 import type { Connection } from '@quorumlite/sqlite'
 import { limitExceeded, type NodeLimits } from '@quorumlite/wire'
+import type { ConnectionOwner } from '../execution/connection-budget.ts'
 import { connectOrRefuse } from '../execution/errors.ts'
 import type { ReadableStore } from './snapshot-registry.ts'
 
@@ -16,7 +17,7 @@ export interface ConnectionSource {
  * Connections to the committed version of a database. Each serves one read at a time, on its own
  * snapshot.
  */
-export class ConnectionPool implements ConnectionSource {
+export class ConnectionPool implements ConnectionSource, ConnectionOwner {
   readonly store: ReadableStore
   readonly #limits: NodeLimits
   readonly #idle: Connection[] = []
@@ -68,6 +69,11 @@ export class ConnectionPool implements ConnectionSource {
   discard(connection: Connection): void {
     this.#acquired--
     connection[Symbol.dispose]()
+  }
+
+  disconnectIfIdle(): boolean {
+    if (this.isIdle) this.close()
+    return this.isIdle
   }
 
   close(): void {

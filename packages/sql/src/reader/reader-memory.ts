@@ -7,6 +7,11 @@ const READERS_MAX = 32
 const GUARANTEED_BYTES_MIN = 20 << 20
 const GUARANTEED_RATIO = 1 / 8
 
+/** Returns the memory that each thread may have, if all of them share `bytesMax`. */
+export function guaranteedBytes(bytesMax: number): number {
+  return Math.max(GUARANTEED_BYTES_MIN, GUARANTEED_RATIO * bytesMax)
+}
+
 /**
  * Counts by how much the memory of each reader thread has grown. All threads share one limit, but
  * each is guaranteed a small part of it: the queries of one client must not make all others fail.
@@ -27,8 +32,7 @@ export class ReaderMemory {
   }
 
   isAboveGuarantee(reader: number): boolean {
-    const guaranteed = Math.max(GUARANTEED_BYTES_MIN, GUARANTEED_RATIO * this.#bytesMax)
-    return Atomics.load(this.#bytes, reader) > guaranteed
+    return Atomics.load(this.#bytes, reader) > guaranteedBytes(this.#bytesMax)
   }
 
   /**

@@ -7,6 +7,7 @@ import {
 } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
 import { QuorumliteError, errorToFailure, type NodeLimits } from '@quorumlite/wire'
+import { ConnectionBudget } from '../execution/connection-budget.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
 import { RunningRequest } from '../execution/running-request.ts'
@@ -17,6 +18,7 @@ import { VersionHistory } from '../execution/version-history.ts'
 import type { ReaderBegin, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { AttachingPool } from './attaching-pool.ts'
 import { ConnectionPool, type ConnectionSource } from './connection-pool.ts'
+import { guaranteedBytes } from './reader-memory.ts'
 import { QueryRunner } from './query-runner.ts'
 import { readerTimeLimit } from './read-time.ts'
 import { beginReadTransaction } from './read-transaction.ts'
@@ -40,6 +42,7 @@ export class ReaderService {
   readonly #engine: ReaderEngine
   readonly #services: ReadServices
   readonly #queries: QueryRunner
+  readonly #connections: ConnectionBudget
   readonly #stores = new Map<number, { store: ReaderStore; pool: ConnectionPool }>()
 
   constructor({ port, engine, clock, limits, reader, signals, versions }: ReaderServiceOptions) {
@@ -74,6 +77,12 @@ export class ReaderService {
       setTimeLimit,
     }
     this.#queries = new QueryRunner(this.#services)
+    // The connections have to fit into the memory that this thread gets whatever the others take.
+    const bytesMax = Math.min(
+      limits.connectionMemoryBytes,
+      guaranteedBytes(limits.readerMemoryBytesMax),
+    )
+    this.#connections = new ConnectionBudget(engine, bytesMax)
     engine.setOnPoll(() => running.isCancelled)
     setTimeLimit(readerTimeLimit(limits))
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
@@ -118,7 +127,9 @@ export class ReaderService {
   ): void {
     let pool: ConnectionSource
     try {
-      pool = this.#poolOf(store)
+      const main = this.#poolOf(store)
+      this.#connections.touch(main)
+      pool = main
       const others = attached.map((each) => ({ ...each, store: this.#poolOf(each.store).store }))
       if (others.length > 0) pool = new AttachingPool(pool, others)
     } catch (cause) {
@@ -155,6 +166,7 @@ export class ReaderService {
     this.#stores.delete(id)
     const why = new QuorumliteError('SNAPSHOT_TOO_OLD', 'the database was dropped or replaced')
     this.#services.snapshots.evictAllOf(known.pool.store, why)
+    this.#connections.forget(known.pool)
     known.pool.close()
     known.store[Symbol.dispose]()
   }

@@ -8,6 +8,7 @@ import { Databases } from '../databases/databases.ts'
 import { PageAddresses } from '../databases/page-addresses.ts'
 import { PageMemory } from '../databases/page-memory.ts'
 import { PageScrubber, checkPages, findCorruptPages } from '../databases/memory-scrubber.ts'
+import { ConnectionBudget } from '../execution/connection-budget.ts'
 import { Deficits } from '../execution/deficit-round-robin.ts'
 import {
   cancelled,
@@ -109,8 +110,12 @@ export class SqlService {
       sizeLimits,
       versions,
       addresses: this.#addresses,
-      connectedMax: limits.connectedDatabasesMax,
-      isMemoryLow: () => heapCapacity(engine).isLow,
+      // The caches of connections compete with transactions for memory.
+      connections: new ConnectionBudget(
+        engine,
+        limits.connectionMemoryBytes,
+        () => heapCapacity(engine).isLow,
+      ),
       onUse: (store) => memory.onUse(store),
       onClosing: (store, why) => this.#endReads(store, why),
     })

@@ -81,6 +81,11 @@ export interface EngineBase extends Disposable {
    * on the load of the machine.
    */
   readonly steps: number
+  /**
+   * The memory of all connections: their schemas, statements, page caches and sorts. It is cheap to
+   * read, and 0 once the engine is closed.
+   */
+  readonly connectionBytes: number
   /** True while a function of `defineFunctions` runs. Such a function must not use the engine. */
   readonly isInFunction: boolean
   /**
@@ -151,6 +156,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   get steps(): number {
     return this.#runtime.interrupts.totalPolls * POLL_EVERY_STEPS
+  }
+
+  get connectionBytes(): number {
+    return this.closed ? 0 : this.#runtime.exports.ql_connection_memory()
   }
 
   get isInFunction(): boolean {

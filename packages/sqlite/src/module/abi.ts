@@ -230,6 +230,7 @@ export interface Exports {
   ql_step_rows(statement: Pointer, maxRows: number, maxBytes: number): Pointer
   ql_set_row_limit(bytes: number): void
   ql_memory(out: Pointer): void
+  ql_connection_memory(): number
   ql_set_memory_limit(bytes: number): void
   getSqliteFree(): Pointer
 

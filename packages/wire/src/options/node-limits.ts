@@ -73,6 +73,8 @@ export const EXPERIMENTAL_LIMITS = {
   exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
   /** Memory for old page versions that open reads keep. Above it, the oldest reads fail. */
   snapshotBytesMax: [times(1 / 4, 'pageMemoryBytes', MIB), MIB, 4 * GIB] as Setting,
+  /** Memory of the SQLite connections of one thread. Above it, the least recently used ones are closed. */
+  connectionMemoryBytes: [times(1 / 8, 'pageMemoryBytes', 64 * MIB), 64 * KIB, 2 * GIB] as Setting,
   /** Memory of all reader threads together, for sorting and caches. Each write thread may have as much, or 128 MiB. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
   /** Size of the temporary tables and indexes of a transaction that is not `long`. */
@@ -236,11 +238,6 @@ export const FIXED_LIMITS = {
    */
   readersMax: 256,
   idleReadersMax: 8,
-  /**
-   * The number of databases with open SQLite connections. Above it, the least recently used ones
-   * are disconnected.
-   */
-  connectedDatabasesMax: 64,
 }
 
 /** The names by which errors refer to limits that are constants in the code. */

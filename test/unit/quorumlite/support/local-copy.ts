@@ -88,7 +88,9 @@ export interface LocalCopy {
 }
 
 /** Local reads of a node with threads: over shared memory and a port. */
-export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
+export async function openThreaded(
+  limits: Parameters<typeof openSharedMemoryDatabases>[1] = {},
+): Promise<LocalCopy> {
   const engine = await createEngine({ memory: createMemory({ shared: true }) })
   const { port1, port2 } = new MessageChannel()
   const port = createThreadPort<HostThreadReport, AddressCommand>(port1, systemClock)
@@ -96,10 +98,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
     engine,
     connectHostThread(port, engine, new VersionHistory(), new Publications(), () => undefined),
   )
-  const databases = await openSharedMemoryDatabases(
-    port2,
-    timeLimitMs === undefined ? {} : { timeLimitMs },
-  )
+  const databases = await openSharedMemoryDatabases(port2, limits)
   const close = (): void => {
     databases.close()
     port1.close()
@@ -110,7 +109,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
 
 /** Local reads of an inline node, which runs in the calling thread. */
 export async function openInline(): Promise<LocalCopy> {
-  const databases = new InlineDatabases(systemClock, () => undefined)
+  const databases = new InlineDatabases(systemClock, Infinity, () => undefined)
   const pages = new Pages(await createEngine(), databases)
   return { pages, databases, close: () => pages.engine[Symbol.dispose]() }
 }

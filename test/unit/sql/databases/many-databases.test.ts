@@ -7,13 +7,13 @@ import {
   type TestWorker,
 } from '../support/sql-worker.ts'
 
-const CONNECTED_MAX = 4
+const MEMORY_BYTES = 600_000
 const DATABASES = 12
 
 let worker: TestWorker
 
 beforeEach(async () => {
-  worker = await openLeader({ limits: { connectedDatabasesMax: CONNECTED_MAX } })
+  worker = await openLeader({ limits: { connectionMemoryBytes: MEMORY_BYTES } })
   for (let database = 2; database <= DATABASES; database++) worker.createDatabase(database)
 })
 afterEach(() => worker[Symbol.dispose]())
@@ -46,11 +46,16 @@ describe('connections', () => {
         await run(database, 'CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY)')
         await run(database, 'INSERT INTO t DEFAULT VALUES')
         expect(await count(database)).toBe(round + 1)
-        // Each database has a writer and a reader.
-        expect(connections()).toBeLessThanOrEqual(2 * CONNECTED_MAX)
+        // The budget is checked before a connection is opened.
+        expect(worker.engine.connectionBytes).toBeLessThan(MEMORY_BYTES + 150_000)
       }
     }
-    expect(connections()).toBe(2 * CONNECTED_MAX)
+    // Each connected database has a writer and a reader.
+    expect(connections()).toBeGreaterThanOrEqual(6)
+    for (let database = 1; database <= DATABASES; database++)
+      worker.post({ kind: 'dropDatabase', database })
+    await worker.runPending()
+    expect(worker.engine.connectionBytes).toBeLessThan(10_000)
   })
 
   test('stay open for a database with an open transaction', async () => {

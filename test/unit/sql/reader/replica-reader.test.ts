@@ -14,6 +14,8 @@ import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.t
 import { TestWorker, MAIN, sql } from '../support/sql-worker.ts'
 import { TestDisk } from '../support/test-disk.ts'
 
+const CONNECTION_MEMORY_BYTES = 4_000_000
+
 let worker: TestWorker
 /** How much each reading of SQLite's clock adds. */
 let stepMs: number
@@ -58,6 +60,7 @@ beforeEach(async () => {
       engine = await createReaderEngine({ sharing, reader, monotonicMs })
       return engine
     },
+    limits: { connectionMemoryBytes: CONNECTION_MEMORY_BYTES },
     onFailure: (cause) => failures.push(cause),
   })
   expect(read('SELECT 1')).toBeUndefined()
@@ -278,14 +281,15 @@ describe('a database', () => {
   })
 
   test('that was not used recently loses its connection', async () => {
-    const databases = Array.from({ length: 40 }, (_, i) => 2 + i)
+    const databases = Array.from({ length: 120 }, (_, i) => 2 + i)
     for (const database of databases) worker.createDatabase(database)
     await worker.runPending()
     deliverReports()
     for (const database of [...databases, ...databases]) {
       expect(read('SELECT 1', [], database)).toEqual([[1]])
     }
-    expect(engine.memoryUsage().connections).toBe(32)
+    expect(engine.memoryUsage().connections).toBeGreaterThan(40)
+    expect(engine.connectionBytes).toBeLessThan(CONNECTION_MEMORY_BYTES + 100_000)
   })
 })
 
