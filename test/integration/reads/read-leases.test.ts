@@ -9,9 +9,12 @@ import { SEED } from '../../support/seed.ts'
 const MACHINES = [0, 1, 2]
 let cluster: InlineCluster
 let client: Client
+let slowMachine: number | undefined
 
 async function start(node: InlineNodeOptions = {}): Promise<void> {
-  cluster = await InlineCluster.start({ seed: SEED, node })
+  slowMachine = undefined
+  const diskDelayMs = (machine: number): number => (machine === slowMachine ? 10 : 0.05)
+  cluster = await InlineCluster.start({ seed: SEED, node, diskDelayMs })
   client = await cluster.connect()
   await cluster.run(client.execute('create table t (n)'))
 }
@@ -73,4 +76,14 @@ test('a node that stops returns its lease, so that no write waits for its end', 
   await cluster.stopNode((cluster.leader()! + 1) % 3)
   await cluster.run(client.execute('insert into t values (1)'))
   expect(cluster.clock.nowMs() - beganMs).toBeLessThan(20)
+})
+
+test('a leader that stops responds to its successor, which then waits for no lease', async () => {
+  await start()
+  expect(await readAndListHolders()).toEqual(MACHINES)
+  slowMachine = cluster.leader()!
+  await cluster.stopNode(slowMachine)
+  const beganMs = cluster.clock.nowMs()
+  await cluster.run(client.execute('insert into t values (1)'))
+  expect(cluster.clock.nowMs() - beganMs).toBeLessThan(100)
 })

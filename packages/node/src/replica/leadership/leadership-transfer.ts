@@ -72,8 +72,10 @@ export class LeadershipTransfer {
     await this.#whileDrained(drainMs, async () => {
       for (const nodeId of this.#successors()) await this.#transferTo(nodeId)
     })
-    // This node stays until the election is decided, because the successor may need its vote.
-    const isDecided = (): boolean => raft.leader !== 0 || !this.#reachesMajority()
+    // This node stays until the successor has committed an entry. The successor may need its vote,
+    // and without a response of this node it would have to wait for the end of all read leases.
+    const isDecided = (): boolean =>
+      (raft.leader !== 0 && raft.hasCommittedInTerm) || !this.#reachesMajority()
     await adminQueue.waitUntil(isDecided, timing.electionTimeoutMs)
   }
 
