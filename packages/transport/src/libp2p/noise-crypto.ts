@@ -3,14 +3,21 @@ import {
   createPublicKey,
   diffieHellman,
   generateKeyPairSync,
+  getCiphers,
   type JsonWebKey,
   type KeyObject,
 } from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
-import { defaultCrypto } from '@quorumlite/transport/vendor/libp2p'
+import { asCrypto, defaultCrypto } from '@quorumlite/transport/vendor/libp2p'
 
 /** Maps each raw private key that Noise uses to its OpenSSL key object. */
 const privateKeys = new WeakMap<object, KeyObject>()
+
+/**
+ * By default, Noise encrypts small messages in WebAssembly, and those from 1,200 bytes on with
+ * node:crypto. Where that lacks the cipher, as in Bun and Electron, all have to use WebAssembly.
+ */
+const cipher = getCiphers().includes('chacha20-poly1305') ? defaultCrypto : asCrypto
 
 /**
  * The cryptography for Noise, with a faster key exchange. The default implementation converts every
@@ -19,6 +26,8 @@ const privateKeys = new WeakMap<object, KeyObject>()
  */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
+  chaCha20Poly1305Encrypt: (...inputs) => cipher.chaCha20Poly1305Encrypt(...inputs),
+  chaCha20Poly1305Decrypt: (...inputs) => cipher.chaCha20Poly1305Decrypt(...inputs),
 
   generateX25519KeyPair() {
     const key = generatePrivateKey()
