@@ -20,7 +20,7 @@ export {
 } from './random.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { syncDirectory } from './sync-directory.ts'
-export { createThreadPort, type PortCodecs } from './thread-port.ts'
+export { createParentPort, createThreadPort, holdMessages, type PortCodecs } from './thread-port.ts'
 export { type Backoff, backoffMs } from './backoff.ts'
 export { nextTurn, settlesWithin, sleep, Wakeup } from './waiting.ts'
 export { workerEntry } from './worker-entry.ts'

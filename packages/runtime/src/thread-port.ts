@@ -24,7 +24,35 @@ export function createThreadPort<Out, In>(
   clock: Clock,
   codecs?: PortCodecs<Out, In>,
 ): Port<Out, In> {
-  return new ThreadPort<Out, In>(end, clock, codecs)
+  return new ThreadPort<Out, In>(end, (listener) => end.on('message', listener), clock, codecs)
+}
+
+/**
+ * Creates the port of a worker to its parent. Call it before the worker's first `await`: see
+ * `holdMessages`.
+ */
+export function createParentPort<Out, In>(parentPort: MessagePort, clock: Clock): Port<Out, In> {
+  return new ThreadPort<Out, In>(parentPort, holdMessages(parentPort), clock, undefined)
+}
+
+/** Adds a listener for the messages of a port. */
+export type Listen<Message> = (listener: (message: Message) => void) => void
+
+/**
+ * Keeps the messages of a worker's `parentPort` for a listener that is added later. A worker has to
+ * listen or call this before its first `await`, because from then on Deno drops each message that
+ * has no listener. Node and Bun keep it.
+ */
+export function holdMessages<Message>(parentPort: MessagePort): Listen<Message> {
+  const held: Message[] = []
+  const hold = (message: Message): void => void held.push(message)
+  parentPort.on('message', hold)
+  return (listener) => {
+    parentPort.on('message', listener)
+    parentPort.off('message', hold)
+    // The held messages follow when the caller has returned, and before any new one.
+    queueMicrotask(() => held.splice(0).forEach((message) => listener(message)))
+  }
 }
 
 const NOTHING: readonly ArrayBuffer[] = []
@@ -41,6 +69,7 @@ interface MixedBatch<Message> {
 
 class ThreadPort<Out, In> implements Port<Out, In> {
   readonly #end: MessagePort | Worker
+  readonly #listen: Listen<Envelope<In>>
   readonly #clock: Clock
   #outgoing: Out[] = []
   /** For each message in `#outgoing`, the buffers to transfer if that message is cloned. */
@@ -48,8 +77,14 @@ class ThreadPort<Out, In> implements Port<Out, In> {
   #closed = false
   readonly #codecs: PortCodecs<Out, In> | undefined
 
-  constructor(end: MessagePort | Worker, clock: Clock, codecs: PortCodecs<Out, In> | undefined) {
+  constructor(
+    end: MessagePort | Worker,
+    listen: Listen<Envelope<In>>,
+    clock: Clock,
+    codecs: PortCodecs<Out, In> | undefined,
+  ) {
     this.#end = end
+    this.#listen = listen
     this.#clock = clock
     this.#codecs = codecs
   }
@@ -62,7 +97,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
   }
 
   onBatch(listener: (batch: readonly In[]) => void): void {
-    this.#end.on('message', (envelope: Envelope<In>) => {
+    this.#listen((envelope) => {
       if (!this.#closed) listener(this.#open(envelope))
       collectBuffers()
     })

@@ -4,7 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { S3Credentials } from '@quorumlite/archive'
 import { type GatewayArchive, requesterOf, serveGateway } from '@quorumlite/http'
 import { connectThrough } from '@quorumlite/node/thread-channel'
-import { startBufferCollector, systemClock } from '@quorumlite/runtime'
+import { holdMessages, startBufferCollector, systemClock } from '@quorumlite/runtime'
 import { toGatewayArchive } from '../archive/gateway-archive.ts'
 import { hostCaller, toSentError } from '../host-calls.ts'
 import type { LocalNode } from '../in-process-transport.ts'
@@ -26,6 +26,7 @@ const LOG_LINES_PER_SECOND = 10
 
 const { options, archive, asksForCredentials, attachment, calls } = workerData as GatewayThreadData
 const host = parentPort!
+const listen = holdMessages<GatewayCommand>(host)
 const report = (message: GatewayReport): void => host.postMessage(message)
 const callHost = hostCaller<HostCall>(calls)
 let onNodeFailed: (cause: Error) => void = () => undefined
@@ -72,7 +73,7 @@ try {
     archive: openArchive(),
     logger: toGatewayLogger({ info: logAt('info'), error: logAt('error') }),
   })
-  host.on('message', (command: GatewayCommand) => {
+  listen((command) => {
     if (command.kind === 'attach') {
       node = toNode(command)
       report({ kind: 'attached' })

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'
-import { systemClock, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
+import { systemClock, createParentPort, startBufferCollector } from '@quorumlite/runtime'
 import { importFunctionsLater } from '../execution/function-module.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { openReader } from './open-reader.ts'
@@ -13,6 +13,7 @@ import { ReaderMemory } from './reader-memory.ts'
 const setup = workerData as ReaderSetup
 const { reader, limits, signals, versions } = setup
 assert(parentPort, 'this runs in a thread')
+const port = createParentPort<ReaderReport, ReaderCommand>(parentPort, systemClock)
 startBufferCollector(systemClock)
 
 const memory = new ReaderMemory(limits.readerMemoryBytesMax, setup.memory)
@@ -23,7 +24,7 @@ const engine = await openReader(setup, {
 })
 engine.defineFunctions(await importFunctionsLater(setup.functions))
 new ReaderService({
-  port: createThreadPort<ReaderReport, ReaderCommand>(parentPort, systemClock),
+  port,
   engine,
   clock: systemClock,
   limits,

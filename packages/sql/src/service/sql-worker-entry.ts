@@ -1,6 +1,5 @@
 // The SQL worker of a node. Started by start-sql-worker.ts.
 
-import { once } from 'node:events'
 import { parentPort, workerData } from 'node:worker_threads'
 import { openBlocks } from '@quorumlite/pages'
 import { createMemory, type WebAssemblyMemory } from '@quorumlite/sqlite'
@@ -9,6 +8,7 @@ import {
   systemRandom,
   startBufferCollector,
   createThreadPort,
+  holdMessages,
 } from '@quorumlite/runtime'
 import { Publications } from '../databases/publications.ts'
 import { importFunctions } from '../execution/function-module.ts'
@@ -22,12 +22,13 @@ import type { SqlWorkerData } from './start-sql-worker.ts'
 
 const data = workerData as SqlWorkerData
 const { dataDir } = data.options
+const listen = holdMessages<string>(parentPort!)
 
 startBufferCollector(systemClock)
 
 // An uncaught error ends this worker. The host thread then stops the node.
 const functions = await importFunctions(data.options.functions)
-const [blocks] = (await once(parentPort!, 'message')) as [string]
+const blocks = await new Promise<string>(listen)
 await startSqlService({
   functions,
   pageSource: (await openBlocks(blocks)).pages,

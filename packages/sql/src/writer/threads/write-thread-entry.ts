@@ -3,7 +3,7 @@
 
 import assert from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'
-import { systemClock, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
+import { systemClock, createParentPort, startBufferCollector } from '@quorumlite/runtime'
 import { importFunctionsLater } from '../../execution/function-module.ts'
 import { openReader } from '../../reader/open-reader.ts'
 import { directoryScratchDisk } from './directory-scratch-disk.ts'
@@ -14,11 +14,11 @@ import { WriteThreadService } from './write-thread-service.ts'
 const data = workerData as WriteThreadData
 const { reader, limits, signals } = data
 assert(parentPort, 'this runs in a thread')
+const port = createParentPort<never, never>(parentPort, systemClock)
 startBufferCollector(systemClock)
 
 // An uncaught error ends this thread. The SQL worker then fails its write.
 const scratch = new ScratchSpace(directoryScratchDisk(data.dataDir, reader), limits)
 const engine = await openReader(data, { createScratchFile: () => scratch.create() })
 engine.defineFunctions(await importFunctionsLater(data.functions))
-const port = createThreadPort<never, never>(parentPort, systemClock)
 new WriteThreadService({ port, engine, scratch, clock: systemClock, limits, reader, signals })
