@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo, Socket } from 'node:net'
+import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net'
 import { onAbort, systemClock } from '@quorumlite/runtime'
 import {
   checkOptions,
@@ -138,6 +138,7 @@ function createHttpServer(
   options: GatewayOptions,
   draining: AbortSignal,
 ): Server {
+  const { trustProxy = false } = options
   const limits = limitsOf(options)
   const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
   const settings = {
@@ -150,7 +151,8 @@ function createHttpServer(
     connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
   }
   const listener: DrainedGateway['listener'] = (request, response) => {
-    const socket = request.socket as unknown as PacedSocket
+    const socket: unknown = request.socket
+    if (!(socket instanceof PacedSocket)) return gateway.listener(request, response)
     socket.onHeaders(Number(request.headers['content-length']))
     // Node has dropped further headers, among which may be the X-Forwarded-For of a proxy.
     if (request.rawHeaders.length <= 2 * HEADERS_MAX) gateway.listener(request, response)
@@ -166,7 +168,9 @@ function createHttpServer(
   // Node would also answer `Expect` by itself. An unknown expectation may be ignored (RFC 9110,
   // section 10.1.1).
   server.on('checkExpectation', listener)
-  paceConnections(server, gateway, certificate !== undefined, options.trustProxy ?? false, draining)
+  // Bun's server reads its sockets by itself, so the gateway treats it like a server of the user.
+  if (server instanceof TcpServer)
+    paceConnections(server, gateway, certificate !== undefined, trustProxy, draining)
   return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
 }
 

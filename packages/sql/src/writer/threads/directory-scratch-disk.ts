@@ -14,8 +14,7 @@ export function directoryScratchDisk(directory: string, thread: number | 'upload
   return {
     create: () => createFile(nextPath()),
     createUpload: () => createUpload(directory, nextPath()),
-    // The id of an upload is its file descriptor, which all threads of the process share.
-    readUpload: (fd, into, offset) => transfer(readSync, fd, into, offset),
+    readUpload,
     freeBytes: () => {
       const { bavail, bsize } = statfsSync(directory)
       return bavail * bsize
@@ -47,6 +46,22 @@ async function createUpload(directory: string, path: string): Promise<UploadFile
     },
     freeBytes: () => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
     close: () => file.close(),
+  }
+}
+
+/** The id of an upload is its file descriptor, which all threads of the process share. */
+function readUpload(fd: number, into: Uint8Array, offset: number): void {
+  try {
+    transfer(readSync, fd, into, offset)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EBADF') throw error
+    // Deno lets a thread use only the descriptors that it has opened itself.
+    const own = openSync(`/dev/fd/${fd}`, 'r')
+    try {
+      transfer(readSync, own, into, offset)
+    } finally {
+      closeSync(own)
+    }
   }
 }
 
