@@ -102,6 +102,9 @@ export class RemotePages {
   }
 }
 
+/** Below this size, creating the view for `set` costs more than a loop. */
+const SET_BYTES_MIN = 512
+
 /** Copies from the writer's memory to the reader's. */
 class MemoryPair {
   readonly #from: WebAssemblyMemory
@@ -130,11 +133,13 @@ class MemoryPair {
       this.#toBytes = new Uint8Array(this.#to.buffer)
       this.#toWords = new Int32Array(this.#to.buffer)
     }
-    if ((from | to | bytes) & 3) {
+    // `set` copies from shared memory in words only if both addresses are aligned alike, as those of
+    // whole pages are. Otherwise it copies byte by byte, and the loop below is faster.
+    const isAlignedAlike = ((from ^ to) & 7) === 0 && bytes >= SET_BYTES_MIN
+    if (isAlignedAlike || (from | to | bytes) & 3) {
       this.#toBytes.set(this.#fromBytes.subarray(from, from + bytes), to)
       return
     }
-    // A loop over words is faster than `set`, which copies from shared memory byte by byte.
     const target = this.#toWords
     const source = this.#fromWords
     const begin = from >>> 2
