@@ -41,6 +41,10 @@ uint32_t random_below(uint32_t n) { return n ? (uint32_t)((xorshift(&state) >> 1
 
 int poll_answer;
 double ql_import_now(void) { return 1.79e12; }
+int64_t ql_import_next_tick(void) {
+  static int64_t count;
+  return (int64_t)ql_import_now() * 4096 + count++;
+}
 int64_t polls_left = -1;
 int ql_import_poll(void) { return poll_answer || (polls_left >= 0 && polls_left-- == 0); }
 void ql_import_random(void *out, int bytes) {

@@ -117,6 +117,7 @@ void test_faults(void);
 void test_sharing(void);
 void test_misses(void);
 void test_overlay(void);
+void test_functions(uint32_t rounds);
 void test_model(uint32_t rounds);
 void test_threads(uint32_t rounds);
 void test_stress(uint32_t rounds);

@@ -26,6 +26,7 @@ static void configure_sqlite(void) {
 static uint32_t rounds = 6000;
 static void run_stress(void) { test_stress(rounds); }
 static void run_model(void) { test_model(rounds); }
+static void run_functions(void) { test_functions(rounds); }
 static void run_threads(void) { test_threads(rounds); }
 
 static const struct {
@@ -36,7 +37,7 @@ static const struct {
     {"snapshots", test_snapshots},   {"entries", test_entries},
     {"checkpoints", test_checkpoints}, {"fork", test_fork}, {"faults", test_faults}, {"stress", run_stress},
     {"sharing", test_sharing},       {"misses", test_misses}, {"model", run_model}, {"threads", run_threads},
-    {"overlay", test_overlay},
+    {"overlay", test_overlay},       {"functions", run_functions},
 };
 
 int main(int argc, char **argv) {

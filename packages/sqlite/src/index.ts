@@ -21,6 +21,7 @@ export type {
 } from './page-store/page-store-types.ts'
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
 export type { FunctionDefinition } from './functions/definition-types.ts'
+export { isAddedFunction } from './functions/added-functions.ts'
 export { StagedPages } from './page-store/staged-pages.ts'
 export { exportDatabase } from './page-store/export-database.ts'
 export { convertDatabaseFile } from './conversion/convert-database-file.ts'

@@ -140,7 +140,7 @@ export const ERROR_CODES = {
   },
   PARAMETER_TYPE: {
     retryable: false,
-    hint: 'Parameters are null, numbers, bigints, booleans, strings or Uint8Arrays: convert the value first.',
+    hint: 'Parameters are null, numbers, bigints, booleans, strings, Uint8Arrays or Float32Arrays: convert the value first.',
   },
   INTEGER_OUT_OF_RANGE: {
     retryable: false,

@@ -35,6 +35,9 @@ export const PURGE_CLUSTER_VERSION = 4
 /** From this version on, nodes get read leases. A node of an older release would not honour them. */
 export const LEASES_CLUSTER_VERSION = 4
 
+/** From this version on, a schema can call REGEXP, `uuid4()`, `uuid7()` and the vector functions. */
+export const ADDED_FUNCTIONS_CLUSTER_VERSION = 4
+
 export interface VersionRange {
   readonly version: number
   readonly versionMin: number

@@ -44,6 +44,7 @@ describe('a scalar function', () => {
     ['Object(2)', '2.0'],
     ['-(2n ** 63n)', '-9223372036854775808'],
     ['new Uint8Array([1, 2, 3]).subarray(1)', "X'0203'"],
+    ['Float32Array.of(2, 1).subarray(1)', "X'0000803F'"],
   ])('returns %s as %s', async (code, quoted) => {
     expect(await valueOf('quote(evaluate(?))', [code])).toBe(quoted)
   })

@@ -1,6 +1,7 @@
 /* SQL functions that the host implements. */
 #include "quorumlite.h"
 #include "base/wasm-imports.h"
+#include "functions/added-functions.h"
 #include "sql/connection.h"
 #include "sql/watchdog.h"
 
@@ -30,6 +31,11 @@ static void call_inverse(sqlite3_context *context, int argc, sqlite3_value **arg
 static void call_value(sqlite3_context *context) { call_aggregate(context, 3, 0, 0); }
 
 int ql_create_function(sqlite3 *conn, const char *name, int argc, int flags, uint32_t id, int kind) {
+  /* SQLite prefers a function with the exact number of arguments. So one that takes any number has
+  ** to be registered with that of an added function too, in order to replace it. */
+  int added_argc = argc < 0 ? ql_added_argument_count(name) : -1;
+  int code = added_argc < 0 ? SQLITE_OK : ql_create_function(conn, name, added_argc, flags, id, kind);
+  if (code != SQLITE_OK) return code;
   QL_CRITICAL_SECTION();
   QL_RUN(ql_allocations_of(ql_conn_of(conn)));
   void *data = (void *)(uintptr_t)id;

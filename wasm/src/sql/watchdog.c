@@ -28,6 +28,17 @@ int ql_read_is_overdue(void) {
   return !ql_current_run.has_committed && !ql_current_run.read_failure && ql_import_poll();
 }
 
+int ql_poll_after_work(void) {
+  uint32_t polls = ql_current_run.unpolled_work / QL_WORK_PER_POLL;
+  ql_current_run.unpolled_work %= QL_WORK_PER_POLL;
+  if (!ql_current_run.owner || ql_current_run.has_committed) return 0;
+  /* Much work at once gets all its polls, because the host measures steps by their number. */
+  while (polls-- > 0) {
+    if (ql_import_poll()) return 1;
+  }
+  return 0;
+}
+
 sqlite3 *ql_unwound(void) {
   if (!may_unwind()) return 0;
   ql_conn *conn = (ql_conn *)((char *)ql_current_run.owner - offsetof(ql_conn, allocations));

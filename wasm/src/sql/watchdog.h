@@ -26,6 +26,7 @@ extern QL_PER_INSTANCE volatile struct ql_run_state {
   /* The code of a page read that has failed, or 0. It is kept here because SQLite continues after
   ** some failures, as in integrity_check. */
   int read_failure;
+  uint32_t unpolled_work; /* what ql_work_is_overdue has counted since it last polled */
 } ql_current_run;
 
 /* Iterations of loops until the next call of env.watchdog. */
@@ -34,6 +35,18 @@ extern int32_t ql_fuel;
 /* Whether the statement has to stop before it reads a page. Reads check this because loops over
 ** B-trees consume no fuel, and count(*) is a single instruction. */
 int ql_read_is_overdue(void);
+
+/* The work of our own SQL functions between two polls. A unit of it takes a few nanoseconds, so the
+** host is polled about as often as SQLite polls it, and can count both in the same way. */
+#define QL_WORK_PER_POLL 8192u
+
+int ql_poll_after_work(void);
+
+/* Counts work of our own SQL functions, whose loops consume no fuel. Returns whether the function
+** has to end with SQLITE_INTERRUPT. */
+static inline int ql_work_is_overdue(uint32_t work) {
+  return (ql_current_run.unpolled_work += work) >= QL_WORK_PER_POLL && ql_poll_after_work();
+}
 
 /* Consumes fuel for work on `bytes` of memory outside SQLite's own loops, such as in memcpy. */
 static inline void ql_consume_fuel(size_t bytes) {
@@ -51,7 +64,9 @@ static inline void ql_consume_fuel(size_t bytes) {
 static inline ql_allocations *ql_begin_run(ql_allocations *owner) {
   ql_allocations *outer = ql_current_run.owner;
   ql_current_run.owner = owner;
-  if (!ql_current_run.critical) ql_current_run.has_committed = ql_current_run.may_stop_reads = ql_current_run.read_failure = 0;
+  if (ql_current_run.critical) return outer;
+  ql_current_run.has_committed = ql_current_run.may_stop_reads = ql_current_run.read_failure = 0;
+  ql_current_run.unpolled_work = 0;
   return outer;
 }
 

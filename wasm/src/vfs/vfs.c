@@ -6,6 +6,7 @@
 
 #include "memory/heap.h"
 #include "base/wasm-imports.h"
+#include "functions/added-functions.h"
 
 #define UNIX_EPOCH_MS 210866760000000.0 /* in milliseconds of the Julian day */
 
@@ -138,7 +139,11 @@ static sqlite3_vfs vfs = {
     .xCurrentTimeInt64 = vfs_current_time_ms,
 };
 
-int sqlite3_os_init(void) { return sqlite3_vfs_register(&vfs, 1); }
+/* SQLite calls this once, from sqlite3_initialize. */
+int sqlite3_os_init(void) {
+  int code = sqlite3_vfs_register(&vfs, 1);
+  return code == SQLITE_OK ? ql_add_functions() : code;
+}
 
 int sqlite3_os_end(void) { return SQLITE_OK; }
 

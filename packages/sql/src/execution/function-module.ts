@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { createEngine, type FunctionDefinition } from '@quorumlite/sqlite'
+import { createEngine, type FunctionDefinition, isAddedFunction } from '@quorumlite/sqlite'
 import { OptionError } from '@quorumlite/wire'
 import { toDefinitions } from './validate-user-functions.ts'
 
@@ -98,7 +98,8 @@ async function importDefinitions(url: string): Promise<FunctionDefinition[]> {
 
 /**
  * Refuses functions that would replace a built-in one. Schemas use built-in functions, and would be
- * unreadable on a node that has replaced one.
+ * unreadable on a node that has replaced one. Functions that this build adds to SQLite may be
+ * replaced, because modules that were written for earlier releases define some, such as `regexp`.
  */
 async function refuseBuiltIns(signatures: readonly FunctionSignature[]): Promise<void> {
   using engine = await createEngine()
@@ -111,7 +112,10 @@ async function refuseBuiltIns(signatures: readonly FunctionSignature[]): Promise
     .cached(
       'SELECT 1 FROM pragma_function_list WHERE name = lower(?1) AND (narg = ?2 OR min(narg, ?2) < 0)',
     )
-  const taken = signatures.find(({ name, argumentCount }) => builtIn.get([name, argumentCount]))
+  const taken = signatures.find(
+    ({ name, argumentCount }) =>
+      !isAddedFunction(name.toLowerCase()) && builtIn.get([name, argumentCount]),
+  )
   if (!taken) return
   const problem = 'would replace a function of SQLite, which schemas may use: give it another name'
   throw new OptionError(`functions.${taken.name}`, problem)

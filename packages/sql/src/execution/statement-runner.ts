@@ -6,6 +6,7 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import {
+  CLUSTER_VERSION,
   createsTemporaryObject,
   firstWord,
   QuorumliteError,
@@ -18,6 +19,8 @@ import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { prepareOrdinary, runPrepared } from './prepare-and-run.ts'
+import { mayStoreCallTooEarly, refusingEarlyCalls } from './stored-function-calls.ts'
+import { parseVectorIndex, withDimensions } from './vector-index.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */
 const BLOCK = 'quorumlite_block'
@@ -25,6 +28,22 @@ const BLOCK = 'quorumlite_block'
 export interface StatementObserver {
   /** Calls `run`, which runs this ordinary statement, once. */
   around<T>(statement: Statement, run: () => T): T
+}
+
+export interface RunnerOptions {
+  /** True if the driver applies the settings in force at the end of the batch to its later requests. */
+  readonly isRemembered?: boolean | undefined
+  readonly observer?: StatementObserver
+  /** Decides which functions a schema may call. A transaction that only reads needs none. */
+  readonly clusterVersion?: number
+}
+
+/**
+ * Whether a statement may have to be changed or checked by `StatementRunner`, although it is neither
+ * transaction control nor a setting.
+ */
+export function needsRunner(sql: string, clusterVersion: number): boolean {
+  return mayStoreCallTooEarly(sql, clusterVersion) || parseVectorIndex(sql) !== undefined
 }
 
 /**
@@ -43,6 +62,7 @@ export class StatementRunner {
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
   readonly #observer: StatementObserver | undefined
+  readonly #clusterVersion: number
   #isInBlock = false
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
@@ -53,16 +73,12 @@ export class StatementRunner {
    */
   #unusedSettings: readonly Setting[] = NO_SETTINGS
 
-  /**
-   * `isRemembered` is true if the driver applies the settings in force at the end of the batch to
-   * its later requests.
-   */
   constructor(
     connection: Connection,
     transaction: 'batch' | 'interactive',
-    isRemembered: boolean = false,
-    observer?: StatementObserver,
+    { isRemembered = false, observer, clusterVersion = CLUSTER_VERSION }: RunnerOptions = {},
   ) {
+    this.#clusterVersion = clusterVersion
     this.#observer = observer
     this.#isRemembered = isRemembered
     this.#connection = connection
@@ -160,15 +176,19 @@ export class StatementRunner {
 
   #runOrdinary(statement: Statement, text: StatementText, budget: ResultBudget): StatementResult {
     const connection = this.#connection
-    if (altersWithOpenComment(statement.sql)) {
-      using closed = connection.prepare(withoutOpenComment(statement.sql)).statement!
-      return this.#runOrdinary(closed, text, budget)
+    const sql = toStoredForm(connection, statement.sql)
+    if (sql !== statement.sql) {
+      using changed = connection.prepare(sql).statement!
+      return this.#runOrdinary(changed, text, budget)
     }
     if (this.#lastSql !== undefined) connection.nextStatement()
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
     const run = (): StatementResult => runPrepared(connection, statement, text, budget)
-    const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
+    const checked = mayStoreCallTooEarly(sql, this.#clusterVersion)
+      ? (): StatementResult => refusingEarlyCalls(connection, this.#clusterVersion, run)
+      : run
+    const observed = (): StatementResult => this.#observer?.around(statement, checked) ?? checked()
     if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') return observed()
     // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which
     // SQLite ignores in a transaction. Dropping the other tables must not delete the rows of their
@@ -217,6 +237,13 @@ export class StatementRunner {
 
 const COMMENT = /--|\/\*/
 const NO_SETTINGS: readonly Setting[] = []
+
+/** Returns the text that has to run instead of `sql`, because SQLite stores it in the schema. */
+function toStoredForm(connection: Connection, sql: string): string {
+  if (altersWithOpenComment(sql)) return withoutOpenComment(sql)
+  const index = parseVectorIndex(sql)
+  return index ? withDimensions(connection, index) : sql
+}
 
 /**
  * Whether this is an ALTER statement that ends in an unterminated comment. ADD COLUMN copies the

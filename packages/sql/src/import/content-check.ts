@@ -3,6 +3,8 @@ import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
+import { requireVersionForCalls } from '../execution/stored-function-calls.ts'
+import { findLibsqlIndexes } from './libsql-vector-indexes.ts'
 import { unsupported } from './sqlite-file.ts'
 
 const SQLITE_NOMEM = 7
@@ -17,17 +19,24 @@ const SIMPLIFY =
 const NOT_AVAILABLE =
   /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)|unsafe use of \S+\(\)/
 
+export interface ContentRules {
+  /** The time for the whole check. */
+  readonly total: TimeLimit
+  /** The time for reading the schema, and for compiling each of its objects. */
+  readonly importCompileMs: number
+  readonly clusterVersion: number
+}
+
 /**
  * Checks that a database is intact, and that its schema works here. Changes the time limit of the
  * engine.
- * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW
+ * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW, UPGRADE_REQUIRED
  */
 export function checkContent(
   engine: EngineBase,
   connection: Connection,
   clock: Clock,
-  total: TimeLimit,
-  importCompileMs: number,
+  { total, importCompileMs, clusterVersion }: ContentRules,
 ): void {
   const compiling: TimeLimit = { ms: importCompileMs, name: 'importCompileMs' }
   const endsAtMs = clock.nowMs() + total.ms
@@ -54,15 +63,27 @@ export function checkContent(
   )
   for (const [type, name] of objects) {
     const what = `${String(type)} ${quoteName(String(name))}`
-    within(compiling, `compiling ${what}`, () => compile(connection, String(name), what))
+    within(compiling, `compiling ${what}`, () => {
+      compile(connection, String(name), what)
+      requireVersionForCalls(connection, clusterVersion, String(name))
+    })
   }
-  // https://sqlite.org/pragma.html#pragma_quick_check
-  const finding = within(
-    total,
-    'checking it',
-    () => connection.cached('PRAGMA quick_check(1)').get()?.[0],
-  )
-  if (finding !== 'ok') throw unsupported(`it is damaged (${String(finding)})`)
+  const damage = within(total, 'checking it', () => findDamage(connection))
+  if (damage !== undefined) throw unsupported(`it is damaged (${damage})`)
+}
+
+/**
+ * Returns the first finding of https://sqlite.org/pragma.html#pragma_quick_check. The vector indexes
+ * of libSQL are expected to lack their entries, and the load creates them again.
+ */
+function findDamage(connection: Connection): string | undefined {
+  const names = [...findLibsqlIndexes(connection).keys()]
+  const expected = new Set(['ok', ...names.map((name) => `wrong # of entries in index ${name}`)])
+  return connection
+    .cached(`PRAGMA quick_check(${expected.size})`)
+    .all()
+    .map(([finding]) => String(finding))
+    .find((finding) => !expected.has(finding))
 }
 
 /**

@@ -168,6 +168,7 @@ export type DatabaseCommand =
   | ResetDatabasesCommand
   | DiscardDatabasesCommand
   | SetSizeLimitCommand
+  | SetClusterVersionCommand
   | MeasureMemoryCommand
 
 export type DatabaseReport = Started | SqlFailed | MemoryReport
@@ -242,6 +243,11 @@ export interface SetSizeLimitCommand {
   readonly database: number
   /** The size limit in pages, or 0 to remove the database's own limit. */
   readonly pagesMax: number
+}
+/** Sets the cluster version, which decides what a schema may use. Until then it is the highest. */
+export interface SetClusterVersionCommand {
+  readonly kind: 'setClusterVersion'
+  readonly version: number
 }
 /** Asks how the WebAssembly memory is used. Answer: `memory`. */
 export interface MeasureMemoryCommand {

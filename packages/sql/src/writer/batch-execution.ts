@@ -29,7 +29,7 @@ import {
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/prepare-and-run.ts'
 import type { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
-import { StatementRunner } from '../execution/statement-runner.ts'
+import { needsRunner, StatementRunner } from '../execution/statement-runner.ts'
 import { checkMigration } from './migration-foreign-keys.ts'
 
 const SQLITE_NOMEM = 7
@@ -109,6 +109,7 @@ export function isVacuum({ statements }: StatementBatch): boolean {
 export interface WriteRules {
   readonly budget: ResultBudget
   readonly temporaryBytesMax: number
+  readonly clusterVersion: number
   readonly timer: RequestTimer
   /** Opens a connection that sees the state before the running request. */
   readonly connectReader: () => Connection
@@ -137,7 +138,11 @@ export function executeBatch(
       return { result: encodeOk([{ ...EMPTY_RESULT, changes }], rules.budget), failed: false }
     }
     const capture = ChangeCapture.of(writer)
-    const runner = new StatementRunner(writer, 'batch', batch.remembersSettings, capture)
+    const runner = new StatementRunner(writer, 'batch', {
+      isRemembered: batch.remembersSettings,
+      observer: capture,
+      clusterVersion: rules.clusterVersion,
+    })
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
       ? runMigration(writer, runner, batch, rules, progress)
@@ -174,7 +179,8 @@ function runAll(
   const only = statements.length === 1 ? statements[0] : undefined
   const prepared = only && prepareOrdinary(writer, only)
   const capture = ChangeCapture.of(writer)
-  if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
+  const hasNoRows = prepared && prepared.columns.length === 0 && !changesRows(prepared)
+  if (hasNoRows && !needsRunner(prepared.sql, rules.clusterVersion)) {
     // A single statement that changes no rows runs without BEGIN, because VACUUM cannot run in a
     // transaction. A statement that changes rows needs one: with the conflict clause FAIL, it would
     // otherwise commit the rows changed before the error.

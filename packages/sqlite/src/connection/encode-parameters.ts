@@ -1,6 +1,6 @@
 // Encodes parameters for SQLite: u32 count, then a cell for each. See "Statements" in
 // wasm/include/quorumlite.h. The wire protocol uses the same encoding.
-import { isNumberObject, isUint8Array } from 'node:util/types'
+import { isFloat32Array, isNumberObject, isUint8Array } from 'node:util/types'
 import {
   type Pointer,
   CELL_BLOB,
@@ -44,7 +44,7 @@ export function encodeParameters(
     else if (value === null) i32[word++] = CELL_NULL
     else if (typeof value === 'bigint') word = writeBigint(heap, word, value, index)
     else if (typeof value === 'boolean') word = writeNumber(heap, word, value ? 1 : 0)
-    else if (isUint8Array(value)) word = writeBlob(heap, word, value, index)
+    else if (isBlob(value)) word = writeBlob(heap, word, value, index)
     else if (isNumberObject(value))
       word = writeDouble(heap, word, Number.prototype.valueOf.call(value))
     else throw unsupported(value, index)
@@ -149,7 +149,7 @@ function encodedBytesMax(parameters: readonly SqlParameter[]): number {
   for (const value of parameters) {
     if (typeof value === 'string') {
       bytes += 4 + (value.length < 4096 ? value.length * 3 : Buffer.byteLength(value))
-    } else if (isUint8Array(value)) bytes += 4 + value.length
+    } else if (isBlob(value)) bytes += 4 + value.byteLength
   }
   return bytes
 }
@@ -217,20 +217,37 @@ function writeText(heap: Heap, word: number, value: string, index: number): numb
   return endCell(heap, word, CELL_TEXT, bytes, index)
 }
 
-function writeBlob(heap: Heap, word: number, value: Uint8Array, index: number): number {
+/** Whether a value is stored as a blob. */
+export function isBlob(value: unknown): value is Uint8Array | Float32Array {
+  return isUint8Array(value) || isFloat32Array(value)
+}
+
+/** Returns a view of the bytes of a blob. */
+export function bytesOf(value: Uint8Array | Float32Array): Uint8Array {
+  return isUint8Array(value)
+    ? value
+    : new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+}
+
+function writeBlob(
+  heap: Heap,
+  word: number,
+  value: Uint8Array | Float32Array,
+  index: number,
+): number {
   if (value.length === 0 && isDetached(value)) {
-    const why = `parameter ${index + 1} is a Uint8Array whose buffer was transferred`
+    const why = `parameter ${index + 1} is a ${value[Symbol.toStringTag]} whose buffer was transferred`
     throw new ParameterError('PARAMETER_TYPE', why)
   }
-  heap.u8.set(value, ((word + 1) << 2) >>> 0)
-  return endCell(heap, word, CELL_BLOB, value.length, index)
+  heap.u8.set(bytesOf(value), ((word + 1) << 2) >>> 0)
+  return endCell(heap, word, CELL_BLOB, value.byteLength, index)
 }
 
 /**
  * Detects an array whose buffer was transferred to another thread, which otherwise looks like an
  * empty one.
  */
-function isDetached({ buffer }: Uint8Array): boolean {
+function isDetached({ buffer }: ArrayBufferView): boolean {
   try {
     // Node 20 has no `buffer.detached`.
     return new Uint8Array(buffer).length < 0
@@ -253,7 +270,7 @@ function unsupported(value: unknown, index: number): ParameterError {
   const type = typeof value === 'object' ? (value?.constructor.name ?? 'object') : typeof value
   return new ParameterError(
     'PARAMETER_TYPE',
-    `parameter ${index + 1} is of type ${type}: SQLite takes null, number, bigint, string, boolean and Uint8Array`,
+    `parameter ${index + 1} is of type ${type}: SQLite takes null, number, bigint, string, boolean, Uint8Array and Float32Array`,
   )
 }
 

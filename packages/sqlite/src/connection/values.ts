@@ -10,8 +10,8 @@ export interface Real {
   toFixed(digits?: number): string
 }
 
-/** SQLite has no boolean type: booleans are stored as 1 or 0. */
-export type SqlParameter = SqlValue | boolean | Real
+/** SQLite has no boolean type: booleans are stored as 1 or 0. A Float32Array is a blob. */
+export type SqlParameter = SqlValue | boolean | Real | Float32Array
 
 /** Parameters by position, or by name with or without the prefix `:`, `@` or `$`. */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>

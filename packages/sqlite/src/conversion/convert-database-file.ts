@@ -50,8 +50,8 @@ export async function convertDatabaseFile(
 function convert(source: FileDatabase, target: FileDatabase): number {
   // The source is checked first, because the copy of a damaged file could look intact but lack
   // rows.
-  const finding = source.run('PRAGMA quick_check(1)')[0]![0]!
-  if (finding !== 'ok') throw new SqliteError(finding, { code: SQLITE_CORRUPT })
+  const damage = findDamage(source)
+  if (damage !== undefined) throw new SqliteError(damage, { code: SQLITE_CORRUPT })
 
   target.run(`PRAGMA page_size = ${PAGE_BYTES}`)
   target.run('PRAGMA journal_mode = OFF')
@@ -75,6 +75,19 @@ function convert(source: FileDatabase, target: FileDatabase): number {
   target.run('PRAGMA writable_schema = ON')
   for (const entry of entries) if (entry.tree === 'none') copyEntry(source, target, entry, '0')
   return Number(target.run('PRAGMA page_count')[0]![0]) * PAGE_BYTES
+}
+
+/**
+ * Returns the first finding of a quick check. libSQL keeps the entries of a vector index in another
+ * table, so their lack is no damage. The copy fills all indexes anew.
+ */
+function findDamage(source: FileDatabase): string | undefined {
+  const ofLibsql = source.run(
+    "SELECT 'wrong # of entries in index ' || name FROM sqlite_schema WHERE type = 'index' AND sql LIKE '%libsql_vector_idx%'",
+  )
+  const expected = new Set(['ok', ...ofLibsql.flat()])
+  const findings = source.run(`PRAGMA quick_check(${expected.size})`).flat()
+  return findings.find((finding) => !expected.has(finding))
 }
 
 function readSchema(source: FileDatabase): SchemaEntry[] {

@@ -236,6 +236,7 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     // This call resets SQLite's random generator, which then asks for a seed when it next needs
     // one: https://sqlite.org/c3ref/randomness.html
     runtime.exports.sqlite3_randomness(0, 0)
+    inputs.lastTick = undefined
     runtime.keptInputs = inputs
     try {
       return run()

@@ -1,5 +1,6 @@
 // Converts the arguments and results of SQL functions. https://sqlite.org/c3ref/value_blob.html
-import { isNumberObject, isPromise, isUint8Array } from 'node:util/types'
+import { isNumberObject, isPromise } from 'node:util/types'
+import { bytesOf, isBlob } from '../connection/encode-parameters.ts'
 import {
   type Pointer,
   SQLITE_BLOB,
@@ -67,13 +68,17 @@ export function writeResult(runtime: Runtime, context: Pointer, value: unknown):
   }
   if (isNumberObject(value))
     return exports.sqlite3_result_double(context, Number.prototype.valueOf.call(value))
-  if (typeof value !== 'string' && !isUint8Array(value)) {
+  if (typeof value !== 'string' && !isBlob(value)) {
     const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
     throw new CallFailure(
-      `returned a value of type ${type}: SQLite takes null, number, bigint, string, boolean and Uint8Array`,
+      `returned a value of type ${type}: SQLite takes null, number, bigint, string, boolean, Uint8Array and Float32Array`,
     )
   }
-  const { address, bytes } = copyIn(runtime, context, value)
+  const { address, bytes } = copyIn(
+    runtime,
+    context,
+    typeof value === 'string' ? value : bytesOf(value),
+  )
   if (address === 0) return
   const free = exports.getSqliteFree()
   if (typeof value === 'string') exports.sqlite3_result_text(context, address, bytes, free)

@@ -5,7 +5,7 @@
 // determines it.
 
 import assert from 'node:assert'
-import { isNumberObject, isUint8Array } from 'node:util/types'
+import { isFloat32Array, isNumberObject, isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
@@ -269,14 +269,14 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
       return padded(checkLength(Buffer.byteLength(value), naming, i))
     default:
       if (value === null) return 0
-      if (isUint8Array(value)) {
+      if (isUint8Array(value) || isFloat32Array(value)) {
         if (isDetached(value)) {
           throw new QuorumliteError(
             'PARAMETER_TYPE',
-            `${naming(i)} is a Uint8Array whose buffer was transferred`,
+            `${naming(i)} is a ${value[Symbol.toStringTag]} whose buffer was transferred`,
           )
         }
-        return padded(checkLength(value.length, naming, i))
+        return padded(checkLength(value.byteLength, naming, i))
       }
       if (isNumberObject(value)) return 8
       throw new QuorumliteError('PARAMETER_TYPE', `${naming(i)} is ${describeType(value)}`)
@@ -287,7 +287,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
  * Whether the buffer was transferred to another thread. Without this check, such a value would be
  * stored as an empty blob.
  */
-function isDetached(value: Uint8Array): boolean {
+function isDetached(value: Uint8Array | Float32Array): boolean {
   if (value.length > 0) return false
   try {
     // Node 20 has no `buffer.detached`, but creating a view of a detached buffer throws.
@@ -349,6 +349,10 @@ function writeCell(buffer: Buffer, at: number, value: SqlParameter): number {
   if (typeof value === 'boolean') {
     buffer.writeInt32LE(value ? 1 : 0, payload)
     return tag(CellType.int32, 4)
+  }
+  if (isFloat32Array(value)) {
+    buffer.set(new Uint8Array(value.buffer, value.byteOffset, value.byteLength), payload)
+    return tag(CellType.blob, value.byteLength)
   }
   if (!isUint8Array(value)) {
     buffer.writeDoubleLE(value.valueOf(), payload)

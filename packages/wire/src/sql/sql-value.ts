@@ -27,8 +27,11 @@ export function real(value: number): Real {
   throw new QuorumliteError('PARAMETER_TYPE', `real() takes a number, not ${describeType(value)}`)
 }
 
-/** A value that can be bound. Booleans are stored as 1 or 0. */
-export type SqlParameter = SqlValue | boolean | Real
+/**
+ * A value that can be bound. Booleans are stored as 1 or 0. A Float32Array is stored as a blob of its
+ * bytes, which the vector functions read.
+ */
+export type SqlParameter = SqlValue | boolean | Real | Float32Array
 
 /** Parameters by position, or by name. A name may be given with or without its `:`, `@` or `$`. */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>

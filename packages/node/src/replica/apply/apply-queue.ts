@@ -12,12 +12,22 @@ import type { ApplyResult } from '../state-machine/apply-result.ts'
 import { FragmentStaging } from './fragment-staging.ts'
 
 /**
- * The result of an entry that the SQL worker has to apply too: changed pages, or a database that
- * was created, dropped or given another size limit.
+ * The result of an entry that the SQL worker has to apply too: changed pages, a database that was
+ * created, dropped or given another size limit, or a higher cluster version.
  */
 export type DatabaseChange = Extract<
   ApplyResult,
-  { kind: 'committed' | 'fragment' | 'created' | 'copied' | 'adopted' | 'dropped' | 'limited' }
+  {
+    kind:
+      | 'committed'
+      | 'fragment'
+      | 'created'
+      | 'copied'
+      | 'adopted'
+      | 'dropped'
+      | 'limited'
+      | 'upgraded'
+  }
 >
 
 /** Changes up to a log index that were posted to the SQL worker and are not published yet. */
@@ -121,6 +131,8 @@ export class ApplyQueue {
       }
       case 'limited':
         return this.#setSizeLimit(change.database, change.pagesMax)
+      case 'upgraded':
+        return this.#sql.send({ kind: 'setClusterVersion', version: change.clusterVersion })
       case 'copied': {
         this.#sql.send(toCommand(change))
         const { id, pagesMax } = change.database

@@ -52,12 +52,13 @@ export class SharedRoots {
    * Replaces the databases of the SQL worker by those of the last checkpoint, without reading a
    * page. The argument has to be the state of that checkpoint.
    */
-  openDatabases({ databases, appliedIndex }: StateMachine): Promise<void> {
+  openDatabases({ databases, appliedIndex, clusterVersion }: StateMachine): Promise<void> {
     const sql = this.#sql
     const pinned = this.#storage.pinCheckpoint()
     this.#retained.push({ asked: this.#asked, roots: pinned })
     sql.send({ kind: 'resetDatabases' })
     sql.send({ kind: 'beginEntry', index: appliedIndex })
+    sql.send({ kind: 'setClusterVersion', version: clusterVersion })
     sql.send({ kind: 'setSizeLimit', database: 0, pagesMax: databases.defaultPagesMax })
     for (const { id: database, name, pageCount, checksum, pagesMax } of databases.stored()) {
       const root = pinned!.mapOf(database).encodedRoot

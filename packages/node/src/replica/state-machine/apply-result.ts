@@ -37,6 +37,8 @@ export type ApplyResult =
    * stands for the default limit.
    */
   | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
+  /** The cluster version was raised. */
+  | { readonly kind: 'upgraded'; readonly clusterVersion: number }
   /**
    * The preconditions failed. The entry is a no-op on every node, and the request is not recorded.
    */

@@ -190,7 +190,7 @@ export class StateMachine {
         return this.#dropDraft(payload.body.value.draft)
       case 'raiseClusterVersion':
         this.#setClusterVersion(Math.max(this.clusterVersion, payload.body.value.version))
-        return NONE
+        return { kind: 'upgraded', clusterVersion: this.clusterVersion }
       case 'openSession':
         this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE

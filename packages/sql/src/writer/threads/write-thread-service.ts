@@ -26,6 +26,7 @@ import { RunningRequest } from '../../execution/running-request.ts'
 import { reportSlowStatements } from '../../execution/detect-slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { checkContent } from '../../import/content-check.ts'
+import { convertLibsqlIndexes } from '../../import/libsql-vector-indexes.ts'
 import { checkSize, countPages } from '../../import/sqlite-file.ts'
 import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
@@ -123,7 +124,7 @@ export class WriteThreadService implements CapacityErrors {
       this.#setup = command.setup
       scratch.begin(command.setup)
     }
-    const { owner, timeLimit } = this.#setup!
+    const { owner, timeLimit, clusterVersion } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner.principal)
     const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
     const budgetFor = (first: Statement | undefined): ResultBudget => {
@@ -140,6 +141,7 @@ export class WriteThreadService implements CapacityErrors {
         const outcome = executeBatch(this.#overlay!.connection, batch, {
           budget: budgetFor(batch.statements[0]),
           temporaryBytesMax: TEMPORARY_BYTES_MAX,
+          clusterVersion,
           timer,
           connectReader: () => this.#store!.connect({ profile: 'reader' }),
           running: this.#running,
@@ -160,7 +162,7 @@ export class WriteThreadService implements CapacityErrors {
       case 'begin': {
         const failure = this.#attempt(() => {
           const { connection } = this.#open(command.setup, true)
-          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this }
+          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this, clusterVersion }
           this.#transaction = new TransactionStatements(connection, this.#running, rules)
         })
         return failure ? { failure } : {}
@@ -218,14 +220,20 @@ export class WriteThreadService implements CapacityErrors {
     this.#store = engine.open(setup.store)
     using replaced = this.#store.connect({ profile: 'reader' })
     const state = readCaptureState(replaced)
-    adoptCaptureState(this.#openFile(setup, file, 'encode').connection, state)
+    const { connection } = this.#openFile(setup, file, 'encode')
+    convertLibsqlIndexes(connection)
+    adoptCaptureState(connection, state)
   }
 
   #check(setup: LongWriteSetup, file: UploadedFile): void {
     const { engine, clock, limits } = this.#options
     const overlay = this.#openFile(setup, file, 'query')
     try {
-      checkContent(engine, overlay.connection, clock, setup.timeLimit, limits.importCompileMs)
+      checkContent(engine, overlay.connection, clock, {
+        total: setup.timeLimit,
+        importCompileMs: limits.importCompileMs,
+        clusterVersion: setup.clusterVersion,
+      })
     } catch (error) {
       // If the disk has failed, that is reported, instead of blaming the uploaded file.
       throw overlay.scratchFailure === undefined ? error : scratchError(overlay.scratchFailure)

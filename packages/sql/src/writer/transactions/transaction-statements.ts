@@ -58,13 +58,17 @@ export class TransactionStatements {
   constructor(
     writer: Connection,
     running: RunningRequest,
-    { temporaryBytesMax, capacity }: Pick<WriteRules, 'temporaryBytesMax' | 'capacity'>,
+    rules: Pick<WriteRules, 'temporaryBytesMax' | 'capacity' | 'clusterVersion'>,
   ) {
+    const { temporaryBytesMax, capacity, clusterVersion } = rules
     this.#writer = writer
     this.#running = running
     this.#capacity = capacity
     this.#capture = ChangeCapture.of(writer)
-    this.#runner = new StatementRunner(writer, 'interactive', false, this.#capture)
+    this.#runner = new StatementRunner(writer, 'interactive', {
+      observer: this.#capture,
+      clusterVersion,
+    })
     writer.begin()
     writer.allowTemporaryObjects(temporaryBytesMax)
   }
