@@ -45,6 +45,7 @@ import { rolling } from './suites/rolling.ts'
 import { space } from './suites/space.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { testing } from './suites/testing.ts'
+import { vectors } from './suites/vectors.ts'
 import { writes } from './suites/writes.ts'
 
 const SUITES: readonly Suite[] = [
@@ -59,6 +60,7 @@ const SUITES: readonly Suite[] = [
   mixed,
   metrics,
   sqlite,
+  vectors,
   peers,
   raft,
   disk,

@@ -1,4 +1,5 @@
-// Runs unmodified clients of libSQL and rqlite, and drizzle-kit, against the gateways of three nodes.
+// Runs unmodified clients of libSQL and rqlite, drizzle-kit, and the vector stores of Mastra and
+// LangChain against the gateways of three nodes.
 // They are installed in a temporary directory, because they are large. Needs a build, curl, Python
 // with pip, Go, and their registries.
 //
@@ -32,15 +33,19 @@ const env = {
   CGO_ENABLED: '0',
 }
 
+const NPM_INSTALL =
+  'npm install --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error'
 const INSTALLERS = {
-  npm: 'install --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error',
+  npm: NPM_INSTALL,
+  // The frameworks are large, so they have a project of their own. Their peers are optional integrations.
+  stores: `${NPM_INSTALL} --prefix stores --legacy-peer-deps`,
   python3:
-    '-m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
-  go: 'build -C go -o clients',
+    'python3 -m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
+  go: 'go build -C go -o clients',
 }
 
-const nodeTest = (name) => [
-  ['npm'],
+const nodeTest = (name, installer = 'npm') => [
+  [installer],
   () => run(process.execPath, '--test-reporter=spec', `${name}.test.js`),
 ]
 
@@ -50,6 +55,8 @@ const CHECKS = {
   serverless: nodeTest('serverless'),
   rqlite: nodeTest('rqlite'),
   differential: nodeTest('differential'),
+  vectors: nodeTest('vectors'),
+  stores: nodeTest('stores/stores', 'stores'),
   'drizzle-kit': [['npm'], pushWithFeed],
   python: [['python3'], () => run('python3', 'clients.py', '-v')],
   go: [['go'], () => run('go/clients')],
@@ -58,7 +65,10 @@ const CHECKS = {
 
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS)
 const installers = new Set(chosen.flatMap((name) => CHECKS[name][0]))
-const missing = [...installers].filter((program) => spawnSync(program, ['help']).error)
+const commands = [...installers].map((name) => INSTALLERS[name].split(' '))
+const missing = commands
+  .map(([program]) => program)
+  .filter((program) => spawnSync(program, ['help']).error)
 try {
   if (missing.length > 0) {
     console.error(`not run: ${missing.join(' and ')} is not installed`)
@@ -70,7 +80,7 @@ try {
 
 async function main() {
   cpSync(join(import.meta.dirname, 'project'), project, { recursive: true })
-  await Promise.all([...installers].map((name) => run(name, ...INSTALLERS[name].split(' '))))
+  await Promise.all(commands.map((command) => run(...command)))
   console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
   const cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
   try {

@@ -1,5 +1,5 @@
-// Native SQLite, through better-sqlite3. It is not a dependency: the benchmark installs it into the
-// user's cache when it is needed.
+// Native SQLite, through better-sqlite3, and native libSQL. They are not dependencies: the benchmark
+// installs each into the user's cache when it is needed.
 
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync } from 'node:fs'
@@ -13,8 +13,9 @@ import { promisify } from 'node:util'
  * ours is built from.
  */
 const PACKAGE = 'better-sqlite3@12.11.1'
+export const LIBSQL_PACKAGE = 'libsql@0.5.29'
 
-/** The parts of the API of better-sqlite3 that are used here. */
+/** The parts of the API of better-sqlite3 that are used here. libSQL has the same. */
 export interface NativeDatabase {
   prepare(sql: string): NativeStatement
   exec(sql: string): unknown
@@ -36,19 +37,34 @@ export async function openNative(
   progress: (words: string) => void,
   file = ':memory:',
 ): Promise<NativeDatabase> {
+  const Database = await load(PACKAGE, 'build/Release/better_sqlite3.node', progress)
+  return new Database(file)
+}
+
+/** Opens a database of libSQL in memory. Its package comes compiled. */
+export async function openLibsql(progress: (words: string) => void): Promise<NativeDatabase> {
+  const Database = await load(LIBSQL_PACKAGE, 'index.js', progress)
+  return new Database(':memory:')
+}
+
+/** Loads a package by its name and version. Installs it first unless it has the file `proof`. */
+async function load(
+  version: string,
+  proof: string,
+  progress: (words: string) => void,
+): Promise<new (file: string) => NativeDatabase> {
   const cache = join(
     process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'),
     'quorumlite',
-    PACKAGE,
+    version,
   )
-  const installed = join(cache, 'node_modules', 'better-sqlite3')
-  if (!existsSync(join(installed, 'build', 'Release', 'better_sqlite3.node'))) {
-    progress(`building ${PACKAGE} into ${cache}, once`)
+  const installed = join(cache, 'node_modules', version.split('@')[0]!)
+  if (!existsSync(join(installed, proof))) {
+    progress(`installing ${version} into ${cache}, once`)
     mkdirSync(cache, { recursive: true })
-    const args = ['install', PACKAGE, '--prefix', cache, '--no-audit', '--no-fund']
+    const args = ['install', version, '--prefix', cache, '--no-audit', '--no-fund']
     const env = { ...process.env, npm_config_build_from_source: 'true' }
     await promisify(execFile)('npm', args, { env })
   }
-  const Database = createRequire(import.meta.url)(installed) as new (file: string) => NativeDatabase
-  return new Database(file)
+  return createRequire(import.meta.url)(installed) as new (file: string) => NativeDatabase
 }
