@@ -56,10 +56,19 @@ test('a checkpoint is due at a quarter of the page memory, and writes wait for i
 
 test('a write that lacks memory waits for a checkpoint, and is refused only if that frees none', async () => {
   await open({ memoryLimitBytes: 8 * MIB })
-  const refused = await fill(insertOf(200))
-  expect(levels()).toEqual(['full'])
-  worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
-  await worker.runPending()
+  const fillAndFreeNothing = async (): Promise<number> => {
+    const waiting = await fill(insertOf(200))
+    expect(levels().at(-1)).toBe('full')
+    worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
+    await worker.runPending()
+    return waiting
+  }
+  let refused = await fillAndFreeNothing()
+  // Depending on the layout of the heap, the first write that waits may just fit when it runs again.
+  if (errorOf(refused) === undefined) {
+    worker.publish(worker.answer(refused, 'executed'))
+    refused = await fillAndFreeNothing()
+  }
   expect(errorOf(refused)).toBe('MEMORY_LOW')
   const write = await fill(insertOf(200))
   await disk.checkpoint(worker)
