@@ -42,6 +42,11 @@ const INSTALLERS = {
   python3:
     'python3 -m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
   go: 'go build -C go -o clients',
+  'migrations-npm': `${NPM_INSTALL} --prefix migrations --legacy-peer-deps`,
+  'migrations-python':
+    'python3 -m pip install -q --disable-pip-version-check --upgrade --target migrations/python_modules -r migrations/requirements.txt',
+  // The tools open local files with SQLite in C.
+  'migrations-go': 'env CGO_ENABLED=1 CGO_CFLAGS=-O0 go build -C migrations/go -o tools',
 }
 
 const nodeTest = (name, installer = 'npm') => [
@@ -58,6 +63,10 @@ const CHECKS = {
   vectors: nodeTest('vectors'),
   stores: nodeTest('stores/stores', 'stores'),
   'drizzle-kit': [['npm'], pushWithFeed],
+  migrations: [
+    ['migrations-npm', 'migrations-python', 'migrations-go'],
+    nodeTest('migrations/migrations')[1],
+  ],
   python: [['python3'], () => run('python3', 'clients.py', '-v')],
   go: [['go'], () => run('go/clients')],
   docs: [['npm', 'python3', 'go'], runExamples],

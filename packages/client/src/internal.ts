@@ -48,7 +48,9 @@ export {
   type SessionStatement,
   type SqlSessionOptions,
 } from './sql-session/session-options.ts'
+export type { SessionMemory } from './sql-session/session-options.ts'
 export { SqlSession } from './sql-session/sql-session.ts'
+export { MENTIONS_COUNTER } from './sql-text/check-counters.ts'
 export {
   addKnownText,
   parseCommon,

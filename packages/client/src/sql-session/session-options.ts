@@ -1,6 +1,7 @@
 // What the host of an SQL session (the shell, the gateway, a migrator) gives it, and what it gets
 // back. sql-session.ts describes the session itself.
 
+import type { Clock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { AttachOptions, BeginOptions, QueryOptions, ReadOptions } from '../api/options.ts'
@@ -30,10 +31,30 @@ export interface SqlSessionOptions {
    *   DROP TABLE leaves the rows of child tables alone, even after an ON.
    */
   readonly foreignKeyRules?: 'connection' | 'script'
+  /** If true, DROP TABLE never changes the rows of other tables. Only with the rules `connection`. */
+  readonly keepsChildRows?: boolean
+  /** The `memory` of an earlier session, which this one continues. */
+  readonly memory?: SessionMemory
+  /** Measures how long a plain BEGIN has only read. Default: the clock of the system. */
+  readonly clock?: Clock
   /** A transaction of the host. The session treats it as held (see `hold`), and never commits it. */
   readonly within?: OpenTransaction
   /** Runs before the session commits a transaction. If it throws, the transaction stays open. */
   readonly beforeCommit?: (transaction: OpenTransaction) => Promise<void>
+}
+
+/** The values of two SQL functions. A value is undefined if the session cannot know it. */
+export interface Counters {
+  readonly lastInsertRowid: bigint | undefined
+  readonly changes: number | undefined
+}
+
+/** What a session remembers of its earlier statements, besides the settings. */
+export interface SessionMemory {
+  /** If undefined, last_insert_rowid() and changes() are refused until the first write. */
+  readonly counters: Counters | undefined
+  /** Whether the last statement was a COMMIT that failed and certainly committed nothing. */
+  readonly isAfterFailedCommit: boolean
 }
 
 /** What applies to one call of a session, or to all calls of one request. */

@@ -2,7 +2,7 @@
 // COMMIT, savepoints and pragmas as text. This file is the one place that turns such text into
 // calls of the driver. docs/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
-import { onAbort } from '@quorumlite/runtime'
+import { onAbort, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import type { BeginOptions, QueryOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
@@ -24,7 +24,17 @@ import {
   parseScript,
   type SettingChange,
 } from '../sql-text/parse-sql.ts'
+import { DeferredTransaction } from './deferred-transaction.ts'
 import {
+  countersAfter,
+  countersAfterError,
+  INITIAL_COUNTERS,
+  setsChanges,
+  substituteCounters,
+} from './session-counters.ts'
+import {
+  type Counters,
+  type SessionMemory,
   NO_RESULT,
   type RunResult,
   type SessionCall,
@@ -38,6 +48,9 @@ interface Open {
   readonly tx: OpenTransaction
   readonly controller?: AbortController
   readonly isReadOnly?: boolean
+  readonly isConcurrent?: boolean
+  /** Set after a plain BEGIN. It may replace `tx`. */
+  readonly deferred?: DeferredTransaction
   /** Whether it outlasts the COMMIT of its block. */
   isHeld?: boolean
   /** Only a held transaction can be without a block. */
@@ -58,10 +71,10 @@ interface Failed {
   readonly kind: 'failed'
   readonly error: CodedError
   /**
-   * What ends this state. ROLLBACK always does. After a failed COMMIT, a `begin` does too. After a
-   * failed BEGIN, so do another BEGIN and the end of the `request`.
+   * What ends this state. ROLLBACK and COMMIT always do. After a failed BEGIN, so do another BEGIN
+   * and the end of the `request`.
    */
-  readonly until: 'rollback' | 'begin' | 'request'
+  readonly until: 'rollback' | 'request'
   /** ROLLBACK must not report success, because a COMMIT may have taken effect. */
   readonly isInDoubt: boolean
 }
@@ -76,7 +89,7 @@ const BLOCK_SAVEPOINT = 'quorumlite_block'
  * session, since an open transaction blocks other writers.
  *
  * A transaction can end early, for example with its leader. As in PostgreSQL, each statement then
- * fails until ROLLBACK, so that none of them is committed by itself.
+ * fails until ROLLBACK or COMMIT, so that none of them is committed by itself.
  *
  * All methods that return a promise reject with the errors of the driver, with SQLite's errors for
  * misplaced statements, and with the error that was given to `fail`.
@@ -93,18 +106,29 @@ export class SqlSession<T = Row> {
   #transaction: Open | Failed | undefined
   /** Whether DROP TABLE leaves child rows alone although foreign keys are on. */
   #keepsChildRows = false
+  #counters: Counters | undefined
+  /** Set until the statement after a failed COMMIT, because many clients send a ROLLBACK then. */
+  #failedCommit: { readonly doubt?: CodedError } | undefined
 
   constructor(options: SqlSessionOptions) {
-    const { statementOptions, settings = [], within } = options
+    const { statementOptions, settings = [], within, memory } = options
     this.#options = options
+    this.#counters = memory ? memory.counters : INITIAL_COUNTERS
+    this.#failedCommit = memory?.isAfterFailedCommit ? {} : undefined
     for (const change of [...(settingsIn(statementOptions)?.changed ?? []), ...settings])
       this.#remember(change)
     this.#transaction = within && { kind: 'open', tx: within, isHeld: true }
   }
 
-  /** The settings that differ from SQLite's defaults. Outside a transaction, they are all the state. */
+  /** The settings that differ from SQLite's defaults. */
   get settings(): readonly SettingChange[] {
     return this.#settings.changed
+  }
+
+  /** Outside a transaction, this and `settings` are all the state. */
+  get memory(): SessionMemory {
+    const isAfterFailedCommit = this.#failedCommit !== undefined && !this.#failedCommit.doubt
+    return { counters: this.#counters, isAfterFailedCommit }
   }
 
   get hasForeignKeys(): boolean {
@@ -121,9 +145,9 @@ export class SqlSession<T = Row> {
     return this.#open?.tx
   }
 
-  /** Whether a transaction is open that can write. */
+  /** Whether a transaction is open that can write, and has not given up the writer. */
   get holdsWriter(): boolean {
-    return this.#open !== undefined && !this.#open.isReadOnly
+    return this.#open !== undefined && !this.#open.isReadOnly && !this.#open.deferred?.isOnSnapshot
   }
 
   /** The error with which statements fail until ROLLBACK, if the transaction has ended early. */
@@ -139,6 +163,7 @@ export class SqlSession<T = Row> {
   /** Runs one statement, or a script that ends all transactions that it begins. */
   async run(statement: SessionStatement, call: SessionCall = {}): Promise<RunResult<T>> {
     const { parsed } = statement
+    if (parsed.kind !== 'rollback') this.#failedCommit = undefined
     if (parsed.kind === 'begin') await this.begin(parsed.mode, call)
     else if (parsed.kind === 'commit') await this.commit(call)
     else if (parsed.kind === 'rollback') await this.rollback(call)
@@ -149,7 +174,7 @@ export class SqlSession<T = Row> {
       throw sqliteError(`no such savepoint: ${parsed.name}`)
     else if (parsed.kind === 'release' && this.#savepoints?.lastIndexOf(parsed.name) === 0)
       await this.commit(call)
-    else return this.#open ? this.#runWithin(statement, call) : this.#runAlone(statement, call)
+    else return this.#runCounting(statement, call)
     return NO_RESULT
   }
 
@@ -174,16 +199,34 @@ export class SqlSession<T = Row> {
     end: 'commit' | 'rollback',
     call: SessionCall = {},
   ): Promise<RunResult<T>[]> {
-    const texts = statements.map(({ parsed, params = [] }) => ({
-      sql: this.#textInTransaction(parsed),
-      params,
-    }))
+    this.#failedCommit = undefined
+    let known = this.#counters
+    const substituted = statements.map(({ parsed }) => {
+      const each = substituteCounters(this.#textInTransaction(parsed), known)
+      if (known && setsChanges(parsed)) known = { ...known, changes: undefined }
+      return each
+    })
+    const texts = substituted.map(({ sql }, i) => ({ sql, params: statements[i]!.params ?? [] }))
+    const before = statements.some(({ parsed }) => this.#protectsChildren(parsed))
+      ? [KEEP_CHILD_ROWS]
+      : []
     const options = this.#statementOptions(call)
     const database = await this.#options.database(call.signal)
-    const run = (batch: StatementInput[]) =>
-      database.batch(batch, options) as Promise<RunResult<T>[]>
-    if (end === 'rollback') return (await run(['BEGIN', ...texts, 'ROLLBACK'])).slice(1, -1)
-    const results = await reportingWrite(run(texts), call)
+    const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
+      const batch: StatementInput[] = [...first, ...texts, ...last]
+      const all = await database.batch<T>(batch, options).catch((error: unknown) => {
+        throw withoutFirstStatements(error, first.length)
+      })
+      return substituted.map(({ restore }, i) => restore(all[first.length + i]!))
+    }
+    if (end === 'rollback') return run([[...before, 'BEGIN'].join(';')], ['ROLLBACK'])
+    const results = await reportingWrite(run(before, []), call).catch((error: unknown) => {
+      if (statements[0])
+        this.#counters = countersAfterError(this.#counters, statements[0].parsed, error)
+      throw error
+    })
+    for (const [i, { parsed }] of statements.entries())
+      this.#counters = countersAfter(this.#counters, parsed, results[i]!)
     for (const { parsed } of statements) this.#rememberInBlock(parsed)
     this.#settings.endTransaction()
     return results
@@ -194,7 +237,9 @@ export class SqlSession<T = Row> {
     // These may have a syntax that SQLite lacks, and ROLLBACK is needed when no node answers.
     if (['begin', 'commit', 'rollback', 'alterColumn'].includes(kind))
       return { columns: [], parameters: [], readOnly: kind !== 'alterColumn' }
-    if (this.#transaction) return this.useTransaction(call, (tx) => tx.describe(sql))
+    const describe = (tx: OpenTransaction): Promise<StatementDescription> => tx.describe(sql)
+    if (this.#transaction)
+      return this.#use(call, ({ tx, deferred }) => deferred?.inspect(describe) ?? describe(tx))
     const { signal } = call
     return (await this.#options.database(signal)).describe(sql, signal && { signal })
   }
@@ -207,11 +252,11 @@ export class SqlSession<T = Row> {
     return this.#begin(mode, call)
   }
 
-  /** As COMMIT. If that fails, statements fail until ROLLBACK or BEGIN. */
+  /** As COMMIT. As in PostgreSQL, it ends the transaction even if it fails. */
   async commit(call: SessionCall = {}): Promise<void> {
     const current = this.#transaction
     if (current?.kind === 'failed') {
-      if (current.until === 'rollback') this.#transaction = { ...current, until: 'begin' }
+      this.failCommit(current.error, current.isInDoubt)
       throw current.error
     }
     if (!current?.block) throw sqliteError('cannot commit - no transaction is active')
@@ -221,6 +266,10 @@ export class SqlSession<T = Row> {
 
   /** As ROLLBACK. It ends a failed transaction, too, but rejects if that may have been committed. */
   async rollback(call: SessionCall = {}): Promise<void> {
+    const failedCommit = this.#failedCommit
+    this.#failedCommit = undefined
+    if (failedCommit?.doubt) throw failedCommit.doubt
+    if (failedCommit) return
     if (this.isAutocommit) throw sqliteError('cannot rollback - no transaction is active')
     const current = this.#transaction!
     if (current.kind === 'open' && current.block!.isNested) {
@@ -240,6 +289,7 @@ export class SqlSession<T = Row> {
   async hold(call: SessionCall = {}): Promise<void> {
     if (this.failure) throw this.failure
     const open = this.#open ?? (this.#transaction = await this.#openTransaction('immediate', call))
+    if (open.deferred) await this.useTransaction(call, () => Promise.resolve())
     open.isHeld = !open.isReadOnly
   }
 
@@ -249,20 +299,17 @@ export class SqlSession<T = Row> {
   }
 
   /** Lets the host run statements of its own in the open transaction, which has to exist. */
-  async useTransaction<R>(
-    call: SessionCall,
-    work: (tx: OpenTransaction) => Promise<R>,
-  ): Promise<R> {
-    if (this.failure) throw this.failure
-    const { tx, controller, isHeld } = this.#open!
-    try {
-      return await abortingWith(call.signal, controller, () => work(tx))
-    } catch (error) {
-      // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
-      // of a block would let later statements run outside of it.
-      if (tx.ended && !isHeld) this.fail(tx.ended)
-      throw error
-    }
+  useTransaction<R>(call: SessionCall, work: (tx: OpenTransaction) => Promise<R>): Promise<R> {
+    return this.#use(call, async (open) => {
+      if (open.deferred) await open.deferred.takeWriter()
+      return work(open.tx)
+    })
+  }
+
+  /** Ends the transaction as a COMMIT does that fails with `cause`. One ROLLBACK may follow. */
+  failCommit(cause: CodedError, isInDoubt: boolean = mayBeCommitted(cause)): void {
+    this.close()
+    this.#failedCommit = isInDoubt ? { doubt: cause } : {}
   }
 
   /** Rolls an open transaction back. Statements fail because of `cause` from now on. */
@@ -272,6 +319,7 @@ export class SqlSession<T = Row> {
     isInDoubt: boolean = mayBeCommitted(cause),
   ): void {
     this.close()
+    this.#failedCommit = undefined
     const error = isInDoubt ? cause : endedBy(cause)
     this.#transaction = { kind: 'failed', error, until, isInDoubt }
   }
@@ -296,6 +344,46 @@ export class SqlSession<T = Row> {
     return this.#open?.block?.savepoints
   }
 
+  async #use<R>(call: SessionCall, work: (open: Open) => Promise<R>): Promise<R> {
+    if (this.failure) throw this.failure
+    const open = this.#open!
+    try {
+      return await abortingWith(call.signal, open.controller, () => work(open))
+    } catch (error) {
+      const { ended } = open.deferred ?? open.tx
+      // A held transaction stays in place and refuses all statements itself. Otherwise the ROLLBACK
+      // of a block would let later statements run outside of it.
+      if (ended && !open.isHeld) this.fail(ended)
+      throw error
+    }
+  }
+
+  /** Runs a statement with the values of last_insert_rowid() and changes(), and updates them. */
+  async #runCounting(
+    { parsed, params }: SessionStatement,
+    call: SessionCall,
+  ): Promise<RunResult<T>> {
+    const { sql, restore } = substituteCounters(parsed.sql, this.#counters)
+    const statement = { parsed: sql === parsed.sql ? parsed : { ...parsed, sql }, params }
+    const open = this.#open
+    try {
+      const result = await (open
+        ? this.#runWithin(statement, call)
+        : this.#runAlone(statement, call))
+      this.#counters = countersAfter(this.#counters, parsed, result, open?.isConcurrent)
+      return restore(result)
+    } catch (error) {
+      this.#counters = countersAfterError(this.#counters, parsed, error)
+      throw error
+    }
+  }
+
+  /** Whether `KEEP_CHILD_ROWS` has to precede the statement. */
+  #protectsChildren(parsed: ParsedSql): boolean {
+    const keeps = this.#keepsChildRows || this.#options.keepsChildRows === true
+    return keeps && this.hasForeignKeys && hasDrop(parsed)
+  }
+
   async #runAlone({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
     const { sql, kind, verb } = parsed
     if (kind === 'setting') {
@@ -311,12 +399,11 @@ export class SqlSession<T = Row> {
     }
     if (kind === 'read') return read()
     if (verb !== 'pragma') this.#settings.endTransaction()
-    const write: Promise<RunResult<T>> =
-      this.#keepsChildRows && this.hasForeignKeys && hasDrop(parsed)
-        ? database
-            .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
-            .then((results) => results[1] as RunResult<T>)
-        : database.execute<T>(sql, params, options)
+    const write: Promise<RunResult<T>> = this.#protectsChildren(parsed)
+      ? database
+          .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
+          .then((results) => results[1] as RunResult<T>)
+      : database.execute<T>(sql, params, options)
     const result = await reportingWrite(write, call).catch((error: unknown) => {
       // Many pragmas with a value change nothing, so a token that may only read can run them.
       if (verb !== 'pragma' || !isDenied(error)) throw error
@@ -327,14 +414,25 @@ export class SqlSession<T = Row> {
   }
 
   async #runWithin({ parsed, params }: SessionStatement, call: SessionCall): Promise<RunResult<T>> {
-    const { block } = this.#open!
+    const { block, deferred } = this.#open!
     // The node does not know that a block in a held transaction is read-only.
     if (block?.isNested && block.isReadOnly && ['write', 'script'].includes(parsed.kind))
       throw new QuorumliteError('STATEMENT_REFUSED', 'the transaction is read-only')
     call.bytesLeft?.()
-    const result = await this.useTransaction(call, (tx) =>
-      tx.execute<T>(this.#textInTransaction(parsed), params, this.#options.statementOptions),
-    )
+    const sql = this.#textInTransaction(parsed)
+    const run = (tx: OpenTransaction): Promise<RunResult<T>> =>
+      tx.execute<T>(sql, params, this.#options.statementOptions)
+    const result =
+      deferred && parsed.kind !== 'write' && parsed.kind !== 'script'
+        ? await this.#use(call, () =>
+            deferred.read({ sql, params, run, isControl: parsed.kind !== 'read' }),
+          )
+        : await this.useTransaction(call, async (tx) => {
+            // With the rules `script`, the transaction has begun with these pragmas.
+            if (this.#options.keepsChildRows && this.#protectsChildren(parsed))
+              await tx.execute(KEEP_CHILD_ROWS)
+            return run(tx)
+          })
     if (block) this.#rememberInBlock(parsed)
     else if (parsed.kind === 'setting') this.#remember(parsed)
     const savepoints = this.#savepoints
@@ -351,6 +449,7 @@ export class SqlSession<T = Row> {
   async #begin(mode: BeginMode | 'long', call: SessionCall, savepoint?: ParsedSql): Promise<void> {
     const current = this.#transaction
     if (current?.kind === 'failed' && current.until === 'rollback') throw current.error
+    this.#failedCommit = undefined
     const held = this.#open
     if (held?.block) throw sqliteError('cannot start a transaction within a transaction')
     try {
@@ -378,12 +477,32 @@ export class SqlSession<T = Row> {
       signal: controller.signal,
     }
     const database = await this.#options.database(call.signal)
+    const keepsChildRows = this.#keepsChildRows && this.hasForeignKeys
+    const begin = async (beginOptions: BeginOptions): Promise<OpenTransaction> => {
+      const tx = await database.begin(beginOptions)
+      if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
+      return tx
+    }
     try {
-      return await abortingWith(call.signal, controller, async () => {
-        const tx = await database.begin(options)
-        if (this.#keepsChildRows && this.hasForeignKeys) await tx.execute(KEEP_CHILD_ROWS)
-        return { kind: 'open', tx, controller, isReadOnly }
-      })
+      const tx = await abortingWith(call.signal, controller, () => begin(options))
+      if (mode !== 'deferred' || options.long)
+        return { kind: 'open', tx, controller, isReadOnly, isConcurrent: mode === 'concurrent' }
+      const beginAgain = (readOnly: boolean): Promise<OpenTransaction> =>
+        begin(
+          this.#withSettings({
+            ...options,
+            ...(readOnly && { readOnly, consistency: 'linearizable' as const }),
+          }),
+        )
+      const deferred = new DeferredTransaction(tx, beginAgain, this.#options.clock ?? systemClock)
+      return {
+        kind: 'open',
+        controller,
+        deferred,
+        get tx() {
+          return deferred.tx
+        },
+      }
     } catch (error) {
       controller.abort(error)
       if (mode === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
@@ -391,13 +510,13 @@ export class SqlSession<T = Row> {
     }
   }
 
-  async #commit({ tx, isReadOnly }: Open, call: SessionCall): Promise<void> {
-    await this.#options.beforeCommit?.(tx)
+  async #commit(open: Open, call: SessionCall): Promise<void> {
+    await this.#options.beforeCommit?.(open.tx)
     try {
-      await (isReadOnly ? tx.commit() : reportingWrite(tx.commit(), call))
+      if (open.deferred) await open.deferred.settle()
+      await (this.holdsWriter ? reportingWrite(open.tx.commit(), call) : open.tx.commit())
     } catch (error) {
-      // SQLite would keep the transaction open, and the sender may send more of it.
-      this.fail(error as CodedError, 'begin')
+      this.failCommit(error as CodedError)
       throw error
     }
     this.#forgetTransaction()
@@ -410,6 +529,7 @@ export class SqlSession<T = Row> {
   }
 
   #forgetTransaction(): void {
+    this.#open?.deferred?.end()
     this.#transaction = undefined
     this.#settings.endTransaction()
   }
@@ -451,6 +571,14 @@ const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
 
 function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
   return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
+}
+
+/** Makes `details.statementIndex` ignore the statements that the session has put before a batch. */
+function withoutFirstStatements(error: unknown, count: number): unknown {
+  if (!(error instanceof QuorumliteError) || error.details.statementIndex === undefined)
+    return error
+  const statementIndex = Math.max(0, error.details.statementIndex - count)
+  return Object.assign(error, { details: { ...error.details, statementIndex } })
 }
 
 function isDenied(error: unknown): boolean {

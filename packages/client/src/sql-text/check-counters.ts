@@ -10,13 +10,13 @@ const COUNTERS: ReadonlyMap<string, readonly string[]> = new Map([
   ['last_insert_rowid', ['insert', 'replace']],
   ['changes', ['insert', 'replace', 'update', 'delete']],
 ])
-const MENTIONS_COUNTER = /last_insert_rowid|changes\s*\(/i
+export const MENTIONS_COUNTER: RegExp = /last_insert_rowid|changes\s*\(/i
 const MENTIONS_WRITE = /\b(insert|replace|update|delete)\b/i
 /**
  * Statements with these verbs do not call the functions that they mention: a call in a trigger, a
  * view or a default value runs later.
  */
-const CALLS_NOTHING: ReadonlySet<string> = new Set(['create', 'alter', 'explain'])
+export const CALLS_NOTHING: ReadonlySet<string> = new Set(['create', 'alter', 'explain'])
 
 /**
  * Refuses a request that calls last_insert_rowid() or changes() before any of its own statements

@@ -1,11 +1,12 @@
 // In Hrana, the protocol of libSQL, a baton is the string by which a client continues its stream
 // (its SQL session) in the next HTTP request. Ours have the form `KIND.SETTINGS[.RANDOM]`:
 // - `idle`: the stream has no state but its settings. Any gateway accepts the baton, at any time.
+//   In place of RANDOM, it may have what the session remembers of its earlier statements.
 // - `stored`, `transaction`: the stream has stored SQL or a transaction, in the memory of one
 //   gateway. The baton is valid once, with the same token and database.
 
 import { randomBytes } from 'node:crypto'
-import type { SettingChange } from '@quorumlite/client/internal'
+import type { SessionMemory, SettingChange } from '@quorumlite/client/internal'
 import { onAbort, systemClock, type Timer } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Budget, Holding } from '../budget/budget.ts'
@@ -16,7 +17,7 @@ import { GatewaySession } from '../sql/gateway-session.ts'
 import type { TokenClient, TokenUser } from '../auth/token-client.ts'
 import { Stream } from './stream.ts'
 
-const BATON = /^(idle|stored|transaction)\.([\da-f])(?:\.[\w-]{24})?$/
+const BATON = /^(idle|stored|transaction)\.([\da-f])(?:\.([\w-]{24}))?$/
 /** The bits of SETTINGS, from the lowest. Gateways of other releases read them, so the order is fixed. */
 const CHANGED_SETTINGS: readonly SettingChange[] = [
   { name: 'foreign_keys', on: false },
@@ -78,14 +79,18 @@ export class Batons {
       this.#remove(baton!)
       return waiting.stream
     }
-    const [, kind, bits] = baton ? (BATON.exec(baton) ?? []) : ['', 'idle', '0']
+    const [, kind, bits, rest] = baton ? (BATON.exec(baton) ?? []) : ['', 'idle', '0']
     if (!bits) throw new HttpError(400, 'BATON_INVALID', 'the baton is not one of this server')
     if (kind === 'stored') throw expired()
     const settings = CHANGED_SETTINGS.filter((_, i) => Number.parseInt(bits, 16) & (1 << i))
     // The transaction is lost. After an error status, Turso's client would send the rest of it on a
     // new stream, in autocommit mode. So the request gets a stream in which all statements fail.
     const loss = kind === 'transaction' ? expired() : undefined
-    return new Stream(new GatewaySession(caller.clientFor(address), database, settings), loss)
+    const memory = kind === 'idle' && rest ? decodeMemory(rest) : undefined
+    return new Stream(
+      new GatewaySession(caller.clientFor(address), database, settings, memory),
+      loss,
+    )
   }
 
   /**
@@ -107,7 +112,7 @@ export class Batons {
     const bits = toBits(session.settings).toString(16)
     if (session.isAutocommit && !stream.hasStoredSql) {
       this.close(stream, owner)
-      return { baton: `idle.${bits}`, isLocal: false }
+      return { baton: `idle.${bits}${encodeMemory(session.memory)}`, isLocal: false }
     }
     const kind = session.isAutocommit ? 'stored' : 'transaction'
     const baton = `${kind}.${bits}.${randomBytes(18).toString('base64url')}`
@@ -122,7 +127,10 @@ export class Batons {
     const timers = [systemClock.setTimer(streamIdleMs, () => this.#expire(baton))]
     if (session.holdsWriter)
       timers.push(
-        systemClock.setTimer(transactionIdleMs, () => session.fail(tooIdle(transactionIdleMs))),
+        systemClock.setTimer(transactionIdleMs, () => {
+          // A plain BEGIN that has only read has given up the writer by now.
+          if (session.holdsWriter) session.fail(tooIdle(transactionIdleMs))
+        }),
       )
     this.#waiting.set(baton, { ...owner, stream, timers })
     reservation.baton = baton
@@ -176,6 +184,36 @@ export class Batons {
 function toBits(settings: readonly SettingChange[]): number {
   const bitOf = (name: string): number => 1 << CHANGED_SETTINGS.findIndex((it) => it.name === name)
   return settings.reduce((bits, { name }) => bits | bitOf(name), 0)
+}
+
+/** The bits of the first byte of an encoded memory. The rowid and the changes follow it. */
+const MEMORY = { afterFailedCommit: 1, counters: 2, rowid: 4, changes: 8 }
+
+/** Returns the last part of an idle baton with its dot, or nothing if there is nothing to remember. */
+function encodeMemory({ counters, isAfterFailedCommit }: SessionMemory): string {
+  if (!counters && !isAfterFailedCommit) return ''
+  const bytes = Buffer.alloc(18)
+  bytes[0] =
+    (isAfterFailedCommit ? MEMORY.afterFailedCommit : 0) |
+    (counters ? MEMORY.counters : 0) |
+    (counters?.lastInsertRowid === undefined ? 0 : MEMORY.rowid) |
+    (counters?.changes === undefined ? 0 : MEMORY.changes)
+  bytes.writeBigInt64BE(counters?.lastInsertRowid ?? 0n, 1)
+  bytes.writeUIntBE(counters?.changes ?? 0, 9, 6)
+  return `.${bytes.toString('base64url')}`
+}
+
+function decodeMemory(text: string): SessionMemory {
+  const bytes = Buffer.from(text, 'base64url')
+  const has = (bit: number): boolean => (bytes[0]! & bit) !== 0
+  const counters = {
+    lastInsertRowid: has(MEMORY.rowid) ? bytes.readBigInt64BE(1) : undefined,
+    changes: has(MEMORY.changes) ? bytes.readUIntBE(9, 6) : undefined,
+  }
+  return {
+    counters: has(MEMORY.counters) ? counters : undefined,
+    isAfterFailedCommit: has(MEMORY.afterFailedCommit),
+  }
 }
 
 function expired(): HttpError {

@@ -1,4 +1,4 @@
-import { NO_RESULT } from '@quorumlite/client/internal'
+import { MENTIONS_COUNTER, NO_RESULT } from '@quorumlite/client/internal'
 import { endsClient, type SqlError } from '../exchange/http-error.ts'
 import { encodeRows, measureRows, type Pieces, type RowSyntax } from '../json/encode-rows.ts'
 import { joined } from '../exchange/respond.ts'
@@ -49,8 +49,10 @@ export class Cursor {
    * @throws QuorumliteError if the token is no longer valid
    */
   async start(): Promise<void> {
+    // A query of last_insert_rowid() or changes() needs the session, so it is not streamed.
     const last = this.#steps.findLastIndex(
-      ({ parsed, refusal }) => parsed.kind !== 'read' || refusal,
+      ({ parsed, refusal }) =>
+        parsed.kind !== 'read' || refusal || MENTIONS_COUNTER.test(parsed.sql),
     )
     try {
       await this.#runner.run(last + 1)

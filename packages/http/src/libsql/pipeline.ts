@@ -4,13 +4,7 @@ import { gone, type Steps } from '../exchange/exchange.ts'
 import { badRequest, endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
 import type { Pieces } from '../json/encode-rows.ts'
 import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
-import {
-  type Outcome,
-  refuseUnusedOff,
-  type Step,
-  StepRunner,
-  toSqlError,
-} from '../sql/step-runner.ts'
+import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeColumns, encodeError, encodeResult } from './encode.ts'
 import type { StreamRequest } from './messages.ts'
 import { refusalOf, type Stream } from './stream.ts'
@@ -45,8 +39,7 @@ export class Pipeline {
   readonly #answers: Answer[] = [];
 
   /**
-   * Stores and resolves the SQL texts of all requests before any of them runs. So a statement can
-   * be refused because of what follows it, as `refuseUnusedOff` does.
+   * Stores and resolves the SQL texts of all requests before any of them runs.
    *
    * @throws HttpError 400, and the errors of `Exchange.hold`
    */
@@ -74,7 +67,6 @@ export class Pipeline {
       if ('steps' in planned) for (const step of planned.steps) pipeline.steps.push(step)
       yield
     }
-    if (pipeline.closesStream) yield* refuseUnusedOff(pipeline.steps, scope)
     return pipeline
   }
 

@@ -19,13 +19,7 @@ import { codeOf } from '../sql/error-text.ts'
 import { GatewaySession } from '../sql/gateway-session.ts'
 import { parseSqlInSteps } from '../sql/parse-in-steps.ts'
 import { RequestScope } from '../sql/request-scope.ts'
-import {
-  type Outcome,
-  refuseUnusedOff,
-  type Step,
-  StepRunner,
-  toSqlError,
-} from '../sql/step-runner.ts'
+import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeResult, errorText, type ResultFormat } from './encode.ts'
 import { parseStatements } from './parse-statements.ts'
 
@@ -129,7 +123,6 @@ export async function runSteps(
   session: GatewaySession,
   scope: RequestScope,
 ): Promise<RunOutcome> {
-  await scope.exchange.run(refuseUnusedOff(steps, scope))
   const runner = new StepRunner(steps, session, scope)
   const { outcomes } = runner
   try {

@@ -1,6 +1,7 @@
 import type { Client } from '@quorumlite/client'
 import {
   NO_RESULT,
+  type SessionMemory,
   type SessionStatement,
   type SettingChange,
   SqlSession,
@@ -8,9 +9,14 @@ import {
 import type { SqlValue } from '@quorumlite/wire'
 import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
-import { checkStrandedSetting } from './stranded-foreign-keys.ts'
+import { followsUnusedOff, refuseCascade } from './stranded-foreign-keys.ts'
 
 const ROW_OPTIONS = { values: true, columnTypes: true, integers: 'bigint' } as const
+/**
+ * Many clients send each statement on a new stream. There, last_insert_rowid() would be 0 where its
+ * sender expects the key of a row, so it is refused until the stream has written.
+ */
+const NO_MEMORY: SessionMemory = { counters: undefined, isAfterFailedCommit: false }
 
 /**
  * The SQL session of one stream of Hrana, or of one request of rqlite. It adds libSQL's ALTER COLUMN
@@ -20,15 +26,28 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
   readonly client: Client
   readonly database: string
 
-  constructor(client: Client, database: string, settings: readonly SettingChange[] = []) {
-    super({ database: () => client.database(database), statementOptions: ROW_OPTIONS, settings })
+  constructor(
+    client: Client,
+    database: string,
+    settings: readonly SettingChange[] = [],
+    memory: SessionMemory = NO_MEMORY,
+  ) {
+    super({
+      database: () => client.database(database),
+      statementOptions: ROW_OPTIONS,
+      settings,
+      memory,
+      // Migration tools rebuild a table on the assumption that foreign keys are off, as in SQLite.
+      keepsChildRows: true,
+    })
     this.client = client
     this.database = database
   }
 
   override async run(statement: SessionStatement, scope: RequestScope): Promise<SqlResult> {
     const { parsed } = statement
-    checkStrandedSetting(parsed, this, this.isAutocommit)
+    if (followsUnusedOff(parsed, this, this.isAutocommit))
+      await this.#refuseCascade([statement], scope)
     if (parsed.kind !== 'alterColumn') return super.run(statement, scope)
     const isAlone = this.isAutocommit
     try {
@@ -48,7 +67,21 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
     end: 'commit' | 'rollback',
     scope: RequestScope,
   ): Promise<SqlResult[]> {
-    for (const { parsed } of statements) checkStrandedSetting(parsed, this, false)
+    const suspects = statements.filter(({ parsed }) => followsUnusedOff(parsed, this, false))
+    if (suspects.length > 0 && end === 'commit') await this.#refuseCascade(statements, scope)
     return super.runBlock(statements, end, scope)
+  }
+
+  async #refuseCascade(
+    statements: readonly SessionStatement[],
+    scope: RequestScope,
+  ): Promise<void> {
+    if (!this.isAutocommit) return this.useTransaction(scope, (tx) => refuseCascade(tx, statements))
+    const options = { ...this.beginOptions, signal: scope.signal }
+    await using tx = await this.client.database(this.database).begin(options)
+    await refuseCascade(tx, statements).catch((error: unknown) => {
+      // A statement that ends the trial, as with OR ROLLBACK, reports its own error in the real run.
+      if (tx.ended?.code !== 'TRANSACTION_ROLLED_BACK') throw error
+    })
   }
 }

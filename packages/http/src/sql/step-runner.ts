@@ -38,7 +38,9 @@ export type Outcome =
 
 /** Turns a script into steps. Each runs only if the one before has succeeded. */
 export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> {
-  return (yield* scope.parseScript(sql)).map((parsed, i) => ({
+  const all = yield* scope.parseScript(sql)
+  const statements = all.length > BATCH_STATEMENTS_MAX - 2 ? yield* joinWrites(all, scope) : all
+  return statements.map((parsed, i) => ({
     parsed,
     condition: i > 0 ? { type: 'ok', step: i - 1 } : undefined,
     wantsRows: false,
@@ -46,27 +48,36 @@ export function* toScriptSteps(sql: string, scope: RequestScope): Steps<Step[]> 
 }
 
 /**
- * Given the last steps of a session, refuses a `PRAGMA foreign_keys = OFF` that no write follows.
- * Its sender believes that the setting outlasts the session. It would drop a table next, with
- * foreign keys on, which can delete the rows of child tables.
+ * Joins consecutive writes between BEGIN and COMMIT into scripts, so that a dump of any length fits
+ * into one batch. The last write of each series stays by itself, since its result gives the session
+ * the values of changes() and last_insert_rowid().
  */
-export function* refuseUnusedOff(steps: readonly Step[], scope: RequestScope): Steps<void> {
-  let refusal: SqlError | undefined
-  for (const step of steps.toReversed()) {
-    if (step.refusal) continue
-    const { kind, sql } = step.parsed
-    for (const parsed of kind === 'script'
-      ? (yield* scope.parseScript(sql)).reverse()
-      : [step.parsed]) {
-      if (USES_SETTINGS.has(parsed.kind)) return
-      if (parsed.kind !== 'setting' || parsed.name !== 'foreign_keys') continue
-      if (parsed.on) return
-      step.refusal = refusal ??= unusedOff()
+function* joinWrites(statements: readonly ParsedSql[], scope: RequestScope): Steps<ParsedSql[]> {
+  const joins = (parsed: ParsedSql | undefined): boolean =>
+    parsed?.kind === 'write' &&
+    (parsed.verb ?? 'drop') === 'drop' &&
+    parsed.sql.length < JOINED_CHARS
+  const joined: ParsedSql[] = []
+  let sql = ''
+  let isInBlock = false
+  for (const [i, parsed] of statements.entries()) {
+    if (parsed.kind === 'begin') isInBlock = true
+    else if (parsed.kind === 'commit' || parsed.kind === 'rollback') isInBlock = false
+    const isJoined = isInBlock && joins(parsed) && joins(statements[i + 1])
+    // The line break ends a comment at the end of the statement.
+    if (isJoined) sql += `${parsed.sql}\n;`
+    if (sql !== '' && (!isJoined || sql.length >= JOINED_CHARS)) {
+      scope.exchange.hold(sql.length)
+      joined.push({ sql, kind: 'script' })
+      sql = ''
+      yield
     }
+    if (!isJoined) joined.push(parsed)
   }
+  return joined
 }
 
-const USES_SETTINGS = new Set<ParsedSql['kind']>(['write', 'alterColumn', 'begin'])
+const JOINED_CHARS = 32 * 1024
 /** The kinds of statements that `Database.batch` can run. */
 const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'setting'])
 /**
@@ -193,7 +204,8 @@ export class StepRunner {
       : []
     this.#succeed(NO_RESULT)
     for (const i of before.keys()) this.#succeed(results[i] ?? NO_RESULT)
-    this.#session.fail(error)
+    if (index === block.length) this.#session.failCommit(error)
+    else this.#session.fail(error)
     this.#fail(error)
   }
 
@@ -273,12 +285,4 @@ function followsSuccess(condition: Step['condition'], previous: number): boolean
     (each) => each.type !== 'not' || each.cond.type !== 'is_autocommit',
   )
   return others.length === 1 && followsSuccess(others[0], previous)
-}
-
-function unusedOff(): QuorumliteError {
-  const message =
-    'PRAGMA foreign_keys = OFF would have no effect: it ends with this request, and no write follows it'
-  const hint =
-    "Send it in the request of the statements that need it, as client.migrate() does. For drizzle-kit, use the dialect 'turso' instead of 'sqlite'."
-  return new QuorumliteError('STATEMENT_REFUSED', message, { hint })
 }

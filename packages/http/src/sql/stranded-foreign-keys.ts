@@ -1,19 +1,33 @@
-// Refuses a DROP TABLE whose sender wrongly believes that foreign keys are off. A connection pool,
-// such as that of Go, may send `PRAGMA foreign_keys = OFF` on one stream, and DROP TABLE on the
-// next. With foreign keys still on, that would delete the rows of child tables.
+// Refuses a statement that would change child rows while its sender believes that foreign keys are
+// off. Many clients send `PRAGMA foreign_keys = OFF` on one stream, and their statements on others,
+// where foreign keys are on. DROP TABLE needs no check, because it never changes child rows here.
 
-import type { Client } from '@quorumlite/client'
-import { type ParsedSql, parseScript, sharedClientOf } from '@quorumlite/client/internal'
+import type { Client, Transaction } from '@quorumlite/client'
+import { type ParsedSql, type SessionStatement, sharedClientOf } from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
-import { firstWords, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 
 const WINDOW_MS = 60_000
+const MAY_CASCADE = /\b(delete|update|replace)\b|^\s*(insert|with)\b/i
+const ON_IN_SCRIPT = /\bpragma\s+foreign_keys\s*=\s*(on|1|true|yes)\s*;?\s*$/i
+/** Lists the foreign keys with actions, and says whether a trigger mentions their parent table. */
+const ACTIONS = `select t.name as child, k."from" as "column", lower(k."table") as parent,
+    exists (select 1 from sqlite_schema where type = 'trigger' and instr(lower(sql), lower(k."table"))) as inTrigger
+  from sqlite_schema t, pragma_foreign_key_list(t.name) k
+  where t.type = 'table' and (k.on_delete not in ('NO ACTION', 'RESTRICT') or k.on_update not in ('NO ACTION', 'RESTRICT'))`
+
+interface Action {
+  readonly child: string
+  readonly column: string
+  readonly parent: string
+  readonly inTrigger: number | bigint
+}
 
 /**
- * The last `PRAGMA foreign_keys = OFF` of each token's client. It is kept until a write has run
- * with that setting.
+ * When each token's client last sent `PRAGMA foreign_keys = OFF` to each database. An entry is kept
+ * until a write has run with that setting, or the token turns foreign keys on.
  */
-const unused = new WeakMap<Client, { readonly database: string; readonly atMs: number }>()
+const unused = new WeakMap<Client, Map<string, number>>()
 
 export interface SessionState {
   readonly client: Client
@@ -22,35 +36,73 @@ export interface SessionState {
 }
 
 /**
- * Notes a `PRAGMA foreign_keys = OFF`, and refuses a DROP TABLE that follows it on another stream.
- * Called before each statement.
- *
- * @throws QuorumliteError STATEMENT_REFUSED
+ * Notes a `PRAGMA foreign_keys`. Returns true if the statement needs `refuseCascade`. Called before
+ * each statement.
  */
-export function checkStrandedSetting(
+export function followsUnusedOff(
   parsed: ParsedSql,
-  session: SessionState,
+  { client, database, hasForeignKeys }: SessionState,
   isAutocommit: boolean,
-): void {
-  const { database } = session
-  const client = sharedClientOf(session.client)
-  const isSetting = parsed.kind === 'setting' && parsed.name === 'foreign_keys'
-  if (isSetting && !parsed.on && isAutocommit)
-    return void unused.set(client, { database, atMs: systemClock.nowMs() })
-  const last = unused.get(client)
-  if (last?.database !== database) return
-  const isUsed = !session.hasForeignKeys && parsed.kind !== 'read' && parsed.kind !== 'setting'
-  if (isSetting || isUsed || systemClock.nowMs() > last.atMs + WINDOW_MS) unused.delete(client)
-  else if (parsed.verb === 'drop' && firstWords(parsed.sql, 2) === 'drop table') throw stranded()
-  else if (parsed.kind === 'script')
-    for (const each of parseScript(parsed.sql))
-      if (each.kind !== 'script') checkStrandedSetting(each, session, false)
+): boolean {
+  const shared = sharedClientOf(client)
+  const times = unused.get(shared)
+  if (parsed.kind === 'setting' && parsed.name === 'foreign_keys') {
+    if (parsed.on) times?.delete(database)
+    else if (isAutocommit)
+      unused.set(shared, (times ?? new Map<string, number>()).set(database, systemClock.nowMs()))
+    return false
+  }
+  const atMs = times?.get(database)
+  if (atMs === undefined || (parsed.kind !== 'write' && parsed.kind !== 'script')) return false
+  const isOver = !hasForeignKeys || systemClock.nowMs() > atMs + WINDOW_MS
+  if (isOver || ON_IN_SCRIPT.test(parsed.sql.slice(-64))) times!.delete(database)
+  return !isOver && MAY_CASCADE.test(parsed.sql)
 }
 
-function stranded(): QuorumliteError {
-  const message =
-    'DROP TABLE would run with foreign keys on: this token has turned them off on another stream'
+/**
+ * Runs the statements with and without foreign keys, and undoes both runs. Foreign keys have to be
+ * on in `tx`, and are on afterwards.
+ *
+ * @throws QuorumliteError STATEMENT_REFUSED if the two runs leave different child rows
+ */
+export async function refuseCascade(
+  tx: Transaction,
+  statements: readonly SessionStatement[],
+): Promise<void> {
+  const texts = statements.map(({ parsed }) => parsed.sql.toLowerCase())
+  const actions = (await tx.query<Action>(ACTIONS)).filter(
+    ({ parent, inTrigger }) => inTrigger || texts.some((text) => text.includes(parent)),
+  )
+  if (actions.length === 0) return
+  const tryWith = (foreignKeys: 'ON' | 'OFF'): Promise<string[]> =>
+    tx.transaction(async (trial) => {
+      await trial.execute(`PRAGMA foreign_keys = ${foreignKeys}`)
+      // The real run reports the errors.
+      for (const { parsed, params } of statements)
+        if (!(await trial.execute(parsed.sql, params).catch(() => undefined))) break
+      const summaries: string[] = []
+      for (const action of actions) summaries.push(await summarize(trial, action))
+      await trial.rollback()
+      return summaries
+    })
+  const [off, on] = [await tryWith('OFF'), await tryWith('ON')]
+  const changed = actions.find((_, i) => off[i] !== on[i])
+  if (changed) throw stranded(changed.child)
+}
+
+/** Counts the rows, references and violations of a child table. Each action changes one of these. */
+async function summarize(tx: Transaction, { child, column }: Action): Promise<string> {
+  const quote = (name: string): string => `"${name.replaceAll('"', '""')}"`
+  const sql = `select count(*), count(${quote(column)}), (select count(*) from pragma_foreign_key_check(?)) from ${quote(child)}`
+  return tx.query(sql, [child], { values: true }).then(
+    (rows) => rows.join(),
+    (error: Error) => error.message,
+  )
+}
+
+function stranded(child: string): QuorumliteError {
+  const message = `the statement would affect rows of table ${child} through a foreign key, but this token has turned foreign keys off on another stream`
   const hint =
-    'Send the pragma and its statements on one connection, in Go through db.Conn(). To drop the table with foreign keys on, send PRAGMA foreign_keys = ON first.'
+    'Send the pragma and its statements on one connection or in one request: with client.migrate(), or in Go through db.Conn(). To run the statement with foreign keys on, send PRAGMA foreign_keys = ON first.'
   return new QuorumliteError('STATEMENT_REFUSED', message, { hint })
 }

@@ -67,7 +67,6 @@ async function runInSession(
   try {
     return await sql.run({ parsed }, { signal, readOptions: { consistency, attach } })
   } catch (error) {
-    if (sql.failure && parsed.kind === 'commit') sql.close()
     if (error !== failure || !sql.failure || !(error instanceof QuorumliteError)) throw error
     throw new QuorumliteError(error.code, `the statement was not executed: ${error.message}`, {
       cause: error,

@@ -1,0 +1,19 @@
+"""Rebuilds the table author with Alembic's batch mode. Usage: rebuild-alembic.py URL"""
+
+import os
+import sys
+
+import sqlalchemy as sa
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+
+url = sys.argv[1]
+if url.startswith("file:"):
+    engine = sa.create_engine("sqlite:///" + url.removeprefix("file:"))
+else:
+    token = {"auth_token": os.environ["QUORUMLITE_TOKEN"]}
+    engine = sa.create_engine(url.replace("http:", "sqlite+libsql:"), connect_args=token)
+
+with engine.begin() as connection:
+    with Operations(MigrationContext.configure(connection)).batch_alter_table("author") as batch:
+        batch.alter_column("name", nullable=False)
