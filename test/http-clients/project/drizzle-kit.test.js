@@ -52,16 +52,14 @@ const NOT_NULL = "text('name').notNull().default('nobody')"
 const nameColumn = () =>
   rowsOf(`select "notnull", dflt_value from pragma_table_info('author') where name = 'name'`)
 
-await test('the dialect sqlite creates tables, and its rebuild is refused with a hint', async () => {
+await test('the dialect sqlite creates tables, and rebuilds one', async () => {
   assert.match(push('sqlite', {}).output, /Changes applied/)
   await db.executeMultiple(
     "insert into author values (1, 'ann'), (2, 'bob'); insert into book values (1, 1), (2, 1), (3, 2)",
   )
-  const { status, output } = push('sqlite', { name: NOT_NULL })
+  assert.match(push('sqlite', { name: "text('name').default('x')" }).output, /Changes applied/)
   await assertRowsKept()
-  assert.equal(status, 1)
-  assert.match(output, /use the dialect 'turso'/)
-  assert.deepEqual(await nameColumn(), [[0, null]])
+  assert.deepEqual(await nameColumn(), [[0, "'x'"]])
 })
 
 await test('the dialect turso alters a column', async () => {

@@ -1,7 +1,8 @@
 // What the clients of test/http-clients do not reach.
 
+import type { Database } from 'quorumlite'
 import { createGateway } from 'quorumlite/http'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import {
   CLOSE,
   type GatewayFixture,
@@ -50,26 +51,47 @@ describe('settings', () => {
     expect(await count('child')).toBe(1)
   })
 
+  const DROP = 'drop table parent'
+
   test.each([
-    ['alone', ['PRAGMA foreign_keys=OFF;']],
-    ['before a query', ['pragma main.foreign_keys = 0', 'select 1']],
-    ['before another setting', ['pragma foreign_keys(no)', 'pragma legacy_alter_table = on']],
-    ['at the end of a script', [sequence('update parent set name = 1; pragma foreign_keys = off')]],
-  ])('foreign_keys = OFF is refused %s, if the stream closes', async (_, requests) => {
-    const [first] = await stream().send(...requests, CLOSE)
-    expect(first!.error).toMatchObject({
-      code: 'STATEMENT_REFUSED',
-      message: expect.stringContaining("'turso'"),
-    })
+    ['alone', [DROP]],
+    ['in a transaction', ['begin', DROP, 'commit']],
+    ['in a batch', [transactionOf('select 1', DROP)]],
+    ['in a script', [sequence(`select 1; ${DROP}`)]],
+    ['after a lone OFF', ['pragma foreign_keys = off', DROP, 'pragma foreign_keys = on']],
+  ])('DROP TABLE changes no child rows %s', async (name, requests) => {
+    const own = stream()
+    for (const request of requests) {
+      const [outcome] = await (name.includes('lone')
+        ? stream().run(request, CLOSE)
+        : own.run(request))
+      expect(outcome).toBe('ok')
+    }
+    await expect(count('parent')).rejects.toThrow('no such table')
+    expect(await count('child')).toBe(1)
   })
 
-  test('a pool that has left foreign_keys = OFF on another stream drops no table', async () => {
-    const drop = 'drop table parent'
-    await stream().run('pragma foreign_keys = off')
-    for (const request of [drop, sequence(`select 1; ${drop}`), transactionOf(drop)])
-      expect(JSON.stringify(await stream().send(request, CLOSE))).toContain('on another stream')
+  test('a batch with DROP TABLE reports an error at its step', async () => {
+    const [batch] = await stream().send(transactionOf('select 7', DROP, 'nonsense'))
+    const { step_results: results, step_errors: errors } = batch!.response!.result!
+    expect([results[1]!.rows[0]![0]!.value, errors.findIndex(Boolean)]).toEqual(['7', 3])
+  })
+
+  test('after an unused foreign_keys = OFF, only what would cascade is refused', async () => {
+    await stream().run('pragma foreign_keys = off', CLOSE)
+    for (const sql of ['delete from parent', 'replace into parent values (1, 1)']) {
+      for (const requests of [[sql], [transactionOf(sql)], ['begin', sql, 'commit']])
+        expect(JSON.stringify(await stream().send(...requests))).toContain('on another stream')
+    }
+    const harmless = [
+      'insert into parent values (2, 2)',
+      'update parent set name = 1',
+      'delete from parent where id = 2',
+    ]
+    expect(await stream().run(...harmless)).toEqual(['ok', 'ok', 'ok'])
     expect([await count('parent'), await count('child')]).toEqual([1, 1])
-    expect(await stream().run('pragma foreign_keys = on', drop)).toEqual(['ok', 'ok'])
+    await stream().run('pragma foreign_keys = on', 'delete from parent')
+    expect(await count('child')).toBe(0)
   })
 
   test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
@@ -114,13 +136,42 @@ describe('transactions', () => {
     ])
   })
 
-  test('after a failed COMMIT, statements fail until ROLLBACK', async () => {
+  test.each([[[]], [['rollback']]])('a failed COMMIT ends it, and %j may follow', async (next) => {
     const own = stream()
     await own.run('begin', 'insert into child values (7)')
     expect(await own.run('commit')).toEqual(['SQLITE_CONSTRAINT'])
+    expect(await own.run(...next, 'select count(*) from child')).toEqual([
+      ...next.map(() => 'ok'),
+      '1',
+    ])
+  })
+
+  test('a dump with more statements than a batch takes is one batch', async () => {
+    const dump = (last: string): object =>
+      sequence(`begin; ${'insert into child values (1) -- note\n;'.repeat(5000)} ${last}; commit`)
+    using begin = vi.spyOn(
+      Object.getPrototypeOf(fixture.ql.client.database('main')) as Database,
+      'begin',
+    )
+    expect(await stream().run(dump('nonsense; delete from child'), CLOSE)).toEqual([
+      'SQLITE_ERROR',
+      'ok',
+    ])
     expect(
-      await own.run('insert into parent values (7, 7)', 'rollback', 'select count(*) from parent'),
-    ).toEqual(['TRANSACTION_ROLLED_BACK', 'ok', '1'])
+      await stream().run(dump('delete from child where rowid < 3'), 'select changes()'),
+    ).toEqual(['ok', '2'])
+    expect([await count('child'), begin.mock.calls.length]).toEqual([4999, 0])
+  })
+
+  test('last_insert_rowid() is known after a write of the stream, and its column has its name', async () => {
+    const own = stream()
+    const query = 'select Last_Insert_Rowid( ), changes() + 1'
+    expect(await own.run(query)).toEqual(['STATEMENT_REFUSED'])
+    await own.run(transactionOf('insert into parent values (-9223372036854775807, 1)'))
+    expect((await own.send(query))[0]!.response!.result).toMatchObject({
+      cols: [{ name: 'Last_Insert_Rowid( )' }, { name: 'changes() + 1' }],
+      rows: [[{ value: '-9223372036854775807' }, { value: '2' }]],
+    })
   })
 
   test('after a failed BEGIN, the rest of its request does not run', async () => {
@@ -154,7 +205,7 @@ describe('transactions', () => {
     expect(own.baseUrl).toBe('https://gateway-1.example.com/d/main/')
     const replay = Object.assign(stream(), { baton: own.baton })
     await own.run('select 1')
-    for (const sql of ['delete from parent', 'commit', 'delete from parent', 'rollback'])
+    for (const sql of ['delete from parent', 'delete from parent', 'commit'])
       expect(await replay.run(sql)).toEqual(['STREAM_EXPIRED'])
     expect(await replay.run('select count(*) from child')).toEqual(['1'])
     await own.run('commit')

@@ -183,6 +183,11 @@ const OTHERS = [
   '+1; insert into child values (1); PRAGMA main."Foreign_Keys"(no); delete from t',
   'insert into child values (7); begin; insert into child values (7); +7; commit',
   'pragma defer_foreign_keys = on; begin; pragma defer_foreign_keys; +1; commit; pragma defer_foreign_keys',
+  '+5; select last_insert_rowid(); select changes(); +5; select changes(); select last_insert_rowid()',
+  '+5; +6; update t set a = a; select changes(); delete from t where a = 9; select changes() || last_insert_rowid()',
+  '+5; begin; insert into child values (last_insert_rowid()); select last_insert_rowid(); rollback; select changes()',
+  '+5; insert into t values (last_insert_rowid() + 1), (last_insert_rowid() + 1); select changes() order by changes()',
+  "+5; insert or ignore into t values (5); select 'changes()' || changes() || last_insert_rowid /**/ ()",
   'begin; pragma user_version = 7; pragma user_version; rollback; pragma user_version',
 ]
 
@@ -240,13 +245,13 @@ describe('the listed differences', () => {
       'begin; +1; insert or rollback into t values (1); +2; commit; +3',
       'ok *, ok *, error, ok, error, ok, [2,3][]',
       `${LOST}, error, ok, [3][]`,
-      `${LOST}, error *, error *, [][]`,
+      `${LOST}, error, ok, [3][]`,
     ],
     [
       'begin; insert into child values (1); commit; +1; commit',
       'ok *, ok *, error *, ok *, ok, [1][1]',
       'ok *, ok *, error, ok, error, [1][]',
-      'ok *, ok *, error *, error *, error *, [][]',
+      'ok *, ok *, error, ok, error, [1][]',
     ],
     [
       'begin; pragma foreign_keys = off; pragma foreign_keys; commit; pragma foreign_keys',
@@ -259,6 +264,12 @@ describe('the listed differences', () => {
       'ok, ok, ok *, ok *, ok *, ok *, 0 *, ok, [1][1]',
       'ok, ok, ok *, ok *, ok *, ok *, 1 *, ok, [1][1]',
       'ok, ok, ok *, ok *, ok *, ok *, 1 *, ok, [1][1]',
+    ],
+    [
+      '+1; insert into child values (1); begin; drop table t; select count(*) from child; rollback',
+      'ok, ok, ok *, ok *, 0 *, ok, [1][1]',
+      'ok, ok, ok *, ok *, 1 *, ok, [1][1]',
+      'ok, ok, ok *, ok *, 1 *, ok, [1][1]',
     ],
     ['pragma journal_mode', 'memory, [][]', 'wal, [][]', 'wal, [][]'],
     ['pragma nonsense', 'ok, [][]', 'error, [][]', 'error, [][]'],

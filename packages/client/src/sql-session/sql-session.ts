@@ -214,10 +214,10 @@ export class SqlSession<T = Row> {
     const database = await this.#options.database(call.signal)
     const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
       const batch: StatementInput[] = [...first, ...texts, ...last]
-      const all = await database.batch<T>(batch, options).catch((error: unknown) => {
+      const all = await database.batch(batch, options).catch((error: unknown) => {
         throw withoutFirstStatements(error, first.length)
       })
-      return substituted.map(({ restore }, i) => restore(all[first.length + i]!))
+      return substituted.map(({ restore }, i) => restore(all[first.length + i] as RunResult<T>))
     }
     if (end === 'rollback') return run([[...before, 'BEGIN'].join(';')], ['ROLLBACK'])
     const results = await reportingWrite(run(before, []), call).catch((error: unknown) => {

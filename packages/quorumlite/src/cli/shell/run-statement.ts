@@ -1,4 +1,4 @@
-import type { ParsedSql, RunResult } from '@quorumlite/client/internal'
+import { MENTIONS_COUNTER, type ParsedSql, type RunResult } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
@@ -33,8 +33,9 @@ export async function runStatement(parsed: ParsedSql, options: RunOptions): Prom
 async function run(parsed: ParsedSql, options: RunOptions): Promise<Summary> {
   const { session, output } = options
   const { sql } = session
-  if (parsed.kind === 'read' && session.transactionState === 'none')
-    return read(parsed.sql, options)
+  // A stream does not get the session's values of last_insert_rowid() and changes().
+  const isStreamed = parsed.kind === 'read' && !MENTIONS_COUNTER.test(parsed.sql)
+  if (isStreamed && session.transactionState === 'none') return read(parsed.sql, options)
   const wasOpen = sql.transaction !== undefined
   const result = await runInSession(parsed, options)
   if (result.columns.length > 0) {
@@ -55,7 +56,7 @@ async function run(parsed: ParsedSql, options: RunOptions): Promise<Summary> {
 
 /**
  * A person sees each error before the next statement, and a script ends at its first one. So BEGIN
- * and COMMIT end a lost transaction here, where a program would have to send ROLLBACK.
+ * ends a lost transaction here, where a program would have to send ROLLBACK.
  */
 async function runInSession(
   parsed: ParsedSql,
