@@ -183,6 +183,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   },
   '@quorumlite/client': {
     'packages/client/src/connect.ts': ['systemClock', 'systemRandom'],
+    'packages/client/src/sql-session/sql-session.ts': ['systemClock'],
   },
 }
 

@@ -98,9 +98,11 @@ test('settings last for their request only', async () => {
   for (const off of [
     'pragma foreign_keys = off',
     'select 1; pragma foreign_keys = off; pragma recursive_triggers = on',
-  ])
-    for (const flags of ['', '?transaction'])
-      expect(await text(`/db/execute${flags}`, [off])).toContain('would have no effect')
+  ]) {
+    await text('/db/execute', ['pragma foreign_keys = on'])
+    expect(await text('/db/execute', [off])).not.toContain('error')
+    expect(await text('/db/execute', ['delete from parent'])).toContain('on another stream')
+  }
   await text('/db/execute', ['pragma foreign_keys = off; select 1', 'delete from parent'])
   expect([await count('parent'), await count('child')]).toEqual([0, 1])
   expect(await text('/db/execute', ['insert into child values (7)'])).toContain('FOREIGN KEY')

@@ -93,7 +93,9 @@ test('it fails if it has lost the writer before it has got its snapshot', async 
     return begin(options)
   })
   await pause()
-  expect(await run('select n from account')).toBe('TRANSACTION_ROLLED_BACK')
+  expect(await run('select n from account', 'select n from account')).toBe(
+    'TRANSACTION_ROLLED_BACK',
+  )
 })
 
 test.each([[['begin immediate']], [['begin', 'delete from account']]])(

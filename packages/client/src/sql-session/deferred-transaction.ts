@@ -6,6 +6,7 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { createHash } from 'node:crypto'
+import { isUint8Array } from 'node:util/types'
 import type { OpenTransaction } from '../api/transaction.ts'
 
 /** A transaction that has only read gives up the writer this long after it has got it. */
@@ -188,7 +189,7 @@ export class DeferredTransaction {
 }
 
 function sizeOf(value: unknown): number {
-  return 8 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0)
+  return 8 + (typeof value === 'string' || isUint8Array(value) ? value.length : 0)
 }
 
 function hashRows({ rows }: HasRows): string {
@@ -197,8 +198,8 @@ function hashRows({ rows }: HasRows): string {
     let text = '\n'
     for (const value of Object.values(row as object) as unknown[]) {
       text += `${typeof value} ${sizeOf(value)} `
-      if (value instanceof Uint8Array) hash.update(`${text}blob`).update(value)
-      text = value instanceof Uint8Array ? '' : `${text}${String(value)},`
+      if (isUint8Array(value)) hash.update(`${text}blob`).update(value)
+      text = isUint8Array(value) ? '' : `${text}${String(value)},`
     }
     hash.update(text)
   }

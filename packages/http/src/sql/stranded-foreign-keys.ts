@@ -3,13 +3,18 @@
 // where foreign keys are on. DROP TABLE needs no check, because it never changes child rows here.
 
 import type { Client, Transaction } from '@quorumlite/client'
-import { type ParsedSql, type SessionStatement, sharedClientOf } from '@quorumlite/client/internal'
+import {
+  type ParsedSql,
+  parseScript,
+  type SessionStatement,
+  sharedClientOf,
+} from '@quorumlite/client/internal'
 import { systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
 const WINDOW_MS = 60_000
-const MAY_CASCADE = /\b(delete|update|replace)\b|^\s*(insert|with)\b/i
-const ON_IN_SCRIPT = /\bpragma\s+foreign_keys\s*=\s*(on|1|true|yes)\s*;?\s*$/i
+/** An INSERT can delete rows, through a conflict clause of its table or a trigger. */
+const MAY_CASCADE = /\b(delete|update|replace|insert)\b/i
 /** Lists the foreign keys with actions, and says whether a trigger mentions their parent table. */
 const ACTIONS = `select t.name as child, k."from" as "column", lower(k."table") as parent,
     exists (select 1 from sqlite_schema where type = 'trigger' and instr(lower(sql), lower(k."table"))) as inTrigger
@@ -44,6 +49,15 @@ export function followsUnusedOff(
   { client, database, hasForeignKeys }: SessionState,
   isAutocommit: boolean,
 ): boolean {
+  if (parsed.kind === 'script' && /foreign_keys/i.test(parsed.sql)) {
+    const state = { client, database, hasForeignKeys }
+    let follows = false
+    for (const each of parseScript(parsed.sql)) {
+      if (each.kind === 'setting' && each.name === 'foreign_keys') state.hasForeignKeys = each.on
+      if (each.kind !== 'script' && followsUnusedOff(each, state, isAutocommit)) follows = true
+    }
+    return follows
+  }
   const shared = sharedClientOf(client)
   const times = unused.get(shared)
   if (parsed.kind === 'setting' && parsed.name === 'foreign_keys') {
@@ -55,7 +69,7 @@ export function followsUnusedOff(
   const atMs = times?.get(database)
   if (atMs === undefined || (parsed.kind !== 'write' && parsed.kind !== 'script')) return false
   const isOver = !hasForeignKeys || systemClock.nowMs() > atMs + WINDOW_MS
-  if (isOver || ON_IN_SCRIPT.test(parsed.sql.slice(-64))) times!.delete(database)
+  if (isOver) times!.delete(database)
   return !isOver && MAY_CASCADE.test(parsed.sql)
 }
 
