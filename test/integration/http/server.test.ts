@@ -154,7 +154,7 @@ test('a write without an answer is reported as unknown, never as failed or rolle
   const answers = await Promise.all([
     new HranaStream(url, token).run(insert, CLOSE),
     new HranaStream(url, token).run(transactionOf(insert, insert), CLOSE),
-    open.run('commit', insert, 'rollback'),
+    open.run('commit', 'rollback', 'commit'),
     ...['', '?transaction'].map(async (flags) => {
       const response = await send(`${url}/db/execute${flags}`, token, [insert])
       return [response.status, await response.json()]
@@ -168,7 +168,7 @@ test('a write without an answer is reported as unknown, never as failed or rolle
   expect(answers).toEqual([
     [unknown, 'ok'],
     [unknown, 'ok'],
-    [unknown, unknown, unknown],
+    [unknown, unknown, 'SQLITE_ERROR'],
     ofRqlite,
     ofRqlite,
   ])
