@@ -38,7 +38,7 @@ const QUICK_OTHER_TESTS = [
   'test/integration/storage/power-loss.test.ts',
   'test/integration/transactions/transactions.test.ts',
   'test/integration/http/{libsql,rqlite}.test.ts',
-  'test/integration/adapters/drizzle.test.ts',
+  'test/integration/adapters/{drizzle,sqlite3}.test.ts',
 ]
 
 /**

@@ -4,6 +4,8 @@
 // addon cannot be downloaded.
 //
 // Usage: node test/adapters/run.mjs [FILE...], with files of project/. Default: all tests.
+//        node test/adapters/run.mjs --orms [TOOL...], for the project orms/: knex, sequelize,
+//        typeorm, mikro-orm, docs. Default: all of them.
 
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -25,7 +27,9 @@ import { dirname, join } from 'node:path'
 const ADAPTERS = new Set(['drizzle', 'kysely', 'prisma'])
 
 const root = join(import.meta.dirname, '../..')
-const source = join(import.meta.dirname, 'project')
+const isOrms = process.argv[2] === '--orms'
+const given = process.argv.slice(isOrms ? 3 : 2)
+const source = join(import.meta.dirname, isOrms ? 'orms' : 'project')
 const project = mkdtempSync(join(tmpdir(), 'quorumlite-adapters-'))
 const env = {
   ...process.env,
@@ -51,32 +55,48 @@ try {
     '--no-fund',
     '--loglevel=error',
   )
-  installAddon()
+  installAddon('better-sqlite3', 'better_sqlite3.node')
   installQuorumlite()
-  run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
-
-  const given = process.argv.slice(2)
-  const all = readdirSync(source, { recursive: true }).filter((file) => file.endsWith('.test.js'))
   console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
-  for (const file of given.length > 0 ? given : all) {
-    run(process.execPath, '--test-reporter=spec', file)
-    if (file === 'prisma-client.test.js') runPrismaExample()
-  }
+  if (isOrms) testOrms()
+  else testAdapters()
 } finally {
   rmSync(project, { recursive: true, force: true })
 }
 
-/** Builds the addon of better-sqlite3 once for each version of Node, and keeps it in the user's cache. */
-function installAddon() {
-  const directory = join(project, 'node_modules/better-sqlite3')
+function testAdapters() {
+  run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
+  const all = readdirSync(source, { recursive: true }).filter((file) => file.endsWith('.test.js'))
+  for (const file of given.length > 0 ? given : all) {
+    run(process.execPath, '--test-reporter=spec', file)
+    if (file === 'prisma-client.test.js') runPrismaExample()
+  }
+}
+
+function testOrms() {
+  installAddon('sqlite3', 'node_sqlite3.node')
+  cpSync(join(import.meta.dirname, 'project/differential/values.js'), join(project, 'values.js'))
+  const all = ['knex', 'sequelize', 'typeorm', 'mikro-orm', 'docs']
+  for (const tool of given.length > 0 ? given : all) {
+    // MikroORM needs Node 22. Its reference is node:sqlite, so it loads neither of the two addons.
+    const needsNode22 = tool === 'mikro-orm' || tool === 'docs'
+    const node = needsNode22 ? ['npx', '-y', '-p', 'node@22', 'node'] : [process.execPath]
+    const args = tool === 'docs' ? ['docs.test.js', root] : ['tool.test.js', tool]
+    run(...node, '--test-reporter=spec', ...args)
+  }
+}
+
+/** Builds an addon once for each version of Node, and keeps it in the user's cache. */
+function installAddon(name, file) {
+  const directory = join(project, 'node_modules', name)
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'))
-  const addon = join(directory, 'build/Release/better_sqlite3.node')
+  const addon = join(directory, 'build/Release', file)
   const cached = join(
     process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
-    `quorumlite/better-sqlite3-${version}-${process.arch}-abi${process.versions.modules}.node`,
+    `quorumlite/${name}-${version}-${process.arch}-abi${process.versions.modules}.node`,
   )
   if (existsSync(cached)) return cpSync(cached, addon)
-  run('npm', 'rebuild', 'better-sqlite3', '--loglevel=error')
+  run('npm', 'rebuild', name, '--loglevel=error')
   mkdirSync(dirname(cached), { recursive: true })
   cpSync(addon, `${cached}.${process.pid}`)
   renameSync(`${cached}.${process.pid}`, cached)

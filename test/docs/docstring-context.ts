@@ -42,6 +42,10 @@ declare global {
   const DatabaseSync: new (path: string, options: object) => ChangesetTarget
   const DuckDBInstance: typeof import('@duckdb/node-api').DuckDBInstance
   const Kysely: typeof import('kysely').Kysely
+  const createKnex: (config: object) => { migrate: { latest(): Promise<unknown> } }
+  const knex: ReturnType<typeof createKnex>
+  const Sequelize: new (options: object) => object
+  const DataSource: new (options: { type: 'better-sqlite3'; entities?: unknown[] }) => { initialize(): Promise<unknown> }
   const PrismaClient: new (options: { adapter: PrismaQuorumlite }) => object
   interface Tables { users: { id: number; name: string } }
 }

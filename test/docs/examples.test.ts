@@ -13,9 +13,10 @@ const fences = pages()
 const code = [
   // The example for Prisma needs a generated client: test/adapters/run.mjs runs it.
   // Those with `http` need other clients: test/http-clients/run.mjs runs them.
+  // Those with `orms` need Knex and the like: test/adapters/run.mjs compiles and runs them.
   ...fences.filter(
     ({ language, info }) =>
-      (language === 'ts' || language === 'js') && !['prisma', 'http'].includes(info),
+      (language === 'ts' || language === 'js') && !['prisma', 'http', 'orms'].includes(info),
   ),
   // Fragments use the result of `open()`; programs with imports can run on their own.
   ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),

@@ -15,6 +15,7 @@ const ENTRY_POINTS = [
   '@quorumlite/drizzle',
   '@quorumlite/duckdb',
   '@quorumlite/kysely',
+  '@quorumlite/orms',
   '@quorumlite/prisma',
 ]
 

@@ -29,6 +29,8 @@ export {
   toAdapterSettings,
 } from './adapters/run-statement.ts'
 export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
+export { MigrationScope } from './adapters/migration-scope.ts'
+export { MigratorRun } from './adapters/migrator-run.ts'
 export { applyMigration, type Migration } from './migrations/apply-migration.ts'
 export {
   type SplitStatement,

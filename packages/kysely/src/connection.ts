@@ -5,17 +5,19 @@ import {
   type AdapterSettings,
   fromDriverRows,
   isRead,
+  MigrationScope,
+  MigratorRun,
+  type RunResult,
   runStatement,
   toDriverParameters,
   TransactionGuard,
 } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
-import { MigratorRun } from './migrator-run.ts'
 
 // These queries mark the start and end of transactions and of migrations. They are passed through
 // `executeQuery`, because Kysely's query log wraps that method. They are recognized by object
-// identity, and their text is never sent.
+// identity, and their text is sent only within `inMigration`.
 const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
 const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
 export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
@@ -33,6 +35,8 @@ export class QuorumliteConnection implements DatabaseConnection {
   readonly #database: Database
   readonly #options: AdapterOptions
   readonly #roundsIntegers: boolean
+  /** Set within `inMigration`, whose transaction runs all queries, with BEGIN and COMMIT as text. */
+  readonly #scope: MigrationScope | undefined
   #transaction: OpenTransaction | undefined
   #guard: TransactionGuard | undefined
   #migrator: MigratorRun | undefined
@@ -41,11 +45,14 @@ export class QuorumliteConnection implements DatabaseConnection {
 
   constructor(database: Database, { options, roundsIntegers }: AdapterSettings) {
     this.#database = database
+    this.#scope = MigrationScope.current(database)
     this.#options = options
     this.#roundsIntegers = roundsIntegers
   }
 
   async executeQuery<R>(query: CompiledQuery, { signal }: Abortable = {}): Promise<QueryResult<R>> {
+    if (this.#scope && (query === BEGIN_MIGRATIONS || query === END_MIGRATIONS)) return { rows: [] }
+    if (this.#scope) return await this.#run(query, signal)
     if (query === BEGIN || query === BEGIN_READ_ONLY) await this.#begin(query === BEGIN_READ_ONLY)
     else if (query === COMMIT) await this.#commit()
     else if (query === ROLLBACK) await this.#rollback()
@@ -66,7 +73,8 @@ export class QuorumliteConnection implements DatabaseConnection {
     { signal }: Abortable = {},
   ): AsyncIterableIterator<QueryResult<R>> {
     const { sql, parameters } = query
-    if (this.#transaction || !isRead(sql)) return yield await this.#run(query, undefined)
+    if (this.#transaction || this.#scope || !isRead(sql))
+      return yield await this.#run(query, undefined)
     const stream = this.#database.stream<R & object>(
       sql,
       toDriverParameters(parameters),
@@ -82,7 +90,7 @@ export class QuorumliteConnection implements DatabaseConnection {
    * context. `guard.enter()` can mark that context only before the first `await` here.
    */
   async begin(readOnly: boolean): Promise<void> {
-    if (readOnly || this.#transaction) {
+    if (readOnly || this.#transaction || this.#scope) {
       await this.executeQuery(readOnly ? BEGIN_READ_ONLY : BEGIN)
       return
     }
@@ -129,19 +137,33 @@ export class QuorumliteConnection implements DatabaseConnection {
     // strategy decides whether the query is cancelled too, by calling `cancelQuery`.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
-    const { rows, columns, changes, lastInsertRowid } =
-      this.#migrator?.hasEnded === false
-        ? await this.#migrator.execute(sql, parameters, this.#transaction, options.signal)
-        : await runStatement(
-            this.#transaction ?? this.#database,
-            sql,
-            parameters,
-            options,
-            this.#roundsIntegers,
-          )
+    const { rows, columns, changes, lastInsertRowid } = await this.#send(sql, parameters, options)
     if (columns.length > 0) return { rows: rows as R[] }
     const insertId = lastInsertRowid !== undefined && { insertId: BigInt(lastInsertRowid) }
     return { rows: [], numAffectedRows: BigInt(changes), ...insertId }
+  }
+
+  #send(
+    sql: string,
+    parameters: readonly unknown[],
+    options: AdapterOptions,
+  ): Promise<RunResult<object>> {
+    if (this.#scope)
+      return this.#scope.execute(sql, toDriverParameters(parameters), this.#roundsIntegers)
+    if (this.#migrator?.hasEnded === false)
+      return this.#migrator.execute(
+        sql,
+        toDriverParameters(parameters),
+        this.#transaction,
+        options.signal,
+      )
+    return runStatement(
+      this.#transaction ?? this.#database,
+      sql,
+      parameters,
+      options,
+      this.#roundsIntegers,
+    )
   }
 
   async #begin(readOnly: boolean): Promise<void> {

@@ -1,25 +1,28 @@
-import type { BeginOptions, Database, OpenTransaction, OperationOptions } from '@quorumlite/client'
-import {
-  type AdapterOptions,
-  fromDriverRows,
-  MIGRATION_TIMEOUT_MS,
-  NO_RESULT,
-  parseSql,
-  type RunResult,
-  SqlSession,
-  type SqlSessionOptions,
-  toDriverParameters,
-} from '@quorumlite/client/internal'
 import {
   findNewFault,
   type ForeignKeyFaults,
   QuorumliteError,
   readForeignKeyFaults,
+  type SqlParameters,
 } from '@quorumlite/wire'
+import type { Database } from '../api/database.ts'
+import type { BeginOptions, OperationOptions } from '../api/options.ts'
+import type { OpenTransaction } from '../api/transaction.ts'
+import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
+import {
+  NO_RESULT,
+  type RunResult,
+  type SqlSessionOptions,
+} from '../sql-session/session-options.ts'
+import { SqlSession } from '../sql-session/sql-session.ts'
+import { parseSql } from '../sql-text/parse-sql.ts'
+import { fromDriverRows } from './adapter-values.ts'
+import type { AdapterOptions } from './run-statement.ts'
 
 /**
- * Executes the statements of one run of Kysely's Migrator under the foreign key rules of
- * docs/migrations.md: foreign keys are off at first, DROP TABLE never changes child rows, and new
+ * Executes the statements of one run of Kysely's Migrator or of `inMigration` under the foreign key
+ * rules of docs/migrations.md:
+ * foreign keys are off at first, DROP TABLE never changes child rows, and new
  * violations are an error. A run that writes nothing checks nothing. The statements run in an SQL
  * session, so a migration may send BEGIN, COMMIT, ROLLBACK and savepoints, and also VACUUM.
  */
@@ -61,6 +64,11 @@ export class MigratorRun {
     this.#session = new SqlSession(this.#sessionOptions)
   }
 
+  /** Whether a migration has sent BEGIN within the run's transaction, and has not ended it. */
+  get hasOpenBlock(): boolean {
+    return this.#nestedSession?.isAutocommit === false
+  }
+
   /** The options for the transactions that Kysely opens during the run. */
   get beginOptions(): BeginOptions {
     return this.#session.beginOptions
@@ -69,7 +77,7 @@ export class MigratorRun {
   /** Executes a statement of a migration. `transaction` is the one that Kysely has open, if any. */
   async execute(
     sql: string,
-    parameters: readonly unknown[],
+    params: SqlParameters,
     transaction: OpenTransaction | undefined,
     signal: AbortSignal | undefined,
   ): Promise<RunResult<object>> {
@@ -87,7 +95,7 @@ export class MigratorRun {
       if (!isQuery && parsed.kind !== 'rollback') await this.#prepare(session.transaction)
     } else if (parsed.kind === 'write' || parsed.kind === 'script')
       this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
-    const result = await session.run({ parsed, params: toDriverParameters(parameters) }, { signal })
+    const result = await session.run({ parsed, params }, { signal })
     this.#hasFailed &&= isQuery
     return { ...result, rows: fromDriverRows(result.rows, this.#roundsIntegers) }
   }

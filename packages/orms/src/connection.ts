@@ -1,0 +1,122 @@
+import type { Database } from '@quorumlite/client'
+import {
+  type AdapterOptions,
+  type AdapterSettings,
+  checkDatabase,
+  fromDriverRows,
+  MigrationScope,
+  NO_RESULT,
+  type ParsedSql,
+  type RunResult,
+  type SettingChange,
+  SqlSession,
+  toAdapterSettings,
+} from '@quorumlite/client/internal'
+import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+
+/** What all connections of one tool have in common. */
+export interface Target extends AdapterSettings {
+  readonly database: Database
+  /**
+   * Whether reads and writes outside of transactions may overlap. Sequelize needs that, because it
+   * sends those of the whole process through one connection.
+   */
+  readonly allowsOverlap?: boolean
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
+export function toTarget(database: Database, options: AdapterOptions): Target {
+  checkDatabase(database)
+  return { database, ...toAdapterSettings(database, options) }
+}
+
+/**
+ * What a tool takes for a connection to a file: an SQL session with a queue in front of it. It holds
+ * no resources outside of a transaction.
+ */
+export class Connection {
+  readonly #target: Target
+  readonly #session: SqlSession<object>
+  /** Settles when the next statement may begin. */
+  #turn: Promise<unknown> = Promise.resolve()
+  #queuedCount = 0
+  #isClosed = false
+
+  constructor(target: Target, settings: readonly SettingChange[] = []) {
+    this.#target = target
+    this.#session = this.#createSession(settings)
+  }
+
+  get settings(): readonly SettingChange[] {
+    return this.#session.settings
+  }
+
+  /** Runs a statement after the earlier ones. */
+  async run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
+    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
+    const { database, roundsIntegers } = this.#target
+    if (parsed.kind === 'empty') return { ...NO_RESULT, rows: [] }
+    const scope = MigrationScope.current(database)
+    if (scope) return scope.execute(parsed.sql, params, roundsIntegers)
+    const result = await this.#enqueue(parsed, params)
+    // Callers may change the array, which the session shares among results without rows.
+    const rows = result.rows.length > 0 ? fromDriverRows([...result.rows], roundsIntegers) : []
+    return { ...result, rows }
+  }
+
+  /** Waits for the queued statements, and rolls an open transaction back. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#turn
+    this.#session.close()
+  }
+
+  #enqueue(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
+    this.#queuedCount++
+    return new Promise((resolve) => {
+      this.#turn = this.#turn.then(async () => {
+        this.#queuedCount--
+        if (this.#mayOverlap(parsed))
+          return resolve(this.#createSession(this.settings).run({ parsed, params }))
+        const result = this.#runInSession(parsed, params)
+        resolve(result)
+        await result.catch(() => undefined)
+      })
+    })
+  }
+
+  #mayOverlap({ kind, verb }: ParsedSql): boolean {
+    if (!this.#target.allowsOverlap || !this.#session.isAutocommit) return false
+    if (this.settings.some(({ name }) => name === 'defer_foreign_keys')) return false
+    return kind === 'read' || (kind === 'write' && verb === undefined)
+  }
+
+  async #runInSession(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
+    const session = this.#session
+    const wasAutocommit = session.isAutocommit
+    try {
+      return await session.run({ parsed, params })
+    } catch (error) {
+      // After a failed BEGIN, Knex returns the connection to its pool, and other tools send ROLLBACK.
+      // Statements that are queued already were meant for the transaction, so they have to fail.
+      if (wasAutocommit && session.failure && this.#queuedCount === 0)
+        session.failCommit(session.failure, false)
+      throw error
+    }
+  }
+
+  #createSession(settings: readonly SettingChange[]): SqlSession<object> {
+    const { database, options } = this.#target
+    return new SqlSession({
+      database: () => database,
+      statementOptions: options,
+      beginOptions: options,
+      settings,
+      // Knex and Sequelize rebuild a table while foreign keys are on, which would empty its children.
+      keepsChildRows: true,
+      // The caller's last write may have used another connection. With these unknown values,
+      // last_insert_rowid() is refused instead of being 0.
+      memory: { counters: undefined, isAfterFailedCommit: false },
+    })
+  }
+}

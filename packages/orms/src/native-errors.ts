@@ -1,0 +1,57 @@
+// Tools and applications recognize errors by the codes and messages of the native drivers. So an
+// error of SQLite gets that form, with the QuorumliteError as its cause. An error of the cluster,
+// such as TRANSACTION_LOST, has no such form, and stays a QuorumliteError.
+
+import { QuorumliteError } from '@quorumlite/wire'
+
+/** The names of https://sqlite.org/rescode.html for the errors that a statement itself can cause. */
+const RESULT_CODES: Readonly<Record<number, string>> = {
+  1: 'SQLITE_ERROR',
+  18: 'SQLITE_TOOBIG',
+  19: 'SQLITE_CONSTRAINT',
+  20: 'SQLITE_MISMATCH',
+  25: 'SQLITE_RANGE',
+  275: 'SQLITE_CONSTRAINT_CHECK',
+  787: 'SQLITE_CONSTRAINT_FOREIGNKEY',
+  1299: 'SQLITE_CONSTRAINT_NOTNULL',
+  1555: 'SQLITE_CONSTRAINT_PRIMARYKEY',
+  1811: 'SQLITE_CONSTRAINT_TRIGGER',
+  2067: 'SQLITE_CONSTRAINT_UNIQUE',
+  2579: 'SQLITE_CONSTRAINT_ROWID',
+  3091: 'SQLITE_CONSTRAINT_DATATYPE',
+}
+
+/** node-sqlite3 reports the primary result code, and puts it in front of the message. */
+export function toSqlite3Error(cause: Error): Error {
+  const errno = sqliteCodeOf(cause) & 0xff
+  const code = RESULT_CODES[errno]
+  if (!code) return toWritableCopy(cause)
+  return Object.assign(new Error(`${code}: ${cause.message}`, { cause }), { errno, code })
+}
+
+/** better-sqlite3 reports the extended result code. */
+export function toBetterSqlite3Error(cause: Error): Error {
+  const extended = sqliteCodeOf(cause)
+  const code = RESULT_CODES[extended] ?? RESULT_CODES[extended & 0xff]
+  if (!code) return cause
+  return Object.assign(new Error(cause.message, { cause }), { name: 'SqliteError', code })
+}
+
+function sqliteCodeOf(error: Error): number {
+  return (error instanceof QuorumliteError && error.details.sqliteCode) || 0
+}
+
+/** Knex and Sequelize write to `message` and `sql`, and a session throws one error many times. */
+function toWritableCopy(error: Error): Error {
+  if (!(error instanceof QuorumliteError)) return error
+  const properties = Object.getOwnPropertyDescriptors(error) as PropertyDescriptorMap
+  for (const [name, { enumerable = false }] of Object.entries(properties))
+    properties[name] = {
+      value: Reflect.get(error, name),
+      enumerable,
+      writable: true,
+      configurable: true,
+    }
+  const copy = Reflect.construct(Error, [], error.constructor) as Error
+  return Object.defineProperties(copy, properties)
+}

@@ -1,0 +1,138 @@
+// TypeORM accepts no drivers of other packages, and calls better-sqlite3 synchronously. So a data
+// source gets TypeORM's driver for better-sqlite3, for its SQL and its types, and this file replaces
+// the few methods that touch the file.
+
+import type { Database } from '@quorumlite/client'
+import {
+  type AdapterOptions,
+  MigrationScope,
+  parseSql,
+  type SettingChange,
+  toDriverParameters,
+} from '@quorumlite/client/internal'
+import { quoteName } from '@quorumlite/wire'
+import { Connection, type Target, toTarget } from './connection.ts'
+import { inMigration } from './in-migration.ts'
+import { toBetterSqlite3Error } from './native-errors.ts'
+
+/**
+ * Creates a data source of TypeORM 1 that uses `database`. `DataSource` is the class of `typeorm`,
+ * and `dataSourceOptions` are its options, without `type` and `database`. Migrations and
+ * `synchronize` run as in `inMigration`. `destroy()` does not close the database.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
+ * @example
+ * const dataSource = createDataSource(DataSource, node.db, { entities: [] })
+ * await dataSource.initialize()
+ */
+export function createDataSource<Source extends object, Options>(
+  DataSource: new (options: Options) => Source,
+  database: Database,
+  dataSourceOptions: Omit<
+    Extract<Options, { type: 'better-sqlite3' }>,
+    'type' | 'database' | 'driver'
+  >,
+  options: AdapterOptions = {},
+): Source {
+  const target = toTarget(database, options)
+  // Any `driver` keeps TypeORM from loading better-sqlite3.
+  const fixed = { type: 'better-sqlite3', database: 'quorumlite', driver: {} }
+  const dataSource = new DataSource({ ...dataSourceOptions, ...fixed } as Options)
+  const internals = dataSource as unknown as DataSourceInternals
+  replaceConnections(internals.driver, target)
+  for (const name of ['runMigrations', 'undoLastMigration', 'synchronize'] as const) {
+    const method = internals[name].bind(internals)
+    internals[name] = (argument) => inMigration(database, () => method(argument))
+  }
+  return dataSource
+}
+
+type DataSourceInternals = { readonly driver: Driver } & Record<
+  'runMigrations' | 'undoLastMigration' | 'synchronize',
+  (argument: unknown) => Promise<unknown>
+>
+
+interface Driver {
+  createQueryRunner(): QueryRunner
+}
+
+interface QueryRunner {
+  query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown>
+  release(): Promise<void>
+}
+
+/** A prepared statement of better-sqlite3, as far as TypeORM uses it. */
+interface FinishedStatement {
+  readonly reader: boolean
+  all(): object[]
+  run(): { changes: number; lastInsertRowid: number | bigint }
+}
+
+/** TypeORM has one query runner for a whole file. Here each has a connection, as with PostgreSQL. */
+function replaceConnections(driver: Driver, target: Target): void {
+  const Base = driver.createQueryRunner().constructor as new (driver: Driver) => QueryRunner
+  /** The pragmas that the application has set. They apply to all later query runners. */
+  let settings: readonly SettingChange[] = []
+
+  class QuorumliteQueryRunner extends Base {
+    /** This is no private field, because objects that `query` derives from a runner need it too. */
+    quorumliteConnection = new Connection(target, settings)
+
+    /**
+     * The base class logs, broadcasts events and wraps errors. It awaits `getStmt` and then runs the
+     * statement synchronously, so each call gets a `getStmt` that has run the statement already.
+     */
+    override query(sql: string, parameters?: unknown[], isStructured?: boolean): Promise<unknown> {
+      const getStmt = { value: () => this.runStatement(sql, parameters ?? []) }
+      const runner: unknown = Object.create(this, { getStmt })
+      return super.query.call(runner, sql, parameters, isStructured)
+    }
+
+    /** Rolls an open transaction back. As with TypeORM's SQLite drivers, the runner stays usable. */
+    override async release(): Promise<void> {
+      const released = this.quorumliteConnection
+      this.quorumliteConnection = new Connection(target, settings)
+      await released.close()
+      await super.release()
+    }
+
+    async beforeMigration(): Promise<void> {
+      await this.quorumliteConnection.run(parseSql('PRAGMA foreign_keys = OFF'))
+    }
+
+    async afterMigration(): Promise<void> {
+      await this.quorumliteConnection.run(parseSql('PRAGMA foreign_keys = ON'))
+    }
+
+    loadPragmaRecords(table: string, pragma: string): Promise<unknown> {
+      return this.query(`PRAGMA ${pragma}(${quoteName(table)})`)
+    }
+
+    async runStatement(sql: string, parameters: readonly unknown[]): Promise<FinishedStatement> {
+      const parsed = parseSql(sql)
+      const values = parameters.map((value) => (typeof value === 'boolean' ? Number(value) : value))
+      const connection = this.quorumliteConnection
+      const {
+        rows,
+        columns,
+        changes,
+        lastInsertRowid = 0,
+      } = await connection
+        .run(parsed, toDriverParameters(values))
+        .catch((cause: Error) => Promise.reject(toBetterSqlite3Error(cause)))
+      if (parsed.kind === 'setting' && !MigrationScope.current(target.database))
+        settings = connection.settings.filter(({ name }) => name !== 'defer_foreign_keys')
+      return {
+        reader: columns.length > 0,
+        all: () => rows,
+        run: () => ({ changes, lastInsertRowid }),
+      }
+    }
+  }
+
+  Object.assign(driver, {
+    connect: () => Promise.resolve(),
+    disconnect: () => Promise.resolve(),
+    createQueryRunner: () => new QuorumliteQueryRunner(driver),
+  })
+}

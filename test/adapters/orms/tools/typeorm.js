@@ -1,0 +1,120 @@
+import { createDataSource } from '@quorumlite/orms'
+import { DataSource, EntitySchema, LessThan, QueryFailedError, Table, TableColumn } from 'typeorm'
+import { someAuthor, someFields, someId, sometimesFailing } from './author.js'
+
+const TYPES = {
+  count: 'integer',
+  big: 'bigint',
+  score: 'double',
+  price: 'decimal',
+  active: 'boolean',
+  born: 'datetime',
+  note: 'varchar',
+  photo: 'blob',
+  data: 'json',
+}
+const id = { type: 'integer', primary: true, generated: true }
+const entities = [
+  new EntitySchema({
+    name: 'author',
+    columns: {
+      id: { type: 'integer', primary: true },
+      name: { type: 'varchar', unique: true },
+      ...Object.fromEntries(
+        Object.entries(TYPES).map(([name, type]) => [name, { type, nullable: true }]),
+      ),
+    },
+  }),
+  new EntitySchema({ name: 'book', columns: { id, author_id: { type: 'integer' } } }),
+]
+
+class Create1700000000001 {
+  async up(runner) {
+    const { dataSource } = runner
+    await runner.createTable(Table.create(dataSource.getMetadata('author'), dataSource.driver))
+    await runner.query(
+      'create table book (id integer primary key autoincrement, author_id integer references author (id) on delete cascade)',
+    )
+  }
+}
+
+class Rebuild1700000000002 {
+  async up(runner) {
+    await runner.changeColumn(
+      'author',
+      'note',
+      new TableColumn({ name: 'note', type: 'text', isNullable: true }),
+    )
+  }
+}
+
+export function open(target) {
+  const options = { entities, migrations: [Create1700000000001, Rebuild1700000000002] }
+  return (
+    typeof target === 'string'
+      ? new DataSource({ ...options, type: 'better-sqlite3', database: target })
+      : createDataSource(DataSource, target, options)
+  ).initialize()
+}
+
+export function migrate(dataSource, count) {
+  const all = [new Create1700000000001(), new Rebuild1700000000002()]
+  return Object.assign(dataSource, { migrations: all.slice(0, count) }).runMigrations()
+}
+
+export const operations = {
+  insert(row = someAuthor()) {
+    return async ({ manager }) => (await manager.insert('author', { ...row })).identifiers
+  },
+  save(row = someAuthor()) {
+    return ({ manager }) => manager.save('author', { ...row })
+  },
+  update(where = { id: someId() }, fields = someFields()) {
+    return async ({ manager }) => (await manager.update('author', where, fields)).affected
+  },
+  delete(where = { id: someId() }) {
+    return async ({ manager }) => (await manager.delete('author', where)).affected
+  },
+  insertBooks(ids = [someId(), someId()]) {
+    return ({ manager }) =>
+      manager.save(
+        'book',
+        ids.map((it) => ({ author_id: it })),
+      )
+  },
+  select(where = { id: LessThan(someId()) }) {
+    return ({ manager }) => manager.findAndCount('author', { where, order: { id: 'asc' } })
+  },
+  compute(values = [someId(), true, 7n]) {
+    return (dataSource) => dataSource.query('select ? / 2 as a, typeof(?) as b, ? / 2 as c', values)
+  },
+  nested(
+    rows = [someAuthor(), someAuthor()],
+    inner = sometimesFailing(),
+    outer = sometimesFailing(),
+  ) {
+    return (dataSource) =>
+      dataSource.transaction(async (tx) => {
+        await tx.insert('author', { ...rows[0] })
+        const nested = await tx
+          .transaction((it) => it.insert('author', { ...rows[1] }).then(inner))
+          .catch((error) => error.message)
+        outer()
+        return [nested, await tx.count('author')]
+      })
+  },
+}
+
+export const recreate = (dataSource) =>
+  dataSource.dropDatabase().then(() => dataSource.synchronize())
+
+export const raw = (dataSource, sql) => dataSource.query(sql)
+export const read = ({ manager }) => manager.find('author', { take: 1 })
+export const transfer = (dataSource, work) =>
+  dataSource.transaction((tx) => work((sql) => tx.query(sql)))
+export const describeError = (error) => ({
+  isQueryError: error instanceof QueryFailedError,
+  message: error.message,
+  code: error.code,
+})
+export const close = (dataSource) => dataSource.destroy()

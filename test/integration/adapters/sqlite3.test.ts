@@ -1,0 +1,194 @@
+// Knex, Sequelize, TypeORM and MikroORM themselves are tested by `node test/adapters/run.mjs --orms`.
+
+import { setImmediate } from 'node:timers/promises'
+import { QuorumliteDialect } from '@quorumlite/kysely'
+import { createSqlite3, inMigration, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
+import { Kysely, sql as kyselySql } from 'kysely'
+import { QuorumliteError } from 'quorumlite'
+import { createTestCluster, type TestCluster } from 'quorumlite/testing'
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+
+let cluster: TestCluster
+
+beforeAll(async () => {
+  cluster = await createTestCluster({ client: { timeoutMs: 60_000 } })
+})
+
+afterAll(() => cluster.close())
+
+beforeEach(async () => {
+  await cluster.db.execute(`
+    drop table if exists book; drop table if exists author;
+    create table author (id integer primary key, name unique);
+    create table book (author_id references author on delete cascade);
+    insert into author values (1, 'Ada'); insert into book values (1), (1)`)
+})
+
+function connect(module: Sqlite3Module = createSqlite3(cluster.db)) {
+  const connection = new module.Database('main')
+  const all = (sql: string, params: unknown = []) =>
+    new Promise<unknown[]>((resolve, reject) => {
+      connection.all(sql, params, (error, rows) => (error ? reject(error) : resolve(rows)))
+    })
+  const each = async (...statements: string[]) => {
+    for (const sql of statements) await all(sql)
+  }
+  return { connection, all, each }
+}
+
+const count = async (table: string) => (await cluster.db.query(`select * from ${table}`)).length
+
+const REBUILD = [
+  'create table next (id integer primary key, name, born)',
+  'insert into next (id, name) select * from author',
+  'drop table author',
+  'alter table next rename to author',
+]
+
+test('binds and returns values as node-sqlite3 does', async () => {
+  const { connection, all } = connect()
+  const values = [1, 2 ** 31, true, new Date(5), Buffer.of(1), undefined]
+  const types = await Promise.all(values.map((it) => all('select typeof(?1) t, ?1 v', [it])))
+  expect(types.flat()).toEqual([
+    { t: 'integer', v: 1 },
+    { t: 'real', v: 2 ** 31 },
+    { t: 'integer', v: 1 },
+    { t: 'real', v: 5 },
+    { t: 'blob', v: Buffer.of(1) },
+    { t: 'null', v: null },
+  ])
+  expect(await all('select $2 b, $1 a', { $1: 1, $2: 2 })).toEqual([{ a: 1, b: 2 }])
+  const result = await new Promise((resolve) => {
+    connection.run('insert into author values (?, ?)', [7, 'Bo'], function () {
+      resolve(this)
+    })
+  })
+  expect(result).toEqual({ lastID: 7, changes: 1 })
+})
+
+test('reports errors of SQLite as node-sqlite3 does, and emits those without a callback', async () => {
+  const { connection, all } = connect()
+  await expect(all(`insert into author (name) values ('Ada')`)).rejects.toMatchObject({
+    message: 'SQLITE_CONSTRAINT: UNIQUE constraint failed: author.name',
+    code: 'SQLITE_CONSTRAINT',
+    errno: 19,
+    cause: { code: 'CONSTRAINT_UNIQUE' },
+  })
+  const emitted = new Promise((resolve) => connection.once('error', resolve))
+  connection.exec('select 1; selec 2')
+  expect(await emitted).toMatchObject({ code: 'SQLITE_ERROR' })
+})
+
+test('runs statements in order, and rolls back when it is closed', async () => {
+  const { connection, all } = connect()
+  connection.exec('begin').run('delete from book')
+  expect(await all('select * from book')).toEqual([])
+  await new Promise((resolve) => connection.close(resolve))
+  await expect(all('select 1')).rejects.toMatchObject({ code: 'CLOSED' })
+  expect((await cluster.db.execute('delete from book')).changes).toBe(2)
+})
+
+test.each([
+  ['outside of', REBUILD],
+  ['by a script without', [REBUILD.join(';')]],
+  ['within', ['begin', ...REBUILD, 'commit']],
+])('keeps the children of a table that is rebuilt %s a transaction', async (_, statements) => {
+  const { each } = connect()
+  await each(...statements)
+  expect(await count('book')).toBe(2)
+  await each('delete from author')
+  expect(await count('book')).toBe(0)
+})
+
+test("answers a follower's query within one turn of the event loop", async () => {
+  const { all } = connect(createSqlite3(cluster.node(((await cluster.leader()) + 1) % 3).db))
+  // The first reads ask for a lease. The test times out if no read is ever local.
+  for (let isLocal = false; !isLocal;) {
+    const [rows, nextTurn] = [all('select name from author'), setImmediate()]
+    isLocal = (await Promise.race([rows, nextTurn])) !== undefined
+    expect(await rows).toEqual([{ name: 'Ada' }])
+    await nextTurn
+  }
+})
+
+test("lets the reads of Sequelize's shared connection pass a write that waits", async () => {
+  const { dialectModule } = sequelizeOptions(cluster.db)
+  const [shared, transaction] = [connect(dialectModule), connect(dialectModule)]
+  await transaction.each('begin', 'delete from book')
+  const waiting = shared.all('insert into book values (1)')
+  expect(await shared.all('select * from book')).toHaveLength(2)
+  await transaction.each('commit')
+  await waiting
+  expect(await count('book')).toBe(1)
+})
+
+test('can be used again after a COMMIT has lost its leader', async () => {
+  const { all, each } = connect()
+  await each('begin', 'delete from book')
+  const leader = await cluster.leader()
+  await cluster.kill(leader)
+  await expect(all('commit')).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  expect(await all('select * from book')).toHaveLength(2)
+  await cluster.restart(leader)
+})
+
+test('commits no statement of a lost transaction by itself', async () => {
+  const { all, each } = connect()
+  await each('begin', 'delete from book')
+  const leader = await cluster.leader()
+  await cluster.kill(leader)
+  for (const sql of ['delete from author', 'begin', 'drop table book', 'delete from author'])
+    await expect(all(sql)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+  await each('rollback')
+  expect(await all('select * from book')).toHaveLength(2)
+  await cluster.restart(leader)
+})
+
+test('can be used again after a failed BEGIN, but fails the statements that were queued behind it', async () => {
+  const { all, each } = connect()
+  const begin = vi.spyOn(cluster.db, 'begin')
+  begin.mockRejectedValueOnce(new QuorumliteError('NO_LEADER', 'no leader'))
+  const outcomes = await Promise.allSettled(
+    ['begin', 'delete from book', 'commit'].map((sql) => all(sql)),
+  )
+  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected'])
+  begin.mockRejectedValueOnce(new QuorumliteError('NO_LEADER', 'no leader'))
+  await expect(each('begin')).rejects.toMatchObject({ code: 'NO_LEADER' })
+  expect(await all('select * from book')).toHaveLength(2)
+  begin.mockRestore()
+})
+
+test('inMigration lets processes take turns, on any connection of a tool', async () => {
+  const applied = await Promise.all(
+    [0, 1, 2].map((i) => {
+      const { db } = cluster.node(i)
+      const module = createSqlite3(db)
+      return inMigration(db, async () => {
+        if ((await connect(module).all('pragma table_info(author)')).length > 2) return false
+        await connect(module).each('begin', ...REBUILD, 'commit')
+        return true
+      })
+    }),
+  )
+  expect(applied.filter(Boolean)).toHaveLength(1)
+  expect(await count('book')).toBe(2)
+})
+
+test('inMigration commits nothing after an error, a row without its parent, or an open BEGIN', async () => {
+  const { each } = connect()
+  const kysely = new Kysely({ dialect: new QuorumliteDialect({ database: cluster.db }) })
+  const migrate = (...statements: string[]) =>
+    inMigration(cluster.db, async () => {
+      await kysely.transaction().execute((tx) => kyselySql`insert into book values (1)`.execute(tx))
+      await each(...statements)
+    })
+  await expect(migrate('selec')).rejects.toMatchObject({ code: 'SQLITE_ERROR' })
+  await expect(migrate('delete from author')).rejects.toMatchObject({
+    code: 'CONSTRAINT_FOREIGNKEY',
+  })
+  await expect(migrate('begin')).rejects.toMatchObject({ code: 'INVALID_MIGRATIONS' })
+  expect([await count('author'), await count('book')]).toEqual([1, 2])
+  await migrate()
+  expect(await count('book')).toBe(3)
+  await kysely.destroy()
+})
