@@ -1,17 +1,19 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import { type IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import { checkOptions, rule } from '@quorumlite/wire'
 import { Hono } from 'hono'
 import { cors } from 'hono/cors'
 import { createApiRoutes } from './api/routes.ts'
-import { createAuthentication } from './auth/authenticate.ts'
+import { createAuthentication, logIn } from './auth/authenticate.ts'
 import { Budget } from './budget/budget.ts'
 import { Connection } from './server/connection.ts'
 import { createConsoleRoutes } from './console/routes.ts'
 import type { GatewayContext, GatewayEnv } from './route-context.ts'
 import { answerFetch } from './exchange/fetch-exchange.ts'
 import { createHranaRoutes } from './libsql/routes.ts'
+import { acceptWebSockets } from './libsql/websocket/handshake.ts'
 import { describeError, HttpError } from './exchange/http-error.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
 import { PacedSocket } from './server/paced-socket.ts'
@@ -34,12 +36,22 @@ export interface Gateway extends AsyncDisposable {
   readonly fetch: (request: Request) => Promise<Response>
   /**
    * Answers a request of `node:http`, `node:https` or Express. It reads the body itself, so mount
-   * it before a body parser.
+   * it before a body parser. It also accepts WebSockets, unless the server has a listener for
+   * `upgrade`.
    *
    * @example
    * https.createServer({ cert, key }, createGateway({ addresses }).listener).listen(4180)
    */
   readonly listener: (request: IncomingMessage, response: ServerResponse) => void
+  /**
+   * Accepts a WebSocket in a server that has a listener for `upgrade`, where such requests do not
+   * reach `listener`. The path in `request.url` has to be relative to the gateway.
+   *
+   * @example
+   * const gateway = createGateway({ addresses })
+   * https.createServer({ cert, key }, gateway.listener).on('upgrade', gateway.upgrade)
+   */
+  readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /** All routes, with `:name` for a variable part of the path. */
   readonly routes: readonly { readonly method: string; readonly path: string }[]
   /**
@@ -92,6 +104,7 @@ export function createDrainedGateway(
     limits,
     database: options.database ?? 'main',
     authenticate: createAuthentication(clients, limits),
+    logIn: (token, exchange) => logIn(clients, token, exchange),
     budget,
     draining: draining.signal,
     closing: closing.signal,
@@ -122,6 +135,18 @@ export function createDrainedGateway(
     fetch: (request) =>
       answerFetch(request, budget, trustProxy, (exchange) => app.fetch(request, { exchange })),
     listener: (request, response) => connectionOf(request).accept(request, response, answer),
+    upgrade(request, socket, head) {
+      // Node has left the socket to this function. A response of its own lets a refusal take the
+      // same way as that of any other request.
+      socket.on('error', () => socket.destroy())
+      if (head.length > 0) socket.unshift(head)
+      const response = new ServerResponse(request)
+      response.shouldKeepAlive = false
+      response.assignSocket(socket as Socket)
+      socket.on('drain', () => response.emit('drain'))
+      response.on('finish', () => socket.end(() => socket.destroy()))
+      connectionOf(request).accept(request, response, answer)
+    },
     routes: [...routes.values()].filter(({ method }) => method !== 'ALL'),
     close,
     [Symbol.asyncDispose]: close,
@@ -131,6 +156,7 @@ export function createDrainedGateway(
 function createApp(context: GatewayContext): Hono<GatewayEnv> {
   const { cors: origins = [], console: hasConsole = true, logger } = context.options
   const app = new Hono<GatewayEnv>()
+  app.on('ALL', ['/', '/d/:database', '/d/:database/'], acceptWebSockets(context))
   if (origins.length > 0)
     app.use(cors({ origin: origins.includes('*') ? '*' : [...origins], maxAge: 600 }))
   for (const routes of [createHranaRoutes(context), createRqliteRoutes(context)])

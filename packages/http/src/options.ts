@@ -85,7 +85,8 @@ export interface GatewaySettings {
   readonly cors?: readonly string[] | undefined
   /**
    * The URL at which clients reach this gateway and no other. Clients of libSQL send the rest of a
-   * transaction there. Set it if several gateways are behind one load balancer. Default: none.
+   * transaction there, and clients of rqlite all requests after their first. Set it if several
+   * gateways are behind one load balancer, or a proxy replaces the Host header. Default: none.
    */
   readonly url?: string | undefined
   /**

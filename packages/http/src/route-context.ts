@@ -40,6 +40,8 @@ export interface GatewayContext {
   readonly database: string
   /** Refuses a request without a token that the cluster accepts. */
   readonly authenticate: MiddlewareHandler<GatewayEnv>
+  /** Authenticates a WebSocket, whose token is in its first message. */
+  readonly logIn: (token: string, exchange: Exchange) => Promise<TokenClient>
   readonly budget: Budget
   /**
    * Aborted when the server shuts down and waits for the requests in progress. Endless responses,

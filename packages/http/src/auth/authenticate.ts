@@ -4,6 +4,8 @@ import { BodyReader } from '../exchange/body-reader.ts'
 import type { GatewayEnv } from '../route-context.ts'
 import { endsClient, HttpError } from '../exchange/http-error.ts'
 import type { GatewayLimits } from '../options.ts'
+import type { Exchange } from '../exchange/exchange.ts'
+import type { TokenClient } from './token-client.ts'
 import type { TokenClientPool } from './token-client-pool.ts'
 
 /**
@@ -18,14 +20,7 @@ export function createAuthentication(
     const { incoming, exchange } = c.env
     const header = incoming ? incoming.headers.authorization : c.req.header('authorization')
     const { user, token } = parseAuthorization(header)
-    const caller = clients.find(token) ?? (await clients.login(token, exchange))
-    caller.addUser(exchange)
-    exchange.onEnd(() => caller.removeUser(exchange))
-    if (caller.verification) await caller.verification
-    if (caller.endedBy) throw caller.endedBy
-    exchange.logIn(caller.principal)
-    // Holding 0 bytes refuses the request if its principal has used up its memory.
-    exchange.hold(0)
+    const caller = await logIn(clients, token, exchange)
     c.set('client', caller.clientFor(exchange.address))
     c.set('caller', caller)
     c.set('user', user)
@@ -33,6 +28,28 @@ export function createAuthentication(
     await next()
     if (endsClient(c.error)) caller.end(c.error as QuorumliteError)
   }
+}
+
+/**
+ * Returns the client of a token. Until it ends, `exchange` is then charged to the token's principal,
+ * and revoked with the token.
+ *
+ * @throws the errors of `TokenClientPool.login` and `Exchange.hold`
+ */
+export async function logIn(
+  clients: TokenClientPool,
+  token: string,
+  exchange: Exchange,
+): Promise<TokenClient> {
+  const caller = clients.find(token) ?? (await clients.login(token, exchange))
+  caller.addUser(exchange)
+  exchange.onEnd(() => caller.removeUser(exchange))
+  if (caller.verification) await caller.verification
+  if (caller.endedBy) throw caller.endedBy
+  exchange.logIn(caller.principal)
+  // Holding 0 bytes refuses the request if its principal has used up its memory.
+  exchange.hold(0)
+  return caller
 }
 
 function parseAuthorization(header = ''): { user: string; token: string } {

@@ -16,7 +16,7 @@ import type { GatewayLimits } from '../options.ts'
  * A body is in memory three times: once as parsed values, and twice more while the driver encodes
  * and sends them.
  */
-const BODY_COPIES = 3
+export const BODY_COPIES = 3
 /**
  * A body up to this size is parsed with `JSON.parse`, which then takes less than one turn of the
  * thread, and at most `SMALL_BODY_COPIES` times the body's size in memory.
@@ -55,12 +55,8 @@ export class BodyReader {
    * some clients send none.
    */
   async json<Schema extends v.GenericSchema>(schema: Schema): Promise<v.InferOutput<Schema>> {
-    const exchange = this.#exchange
     const bytes = await this.#collect(this.#open(), this.#declaredBytes())
-    if (bytes.length > SMALL_BODY_BYTES) return exchange.run(parseInSteps(schema, bytes, exchange))
-    if (exchange.isDue) await exchange.turn()
-    exchange.hold(bytes.length * SMALL_BODY_COPIES)
-    return validate(schema, parseSmall(checkUtf8(bytes).toString()))
+    return parseBody(schema, bytes, this.#exchange)
   }
 
   async text(): Promise<string> {
@@ -186,6 +182,22 @@ export class BodyReader {
     const message = `the body has not arrived within ${this.#limits.bodyTimeoutMs} ms (limit bodyTimeoutMs)`
     return new HttpError(408, 'TIMEOUT', message, 'Send the request again. It had no effect.')
   }
+}
+
+/**
+ * Parses a body or a message of a WebSocket as JSON, and validates it against `schema`.
+ *
+ * @throws HttpError 400, and the errors of `Exchange.hold`
+ */
+export async function parseBody<Schema extends v.GenericSchema>(
+  schema: Schema,
+  bytes: Buffer,
+  exchange: Exchange,
+): Promise<v.InferOutput<Schema>> {
+  if (bytes.length > SMALL_BODY_BYTES) return exchange.run(parseInSteps(schema, bytes, exchange))
+  if (exchange.isDue) await exchange.turn()
+  exchange.hold(bytes.length * SMALL_BODY_COPIES)
+  return validate(schema, parseSmall(checkUtf8(bytes).toString()))
 }
 
 function* parseInSteps<Schema extends v.GenericSchema>(

@@ -223,7 +223,10 @@ function expired(): HttpError {
   return new HttpError(400, 'STREAM_EXPIRED', message, hint)
 }
 
-function tooIdle(idleMs: number): QuorumliteError {
-  const message = `the transaction got no request for ${idleMs} ms, and was rolled back (limit transactionIdleMs)`
+export function tooIdle(
+  idleMs: number,
+  limit: keyof GatewayLimits = 'transactionIdleMs',
+): QuorumliteError {
+  const message = `the transaction got no request for ${idleMs} ms, and was rolled back (limit ${limit})`
   return new QuorumliteError('TRANSACTION_TIMEOUT', message)
 }

@@ -12,7 +12,7 @@ import { encodeChanges, encodeColumns, encodeError, ROW_SYNTAX } from './encode.
  * The last line of a cursor in Turso's protocol. It lets a client tell the end of the results from
  * a lost connection.
  */
-const END = '{"type":"replication_index","replication_index":null}\n'
+export const CURSOR_END = '{"type":"replication_index","replication_index":null}\n'
 /** A node may send this many chunks of rows ahead of the reader. A chunk has up to 256 KiB. */
 const CHUNKS_AHEAD = 2
 const LINE_SYNTAX: RowSyntax = {
@@ -82,7 +82,7 @@ export class Cursor {
         yield* encodeOutcome(index, outcomes[index])
       }
     }
-    yield END
+    yield CURSOR_END
   }
 
   async *#stream(step: Step, index: number): AsyncGenerator<string, Outcome> {

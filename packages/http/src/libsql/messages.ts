@@ -1,4 +1,4 @@
-// The requests of Hrana 2 and 3 in JSON: docs/HRANA_3_SPEC.md in github.com/tursodatabase/libsql.
+// The requests of Hrana 1, 2 and 3 in JSON: docs/HRANA_3_SPEC.md in github.com/tursodatabase/libsql.
 // Unknown fields are ignored, as that specification demands.
 
 import { real, type SqlParameter } from '@quorumlite/wire'
@@ -30,6 +30,23 @@ export type StreamRequest =
   | { readonly type: 'store_sql'; readonly sql_id: number; readonly sql: string }
   | { readonly type: 'close_sql'; readonly sql_id: number }
   | { readonly type: 'close' | 'get_autocommit' }
+
+/** A request over a WebSocket. Streams and cursors have numbers that the client chooses. */
+export type SocketRequest =
+  | Extract<StreamRequest, { type: 'store_sql' | 'close_sql' }>
+  | ({ readonly stream_id: number } & (
+      | Extract<StreamRequest, { type: 'execute' | 'batch' | 'sequence' | 'describe' }>
+      | { readonly type: 'get_autocommit' }
+      | { readonly type: 'open_stream' }
+      | { readonly type: 'close_stream' }
+      | { readonly type: 'open_cursor'; readonly cursor_id: number; readonly batch: Batch }
+    ))
+  | { readonly type: 'fetch_cursor'; readonly cursor_id: number; readonly max_count: number }
+  | { readonly type: 'close_cursor'; readonly cursor_id: number }
+
+export type SocketMessage =
+  | { readonly type: 'hello'; readonly jwt?: Optional<string> }
+  | { readonly type: 'request'; readonly request_id: number; readonly request: SocketRequest }
 
 /** Conditions may be nested this deeply. The limit keeps recursion from exhausting the stack. */
 const CONDITION_DEPTH_MAX = 16
@@ -98,6 +115,9 @@ const batch = v.object({
 
 const baton = v.nullish(v.string())
 
+const storeSql = v.object({ type: v.literal('store_sql'), sql_id: int32, sql: v.string() })
+const closeSql = v.object({ type: v.literal('close_sql'), sql_id: int32 })
+
 export const PIPELINE_BODY: v.GenericSchema<
   unknown,
   { readonly baton?: Optional<string>; readonly requests: readonly StreamRequest[] }
@@ -109,8 +129,8 @@ export const PIPELINE_BODY: v.GenericSchema<
       v.object({ type: v.picklist(['close', 'get_autocommit']) }),
       v.object({ type: v.literal('batch'), batch }),
       v.object({ type: v.picklist(['sequence', 'describe']), ...sqlReference }),
-      v.object({ type: v.literal('store_sql'), sql_id: int32, sql: v.string() }),
-      v.object({ type: v.literal('close_sql'), sql_id: int32 }),
+      storeSql,
+      closeSql,
     ]),
   ),
 })
@@ -119,3 +139,34 @@ export const CURSOR_BODY: v.GenericSchema<
   unknown,
   { readonly baton?: Optional<string>; readonly batch: Batch }
 > = v.object({ baton, batch })
+
+/** The bodies of `/v1/execute` and `/v1/batch`, as the requests of a pipeline that they stand for. */
+export const EXECUTE_BODY: v.GenericSchema<unknown, StreamRequest> = v.object({
+  type: v.optional(v.literal('execute'), 'execute'),
+  stmt,
+})
+export const BATCH_BODY: v.GenericSchema<unknown, StreamRequest> = v.object({
+  type: v.optional(v.literal('batch'), 'batch'),
+  batch,
+})
+
+export const SOCKET_MESSAGE: v.GenericSchema<unknown, SocketMessage> = v.variant('type', [
+  v.object({
+    type: v.literal('request'),
+    request_id: int32,
+    request: v.variant('type', [
+      v.object({ type: v.literal('execute'), stream_id: int32, stmt }),
+      v.object({ type: v.literal('open_stream'), stream_id: int32 }),
+      v.object({ type: v.literal('close_stream'), stream_id: int32 }),
+      v.object({ type: v.literal('batch'), stream_id: int32, batch }),
+      v.object({ type: v.picklist(['sequence', 'describe']), stream_id: int32, ...sqlReference }),
+      v.object({ type: v.literal('get_autocommit'), stream_id: int32 }),
+      storeSql,
+      closeSql,
+      v.object({ type: v.literal('open_cursor'), stream_id: int32, cursor_id: int32, batch }),
+      v.object({ type: v.literal('fetch_cursor'), cursor_id: int32, max_count: v.number() }),
+      v.object({ type: v.literal('close_cursor'), cursor_id: int32 }),
+    ]),
+  }),
+  v.object({ type: v.literal('hello'), jwt: v.nullish(v.string()) }),
+])

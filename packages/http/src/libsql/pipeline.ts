@@ -19,12 +19,15 @@ type Planned =
   | { readonly type: 'error'; readonly error: SqlError }
 
 /**
- * The answer to one request. If `fields` is a string, it is the JSON text that follows `type` in
+ * The answer to a request that has succeeded. If `fields` is a string, it is the JSON text that follows `type` in
  * the response.
  */
-type Answer =
-  | { readonly type: Planned['type']; readonly fields: string | SqlResult | readonly Outcome[] }
-  | { readonly error: SqlError }
+export interface Success {
+  readonly type: string
+  readonly fields: string | SqlResult | readonly Outcome[]
+}
+
+export type Answer = Success | { readonly error: SqlError }
 
 /**
  * The requests in one body of Hrana's `/pipeline`. They run in order, and one that fails does not
@@ -90,6 +93,11 @@ export class Pipeline {
     }
   }
 
+  /** The answer to the first request, after `run`. Hrana 1 and WebSockets send one at a time. */
+  get firstAnswer(): Answer {
+    return this.#answers[0]!
+  }
+
   /** Encodes the response, after `run`. `head` is the JSON text of the fields before `results`. */
   *encode(head: string): Pieces {
     yield `{${head},"results":[`
@@ -99,12 +107,7 @@ export class Pipeline {
         yield `${comma}{"type":"error","error":${encodeError(answer.error)}}`
         continue
       }
-      const { type, fields } = answer
-      const isText = typeof fields === 'string'
-      yield `${comma}{"type":"ok","response":{"type":"${type}"${isText ? `${fields}}}` : ',"result":'}`
-      if (isText) continue
-      yield* 'rows' in fields ? encodeResult(fields) : encodeOutcomes(fields)
-      yield '}}'
+      yield* encodeResponse(answer, `${comma}{"type":"ok","response":`, '}')
     }
     yield ']}'
   }
@@ -121,10 +124,10 @@ export class Pipeline {
       case 'describe':
         return { type: 'describe', parsed: yield* stream.resolve(request) }
       case 'store_sql':
-        yield* stream.store(request.sql_id, request.sql)
+        yield* stream.stored.store(request.sql_id, request.sql)
         return { type: 'store_sql' }
       case 'close_sql':
-        stream.forget(request.sql_id)
+        stream.stored.forget(request.sql_id)
         return request
       default:
         return { type: request.type }
@@ -163,6 +166,14 @@ export class Pipeline {
     const isExplain = firstWord(parsed.sql) === 'explain'
     return `{"params":${params},"cols":${cols},"is_explain":${isExplain},"is_readonly":${readOnly}}`
   }
+}
+
+/** Encodes the object `{ type, ... }` of a response, between the texts `before` and `after`. */
+export function* encodeResponse({ type, fields }: Success, before: string, after: string): Pieces {
+  if (typeof fields === 'string') return yield `${before}{"type":"${type}"${fields}}${after}`
+  yield `${before}{"type":"${type}","result":`
+  yield* 'rows' in fields ? encodeResult(fields) : encodeOutcomes(fields)
+  yield `}${after}`
 }
 
 function* encodeOutcomes(outcomes: readonly Outcome[]): Pieces {

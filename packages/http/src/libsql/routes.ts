@@ -1,21 +1,33 @@
 import { Hono } from 'hono'
+import type { ContentfulStatusCode } from 'hono/utils/http-status'
+import type { GenericSchema } from 'valibot'
+import { describeError } from '../exchange/http-error.ts'
 import {
   authorizedDatabase,
   type GatewayContext,
   type GatewayEnv,
   type RequestContext,
 } from '../route-context.ts'
-import { respondChunks, respondPieces } from '../exchange/respond.ts'
+import { JSON_TYPE, respondChunks, respondPieces } from '../exchange/respond.ts'
 import { RequestScope } from '../sql/request-scope.ts'
 import type { Step } from '../sql/step-runner.ts'
 import { Batons, type Owner } from './batons.ts'
 import { Cursor } from './cursor.ts'
-import { CURSOR_BODY, PIPELINE_BODY } from './messages.ts'
-import { Pipeline } from './pipeline.ts'
+import { answerDump } from './dump.ts'
+import { encodeError } from './encode.ts'
+import {
+  BATCH_BODY,
+  CURSOR_BODY,
+  EXECUTE_BODY,
+  PIPELINE_BODY,
+  type StreamRequest,
+} from './messages.ts'
+import { answerVersion, refuseSync, SYNC_PATHS } from './version-and-sync.ts'
+import { encodeResponse, Pipeline } from './pipeline.ts'
 import type { Stream } from './stream.ts'
 
 /**
- * Creates the routes of Hrana, the protocol of libSQL, over HTTP. Version 3 only adds to version 2,
+ * Creates the routes of libSQL's server, whose protocol is Hrana. Version 3 only adds to version 2,
  * so the pipelines of both versions accept the same requests.
  */
 export function createHranaRoutes(context: GatewayContext): Hono<GatewayEnv> {
@@ -24,7 +36,13 @@ export function createHranaRoutes(context: GatewayContext): Hono<GatewayEnv> {
   return (
     new Hono<GatewayEnv>()
       // Clients request these paths to learn whether a version is supported.
-      .on('GET', ['/v2', '/v3'], (c) => c.body(null, 200))
+      .on('GET', ['/v1', '/v2', '/v3'], (c) => c.body(null, 200))
+      .get('/health', (c) => c.body(null, 200))
+      .get('/version', answerVersion)
+      .get('/dump', authenticate, (c) => answerDump(c, context))
+      .on('ALL', [...SYNC_PATHS], refuseSync)
+      .post('/v1/execute', authenticate, (c) => endpoints.single(c, EXECUTE_BODY))
+      .post('/v1/batch', authenticate, (c) => endpoints.single(c, BATCH_BODY))
       .on('POST', ['/v2/pipeline', '/v3/pipeline'], authenticate, (c) => endpoints.pipeline(c))
       .post('/v3/cursor', authenticate, (c) => endpoints.cursor(c))
   )
@@ -61,6 +79,25 @@ class HranaEndpoints {
       await pipeline.run(turn.scope)
       const next = pipeline.closesStream ? '"baton":null,"base_url":null' : turn.keepStream()
       return respondPieces(c, pipeline.encode(next))
+    })
+  }
+
+  /** Answers a request of Hrana 1, which has a stream of its own. */
+  async single(
+    c: RequestContext,
+    schema: GenericSchema<unknown, StreamRequest>,
+  ): Promise<Response> {
+    const database = await authorizedDatabase(c, this.#context, 'read')
+    const requests = [await c.get('body').json(schema), { type: 'close' } as const]
+    return this.#withStream(c, database, null, async ({ stream, scope }) => {
+      const pipeline = await c.env.exchange.run(Pipeline.plan(requests, stream, scope))
+      await pipeline.run(scope)
+      const answer = pipeline.firstAnswer
+      if (!('error' in answer)) return respondPieces(c, encodeResponse(answer, '', ''))
+      // Any other status would say that nothing of the request was committed.
+      const status = scope.hasWritten ? 409 : describeError(answer.error).status
+      const headers = { 'content-type': JSON_TYPE }
+      return c.body(encodeError(answer.error), status as ContentfulStatusCode, headers)
     })
   }
 

@@ -13,22 +13,51 @@ import type { Batch, SqlReference, Stmt } from './messages.ts'
 const STREAM_BYTES = 16 * 1024
 const TEXT_BYTES = 128
 
+/** The SQL texts that a client has stored: for one stream over HTTP, or for a whole WebSocket. */
+export class StoredSql {
+  /** The estimated memory of all texts. */
+  bytes = 0
+  readonly #texts = new Map<number, ParsedSql>()
+
+  get(id: number): ParsedSql | undefined {
+    return this.#texts.get(id)
+  }
+
+  *store(id: number, sql: string): Steps<void> {
+    if (this.#texts.has(id)) throw invalid('SQL_STORE_EXISTS', `SQL text ${id} is stored already`)
+    // The parsed statement may be a short slice of `sql`, which would keep the whole text in
+    // memory. In that case a copy is stored.
+    const parsed = yield* parseSqlInSteps(sql)
+    const own = parsed.sql === sql ? parsed : (structuredClone(parsed) as ParsedSql)
+    this.#texts.set(id, own)
+    this.bytes += bytesOf(own)
+  }
+
+  forget(id: number): void {
+    const parsed = this.#texts.get(id)
+    if (parsed) this.bytes -= bytesOf(parsed)
+    this.#texts.delete(id)
+  }
+}
+
 /**
  * A stream of Hrana: an SQL session, and the SQL texts that its client has stored. All methods
  * throw HttpError.
  */
 export class Stream {
   readonly session: GatewaySession
-  readonly #stored = new Map<number, ParsedSql>()
+  readonly stored: StoredSql = new StoredSql()
+  /** The texts to which statements refer: those of this stream, or those of its WebSocket. */
+  readonly #texts: StoredSql
   /**
    * Set if this stream replaces one that was lost together with its stored texts. Statements then
    * fail with this error.
    */
   readonly #loss: HttpError | undefined
-  #storedBytes = 0
   #savepointBytes = 0
 
-  constructor(session: GatewaySession, loss?: HttpError) {
+  constructor(session: GatewaySession, loss?: HttpError, shared?: StoredSql) {
+    this.#texts = shared ?? this.stored
     this.session = session
     this.#loss = loss
     // The lost stream may have been committed by a request whose response did not arrive.
@@ -36,7 +65,7 @@ export class Stream {
   }
 
   get hasStoredSql(): boolean {
-    return this.#stored.size > 0
+    return this.stored.bytes > 0
   }
 
   /**
@@ -51,23 +80,7 @@ export class Stream {
       begins ||= parsed.kind === 'begin' || parsed.kind === 'savepoint'
     }
     const mayWait = begins || this.hasStoredSql || (!this.session.isAutocommit && !this.#loss)
-    return mayWait ? STREAM_BYTES + this.#storedBytes + this.#savepointBytes : 0
-  }
-
-  *store(id: number, sql: string): Steps<void> {
-    if (this.#stored.has(id)) throw invalid('SQL_STORE_EXISTS', `SQL text ${id} is stored already`)
-    // The parsed statement may be a short slice of `sql`, which would keep the whole text in
-    // memory. In that case a copy is stored.
-    const parsed = yield* parseSqlInSteps(sql)
-    const own = parsed.sql === sql ? parsed : (structuredClone(parsed) as ParsedSql)
-    this.#stored.set(id, own)
-    this.#storedBytes += bytesOf(own)
-  }
-
-  forget(id: number): void {
-    const parsed = this.#stored.get(id)
-    if (parsed) this.#storedBytes -= bytesOf(parsed)
-    this.#stored.delete(id)
+    return mayWait ? STREAM_BYTES + this.stored.bytes + this.#savepointBytes : 0
   }
 
   *toStep(stmt: Stmt, scope: RequestScope, condition?: Condition | null): Steps<Step> {
@@ -113,7 +126,7 @@ export class Stream {
     if ((typeof sql === 'string') === (typeof id === 'number'))
       throw invalid('MALFORMED', 'give either sql or sql_id')
     if (typeof sql === 'string') return yield* parseSqlInSteps(sql)
-    const parsed = this.#stored.get(id!)
+    const parsed = this.#texts.get(id!)
     if (!parsed) throw this.#loss ?? invalid('SQL_NOT_FOUND', `SQL text ${id} is not stored`)
     return parsed
   }

@@ -25,7 +25,7 @@ const MODE_OFFSET = 18
 export async function answerBackup(c: RequestContext, context: GatewayContext): Promise<Response> {
   const { fmt = 'binary', compress, tables } = c.req.query()
   if (!['binary', 'delete'].includes(fmt) || compress !== undefined || tables !== undefined) {
-    const hint = 'Leave out fmt, compress and tables. `sqlite3 FILE .dump` makes SQL of the file.'
+    const hint = 'Leave out fmt, compress and tables. GET /dump returns the database as SQL.'
     throw badRequest('a backup is always a whole SQLite file', hint)
   }
   const { exchange } = c.env

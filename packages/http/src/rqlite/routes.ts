@@ -13,8 +13,8 @@ export function createRqliteRoutes(context: GatewayContext): Hono<GatewayEnv> {
     .on(['GET', 'POST'], '/db/query', authenticate, (c) => answerStatements(c, context, 'query'))
     .get('/db/backup', authenticate, (c) => answerBackup(c, context))
     .post('/db/load', authenticate, (c) => answerLoad(c, context))
-    .get('/status', authenticate, answerStatus)
-    .get('/nodes', authenticate, answerNodes)
+    .get('/status', authenticate, (c) => answerStatus(c, context))
+    .get('/nodes', authenticate, (c) => answerNodes(c, context))
     .get(
       '/readyz',
       (c, next) => (c.req.header('authorization') ? authenticate(c, next) : next()),

@@ -4,27 +4,27 @@
 
 import { clusterOf } from '@quorumlite/cluster'
 import { formatAddress } from '@quorumlite/transport'
-import type { RequestContext } from '../route-context.ts'
+import type { GatewayContext, RequestContext } from '../route-context.ts'
 
 /** The release of rqlite whose API the gateway implements. Some clients check it. */
 const API_VERSION = 'v8.0.0'
 const TIMEOUT_MS = 5000
 
-export async function answerStatus(c: RequestContext): Promise<Response> {
+export async function answerStatus(c: RequestContext, context: GatewayContext): Promise<Response> {
   const id = String(await leaderOf(c))
   const nodes = c.var.client.members.map(({ nodeId, addresses }) => ({
     id: String(nodeId),
     addr: formatAddress(addresses[0] ?? ''),
   }))
   const leader = { node_id: id, addr: nodes.find((node) => node.id === id)?.addr ?? '' }
-  const metadata = { [id]: { api_addr: new URL(c.req.url).host } }
+  const metadata = { [id]: { api_addr: new URL(publicUrlOf(c, context)).host } }
   return c.json({
     build: { version: API_VERSION, product: 'quorumlite' },
     store: { ready: true, leader, nodes, metadata },
   })
 }
 
-export async function answerNodes(c: RequestContext): Promise<Response> {
+export async function answerNodes(c: RequestContext, context: GatewayContext): Promise<Response> {
   const leaderId = await leaderOf(c)
   const status = await clusterOf(c.var.client).status({ signal: c.env.exchange.signal })
   const { ver, nonvoters } = c.req.query()
@@ -33,7 +33,7 @@ export async function answerNodes(c: RequestContext): Promise<Response> {
     .map(({ member, role, error }) => ({
       id: String(member.nodeId),
       // Only one node gets an `api_addr`, because a client would repeat a write at each address.
-      ...(member.nodeId === leaderId && { api_addr: new URL(c.req.url).origin }),
+      ...(member.nodeId === leaderId && { api_addr: publicUrlOf(c, context) }),
       addr: formatAddress(member.addresses[0] ?? ''),
       voter: role === 'voter',
       reachable: !error,
@@ -51,6 +51,20 @@ export async function answerReady(c: RequestContext): Promise<Response> {
   if (!c.get('client')) return c.text('[+]node ok\n')
   await leaderOf(c)
   return c.text('[+]node ok\n[+]leader ok\n[+]store ok\n')
+}
+
+/**
+ * Returns the URL at which the client reaches this gateway. The headers of a proxy need no trust
+ * here, because only the sender of the request gets the answer.
+ */
+function publicUrlOf(c: RequestContext, { options }: GatewayContext): string {
+  if (options.url) return options.url.replace(/\/$/, '')
+  const own = new URL(c.req.url)
+  const forwarded = (name: string): string | undefined =>
+    c.req.header(`x-forwarded-${name}`)?.split(',')[0]!.trim()
+  const protocol = forwarded('proto') === 'https' ? 'https:' : own.protocol
+  const url = `${protocol}//${forwarded('host') ?? own.host}`
+  return URL.canParse(url) ? new URL(url).origin : own.origin
 }
 
 function leaderOf(c: RequestContext): Promise<number> {

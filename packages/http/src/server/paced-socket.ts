@@ -1,9 +1,13 @@
-import { maxHeaderSize } from 'node:http'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Turns } from '../budget/thread-turns.ts'
 import type { Connection } from './connection.ts'
 
+/**
+ * The URL and the headers of a request may have this size together. Node's default is 16 KiB, but
+ * clients of rqlite send the whole text of a query in the URL.
+ */
+export const HEAD_BYTES_MAX: number = 256 * 1024
 /** This much input holds at most 700 chunks of a body. */
 const PIECE_BYTES = 4096
 const HEAD_END = Buffer.from('\r\n\r\n')
@@ -141,9 +145,9 @@ export class PacedSocket extends Duplex {
     return this.#input ? input.subarray(0, bytes) : input
   }
 
-  /** Node refuses headers above `maxHeaderSize`, so any further bytes are those of a body. */
+  /** Node refuses headers above `HEAD_BYTES_MAX`, so any further bytes are those of a body. */
   #countAsHeaders(pieceBytes: number): void {
-    const bytes = Math.min(pieceBytes, maxHeaderSize - this.#headerBytes)
+    const bytes = Math.min(pieceBytes, HEAD_BYTES_MAX - this.#headerBytes)
     this.#headerBytes += bytes
     this.connection.holding.count(bytes * HEADER_COPIES)
   }

@@ -15,7 +15,7 @@ import { Certificate, TLS_RULE, type TlsOptions } from './tls-certificate.ts'
 import { type Answer, Connection } from './connection.ts'
 import { createDrainedGateway, type DrainedGateway } from '../gateway.ts'
 import { GATEWAY_RULES, type GatewayOptions, limitsOf } from '../options.ts'
-import { PacedSocket } from './paced-socket.ts'
+import { HEAD_BYTES_MAX, PacedSocket } from './paced-socket.ts'
 
 export interface ListenOptions {
   /**
@@ -143,6 +143,7 @@ function createHttpServer(
   const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
   const settings = {
     headersTimeout,
+    maxHeaderSize: HEAD_BYTES_MAX,
     // Node's timeout is off, because `BodyReader` has time limits that let a large file take long.
     requestTimeout: 0,
     keepAliveTimeout: KEEP_ALIVE_MS,

@@ -1,0 +1,38 @@
+// Two small answers for the clients of libSQL: `/version`, and the refusal to sync a replica.
+
+import { createRequire } from 'node:module'
+import { HttpError } from '../exchange/http-error.ts'
+import { respondError } from '../exchange/respond.ts'
+import type { RequestContext } from '../route-context.ts'
+
+/** The paths of the three protocols with which libSQL and Turso sync an embedded replica. */
+export const SYNC_PATHS: readonly string[] = [
+  '/wal_log.ReplicationLog/*',
+  '/proxy.Proxy/*',
+  '/info',
+  '/export/*',
+  '/sync/*',
+  '/pull-updates',
+]
+
+const NO_SYNC =
+  'quorumlite does not offer the sync of embedded replicas. Leave out syncUrl (sync_url), and give the URL of the gateway as the URL of the database'
+const GRPC_UNIMPLEMENTED = '12'
+
+export function answerVersion(c: RequestContext): Response {
+  const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
+  return c.text(`quorumlite ${version}`)
+}
+
+export function refuseSync(c: RequestContext): Response {
+  const type = c.req.header('content-type')
+  // The status is not 501, because the clients repeat a request after any status from 500.
+  if (!type?.startsWith('application/grpc'))
+    return respondError(c, new HttpError(400, 'SYNC_NOT_SUPPORTED', NO_SYNC, 'See docs/http.md.'))
+  // A client of gRPC shows only the error in these headers.
+  return c.body(null, 200, {
+    'content-type': 'application/grpc-web+proto',
+    'grpc-status': GRPC_UNIMPLEMENTED,
+    'grpc-message': NO_SYNC,
+  })
+}

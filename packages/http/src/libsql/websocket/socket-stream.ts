@@ -1,0 +1,125 @@
+import { systemClock, type Timer } from '@quorumlite/runtime'
+import type { Exchange } from '../../exchange/exchange.ts'
+import { HttpError } from '../../exchange/http-error.ts'
+import type { GatewayLimits } from '../../options.ts'
+import type { RequestScope } from '../../sql/request-scope.ts'
+import type { Step } from '../../sql/step-runner.ts'
+import { tooIdle } from '../batons.ts'
+import { Cursor, CURSOR_END } from '../cursor.ts'
+import type { Stream } from '../stream.ts'
+
+/** The estimated memory of a stream without a transaction. */
+const IDLE_STREAM_BYTES = 4096
+/** A response to `fetch_cursor` gets no further entry beyond this length. */
+const FETCH_CHARS = 256 * 1024
+
+interface OpenCursor {
+  readonly lines: AsyncGenerator<string, void>
+  /** The exchange of `open_cursor`, which holds the memory of the cursor until it is closed. */
+  readonly exchange: Exchange
+  /** Entries that were produced but not fetched, and the beginning of the one after them. */
+  entries: string[]
+  rest: string
+}
+
+/**
+ * A stream of a WebSocket, whose requests run in the order of their arrival.
+ *
+ * A client may send statements before it knows the outcome of their BEGIN. So this class never calls
+ * the session's `endRequest`: after a failed BEGIN, statements fail until ROLLBACK or another BEGIN.
+ */
+export class SocketStream {
+  readonly stream: Stream
+  /** The number of the cursor that the client has opened and not closed, as of its last message. */
+  cursorId: number | undefined
+  /** The exchange of the WebSocket, which holds the memory of its streams. */
+  readonly #connection: Exchange
+  readonly #limits: GatewayLimits
+  #heldBytes = IDLE_STREAM_BYTES
+  #last: Promise<void> = Promise.resolve()
+  #idleTimer: Timer | undefined
+  #cursor: OpenCursor | undefined
+
+  /** @throws the errors of `Exchange.hold` */
+  constructor(stream: Stream, connection: Exchange, limits: GatewayLimits) {
+    connection.hold(IDLE_STREAM_BYTES)
+    this.stream = stream
+    this.#connection = connection
+    this.#limits = limits
+  }
+
+  /** Calls `work` after that of all earlier requests. It must not reject. */
+  enqueue(work: () => Promise<void> | void): void {
+    this.#last = this.#last.then(work)
+  }
+
+  /** Calls `work`, which runs `steps`. Afterwards, the time limits of an idle stream begin again. */
+  async use<T>(steps: readonly Step[], work: () => Promise<T>): Promise<T> {
+    this.#idleTimer?.cancel()
+    const bytes = IDLE_STREAM_BYTES + this.stream.prepare(steps)
+    this.#connection.count(bytes - this.#heldBytes)
+    this.#heldBytes = bytes
+    try {
+      return await work()
+    } finally {
+      this.#watchIdleTime()
+    }
+  }
+
+  /** Runs the steps that are not streamed. The cursor then ends the exchange of `scope`. */
+  async openCursor(steps: readonly Step[], scope: RequestScope): Promise<void> {
+    const cursor = new Cursor(steps, this.stream.session, scope)
+    this.#cursor = { lines: cursor.lines(), exchange: scope.exchange, entries: [], rest: '' }
+    await cursor.start()
+  }
+
+  /** Returns the JSON text of the fields `entries` and `done`, whose memory `exchange` holds. */
+  async fetchCursor(countMax: number, exchange: Exchange): Promise<string> {
+    const cursor = this.#cursor
+    if (!cursor)
+      throw new HttpError(400, 'STREAM_EXPIRED', 'the cursor has failed to open, or has expired')
+    let isDone = false
+    for (let chars = 0; cursor.entries.length < countMax && !isDone;) {
+      if (chars > FETCH_CHARS && cursor.entries.length > 0) break
+      if (exchange.isDue) await exchange.turn()
+      const { value: text } = await cursor.lines.next()
+      isDone = text === undefined || text === CURSOR_END
+      if (!text || isDone) continue
+      cursor.exchange.count(2 * text.length)
+      chars += text.length
+      const lines = text.split('\n')
+      lines[0] = cursor.rest + lines[0]!
+      cursor.rest = lines.pop()!
+      cursor.entries.push(...lines)
+    }
+    const entries = cursor.entries.splice(0, countMax).join(',')
+    if (entries) cursor.exchange.release(2 * (entries.length + 1))
+    exchange.count(4 * entries.length)
+    return `,"entries":[${entries}],"done":${isDone}`
+  }
+
+  closeCursor(): void {
+    this.#cursor?.lines.return().catch(() => undefined)
+    this.#cursor?.exchange.end()
+    this.#cursor = undefined
+  }
+
+  /** Rolls back an open transaction, and releases the memory of the stream. */
+  close(): void {
+    this.#idleTimer?.cancel()
+    this.closeCursor()
+    this.stream.session.close()
+    this.#connection.release(this.#heldBytes)
+    this.#heldBytes = 0
+  }
+
+  #watchIdleTime(): void {
+    const { session } = this.stream
+    if (!session.transaction && !this.#cursor) return
+    const limit = session.holdsWriter ? 'transactionIdleMs' : 'streamIdleMs'
+    this.#idleTimer = systemClock.setTimer(this.#limits[limit], () => {
+      this.closeCursor()
+      if (session.transaction) session.fail(tooIdle(this.#limits[limit], limit))
+    })
+  }
+}
