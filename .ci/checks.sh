@@ -39,15 +39,15 @@ simulate() { # simulate NAME OPTION...
 }
 
 # Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, strace, which counts
-# syncs, Prometheus, whose promtool tests the alarms, and Chromium for the console.
+# syncs, Prometheus, whose promtool tests the alarms, Chromium for the console, and nginx as a proxy.
 install_tools() {
   local packages=(clang-19 lld-19 libclang-rt-19-dev libclang-rt-19-dev-wasm32 wasi-libc sqlite3 strace)
   local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
   [ "$(id -u)" -eq 0 ] || apt=(sudo "${apt[@]}")
-  dpkg -s "${packages[@]}" prometheus chromium >/dev/null 2>&1 && return
+  dpkg -s "${packages[@]}" prometheus chromium nginx >/dev/null 2>&1 && return
   check "apt-get update" "${apt[@]}" update &&
     check "apt-get install" "${apt[@]}" install "${packages[@]}" &&
-    check "apt-get install prometheus chromium" "${apt[@]}" install --no-install-recommends prometheus chromium
+    check "apt-get install prometheus chromium nginx" "${apt[@]}" install --no-install-recommends prometheus chromium nginx
 }
 
 # The S3 servers and Litestream, for the tests of the archive. Debian lacks most of them.

@@ -1,7 +1,7 @@
-// Runs unmodified clients of libSQL and rqlite, drizzle-kit, and the vector stores of Mastra and
+// Runs unmodified clients of libSQL and rqlite, drizzle-kit, Django, and the vector stores of Mastra and
 // LangChain against the gateways of three nodes.
 // They are installed in a temporary directory, because they are large. Needs a build, curl, Python
-// with pip, Go, and their registries.
+// with pip, Go, nginx, and their registries.
 //
 // Usage: node test/http-clients/run.mjs [CHECK...]. Default: all checks.
 // QUORUMLITE_CLIENTS_DIR names a directory in which the clients stay installed.
@@ -11,10 +11,13 @@ import { spawn, spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import { changes, enableChanges } from 'quorumlite/changes'
+import { serveGateway } from 'quorumlite/http'
 import { ProcessCluster } from '../../bench/dist/cluster/process-cluster.js'
 
 // The nodes end with an exit of this process, and not with its death by a signal.
@@ -41,6 +44,9 @@ const INSTALLERS = {
   stores: `${NPM_INSTALL} --prefix stores --legacy-peer-deps`,
   python3:
     'python3 -m pip install -q --disable-pip-version-check --upgrade --target python_modules -r requirements.txt',
+  django:
+    'python3 -m pip install -q --disable-pip-version-check --upgrade --no-compile --target django/modules -r django/requirements.txt',
+  nginx: 'nginx -v',
   go: 'go build -C go -o clients',
   'migrations-npm': `${NPM_INSTALL} --prefix migrations --legacy-peer-deps`,
   'migrations-python':
@@ -57,6 +63,7 @@ const nodeTest = (name, installer = 'npm') => [
 /** For each check: the installers that it needs, and its function. It gets a database of its name. */
 const CHECKS = {
   libsql: nodeTest('libsql'),
+  websocket: [['npm'], () => through(env.GATEWAY.replace('http', 'ws'), nodeTest('libsql')[1])],
   serverless: nodeTest('serverless'),
   rqlite: nodeTest('rqlite'),
   differential: nodeTest('differential'),
@@ -69,6 +76,8 @@ const CHECKS = {
   ],
   python: [['python3'], () => run('python3', 'clients.py', '-v')],
   go: [['go'], () => run('go/clients')],
+  django: [['django'], migrateDjango],
+  nginx: [['npm', 'go', 'nginx'], runBehindNginx],
   docs: [['npm', 'python3', 'go'], runExamples],
 }
 
@@ -102,7 +111,7 @@ async function main() {
     for (const name of chosen) {
       console.log(`-- ${name}`)
       await client.createDatabase((env.DATABASE = name))
-      await CHECKS[name][1](client.database(name)).catch((error) => {
+      await CHECKS[name][1](client.database(name), client).catch((error) => {
         console.error(`-- ${name} has failed: ${error.message}`)
         process.exitCode = 1
       })
@@ -127,6 +136,64 @@ async function pushWithFeed(db) {
     if (batch.changes.at(-1)?.key?.id === 99) break
   }
   assert.deepEqual(deleted.toSorted(), ['author 1', 'book 1', 'book 2'])
+}
+
+/** Lets the clients of `check` reach the gateway at another URL. */
+async function through(url, check) {
+  const direct = env.GATEWAY
+  env.GATEWAY = url
+  await check().finally(() => (env.GATEWAY = direct))
+}
+
+/** Django's backend speaks Hrana 1 over HTTP, and Hrana 2 over a WebSocket. */
+async function migrateDjango(_, client) {
+  const check = () => run('python3', 'django/migrate_and_log_in.py')
+  await check()
+  await client.createDatabase((env.DATABASE = 'django-ws'))
+  await through(env.GATEWAY.replace('http', 'ws'), check)
+}
+
+/** Runs clients behind nginx with the configuration of docs/http.md, which replaces the Host header. */
+async function runBehindNginx(_, client) {
+  const probe = createServer().listen(0, '127.0.0.1')
+  await once(probe, 'listening')
+  const url = `http://127.0.0.1:${probe.address().port}`
+  const addresses = client.members.flatMap((member) => member.addresses)
+  const gateway = await serveGateway({ addresses, listen: '127.0.0.1:0', url, trustProxy: true })
+  const page = readFileSync(join(import.meta.dirname, '../../docs/http.md'), 'utf8')
+  const site = /```nginx\n([^]*?)```/
+    .exec(page)[1]
+    .replace('127.0.0.1:4180', new URL(gateway.url).host)
+    .replace('listen 8080', `listen ${new URL(url).host}`)
+  const folder = mkdtempSync(join(project, 'nginx-'))
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (it) => `${it}_temp_path ${it};`,
+  )
+  writeFileSync(
+    join(folder, 'nginx.conf'),
+    `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(' ')} ${site} }`,
+  )
+  await once(probe.close(), 'close')
+  const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'stderr'], {
+    stdio: 'inherit',
+  })
+  try {
+    while (!(await fetch(`${url}/health`).catch(() => undefined))) {
+      assert.equal(nginx.exitCode, null)
+      await pause(20)
+    }
+    for (const [name, gatewayUrl, check] of [
+      ['rqlite', url, nodeTest('rqlite')[1]],
+      ['go', url, () => run('go/clients')],
+      ['websocket', url.replace('http', 'ws'), nodeTest('libsql')[1]],
+    ]) {
+      await client.createDatabase((env.DATABASE = `nginx-${name}`))
+      await through(gatewayUrl, check)
+    }
+  } finally {
+    nginx.kill()
+    await gateway.close()
+  }
 }
 
 /** The examples with which docs/http.md begins. Each has to print what its last comment says. */

@@ -1,6 +1,7 @@
 import datetime
 import logging
 import os
+import tempfile
 import unittest
 from urllib.parse import urlparse
 
@@ -25,6 +26,10 @@ class Libsql(unittest.TestCase):
         self.assertEqual(cursor.lastrowid, 1)
         db.commit()
         self.assertEqual(self.connect().execute("select * from v").fetchall(), [ROW])
+
+    def test_sync_is_refused(self):
+        with tempfile.TemporaryDirectory() as folder, self.assertRaisesRegex(Exception, "does not offer the sync"):
+            libsql.connect(f"{folder}/replica.db", sync_url=GATEWAY, auth_token=TOKEN).sync()
 
     def test_batches(self):
         db = self.connect()

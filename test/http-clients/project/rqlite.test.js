@@ -34,6 +34,10 @@ await test('statements are independent, unless they are a transaction', async ()
   )
 })
 
+await test('a long query, which the client sends in the URL', async () => {
+  assert.deepEqual(await column(`select length('${'ü '.repeat(10_000)}')`), [20_000])
+})
+
 await test('errors', async () => {
   assert.equal(
     (await db.query('select * from missing')).getFirstError().message,

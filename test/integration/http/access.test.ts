@@ -27,13 +27,14 @@ const READ = 'select * from customer'
 const WRITE = "insert into customer values ('intruder')"
 
 /** A route that is in none of these lists needs `admin`. */
-const PUBLIC = /^GET (\/d\/:database)?\/(v2|v3|readyz|api\/openapi\.json|console.*|)$/
+const PUBLIC =
+  /^GET (\/d\/:database)?\/(v1|v2|v3|health|version|readyz|api\/openapi\.json|console.*|)$/
 /** They show only what the token may see. */
 const FOR_ANY_TOKEN = /^GET (\/d\/:database)?\/(status|nodes|api\/(me|cluster|databases|activity))$/
 /** They need `read`. */
-const FOR_READERS = / \/api\/databases\/:database\/(live|changes)$/
+const FOR_READERS = /( \/api\/databases\/:database\/(live|changes)|\/dump)$/
 /** They report a refusal within their response. */
-const FOR_SQL = /\/(pipeline|cursor|db\/(execute|query|request|load))$/
+const FOR_SQL = /\/(pipeline|cursor|v1\/(execute|batch)|db\/(execute|query|request|load))$/
 
 /** By the end of the path. */
 const QUERIES: Record<string, string> = {
@@ -106,6 +107,8 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
   ]
   const bound = { sql: `${READ} where ? or ? or ?`, args, named_args: [], want_rows: true }
   const execute = (stmt: object): object => ({ type: 'execute', stmt })
+  if (route.endsWith('/v1/execute')) return [{ stmt: bound }, { stmt: { sql: WRITE } }]
+  if (route.endsWith('/v1/batch')) return [transactionOf(WRITE, READ)]
   if (route.endsWith('/pipeline')) {
     const stored = [
       { type: 'store_sql', sql_id: 1, sql: WRITE },

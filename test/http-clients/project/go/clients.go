@@ -19,6 +19,7 @@ var gateway, database, token = os.Getenv("GATEWAY"), os.Getenv("DATABASE"), os.G
 
 func main() {
 	checkLibsql()
+	checkWebSocket()
 	checkGorqlite()
 }
 
@@ -48,6 +49,17 @@ func checkLibsql() {
 	}
 	_, err = db.Query("select * from nothing_here")
 	fails("libsql: error", err, "no such table")
+}
+
+func checkWebSocket() {
+	address := strings.Replace(gateway, "http", "ws", 1) + "/d/" + database
+	db := sql.OpenDB(must(libsql.NewConnector(address, libsql.WithAuthToken(token))))
+	tx := must(db.Begin())
+	must(tx.Exec("insert into t values (?)", 2))
+	must(0, tx.Commit())
+	var sum int
+	must(0, db.QueryRow("select sum(n) from t").Scan(&sum))
+	equal("libsql: WebSocket", sum, 3)
 }
 
 func checkGorqlite() {
