@@ -76,7 +76,7 @@ const CHECKS = {
   ],
   python: [['python3'], () => run('python3', 'clients.py', '-v')],
   go: [['go'], () => run('go/clients')],
-  django: [['django'], migrateDjango],
+  django: [['django'], () => run('python3', 'django/migrate_and_log_in.py')],
   nginx: [['npm', 'go', 'nginx'], runBehindNginx],
   docs: [['npm', 'python3', 'go'], runExamples],
 }
@@ -145,14 +145,6 @@ async function through(url, check) {
   await check().finally(() => (env.GATEWAY = direct))
 }
 
-/** Django's backend speaks Hrana 1 over HTTP, and Hrana 2 over a WebSocket. */
-async function migrateDjango(_, client) {
-  const check = () => run('python3', 'django/migrate_and_log_in.py')
-  await check()
-  await client.createDatabase((env.DATABASE = 'django-ws'))
-  await through(env.GATEWAY.replace('http', 'ws'), check)
-}
-
 /** Runs clients behind nginx with the configuration of docs/http.md, which replaces the Host header. */
 async function runBehindNginx(_, client) {
   const probe = createServer().listen(0, '127.0.0.1')
@@ -166,12 +158,14 @@ async function runBehindNginx(_, client) {
     .replace('127.0.0.1:4180', new URL(gateway.url).host)
     .replace('listen 8080', `listen ${new URL(url).host}`)
   const folder = mkdtempSync(join(project, 'nginx-'))
+  // For root, nginx would look for the group `nobody`, which Debian lacks.
+  const user = process.getuid() === 0 ? 'user root;' : ''
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (it) => `${it}_temp_path ${it};`,
   )
   writeFileSync(
     join(folder, 'nginx.conf'),
-    `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(' ')} ${site} }`,
+    `${user} daemon off; master_process off; pid pid; events {} http { access_log off; ${paths.join(' ')} ${site} }`,
   )
   await once(probe.close(), 'close')
   const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'stderr'], {

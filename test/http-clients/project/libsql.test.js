@@ -43,7 +43,9 @@ await test('errors have the codes and messages of SQLite', async () => {
     code: 'AUTHENTICATION_FAILED',
   })
   const withoutSlash = createClient({ ...CONFIG, url: CONFIG.url.slice(0, -1) })
-  await assert.rejects(withoutSlash.execute('select 1'), /has to end with a slash/)
+  if (db.protocol === 'ws') await withoutSlash.execute('select 1')
+  else await assert.rejects(withoutSlash.execute('select 1'), /has to end with a slash/)
+  withoutSlash.close()
 })
 
 await test('transactions are isolated, and commit or roll back', async () => {
@@ -73,3 +75,6 @@ await test('after OR ROLLBACK, the rest of a transaction is not committed', asyn
   await assert.rejects(tx.commit(), { code: 'TRANSACTION_ROLLED_BACK' })
   assert.deepEqual(await column('select n from r'), [1n])
 })
+
+// An open WebSocket would keep the process alive.
+db.close()

@@ -107,7 +107,8 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
   ]
   const bound = { sql: `${READ} where ? or ? or ?`, args, named_args: [], want_rows: true }
   const execute = (stmt: object): object => ({ type: 'execute', stmt })
-  if (route.endsWith('/v1/execute')) return [{ stmt: bound }, { stmt: { sql: WRITE } }]
+  if (route.endsWith('/v1/execute'))
+    return [{ stmt: bound }, { stmt: { sql: 'delete from customer where 0' } }]
   if (route.endsWith('/v1/batch')) return [transactionOf(WRITE, READ)]
   if (route.endsWith('/pipeline')) {
     const stored = [

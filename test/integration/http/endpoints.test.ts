@@ -4,6 +4,7 @@ import { get } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { createGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { terminated } from '../../../packages/http/src/libsql/dump.ts'
 import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { type GatewayFixture, send, startGateway, transactionOf } from './gateway-fixture.ts'
 
@@ -133,14 +134,10 @@ describe('/dump', () => {
     expect([...(await loaded.query('select n from b'))]).toEqual([{ n: 100 }])
   })
 
-  test('refuses a definition that hides a second statement', async () => {
-    // ADD COLUMN copies its unclosed comment into the stored text, where it ends within the string.
-    await create(
-      'hiding',
-      `create table t (a, check (a <> '*/); attach "evil.db" as x; --'))`,
-      'alter table t add column b /* x',
-    )
-    await expect(dumpOf('hiding')).rejects.toThrow('is not exactly one statement')
+  // The nodes no longer store such a text, but a database of release 0.3.0 can have one.
+  test('refuses a definition that hides a second statement', () => {
+    const sql = `CREATE TABLE t (a, b /* x, check (a <> '*/); attach "evil.db" as x; --'))`
+    expect(() => terminated('t', sql)).toThrow('is not exactly one statement')
   })
 })
 

@@ -137,7 +137,7 @@ function nest(
  * Ends a definition with a semicolon. The stored text can end within a comment, or hide further
  * statements behind the one that SQLite reads. Whoever loads the dump must not run those.
  */
-function terminated(name: string, sql: string): string {
+export function terminated(name: string, sql: string): string {
   if (!MAY_HIDE.test(sql)) return `${sql};\n`
   for (const end of [';\n', '\n;\n', '*/;\n']) {
     const statements = splitStatements(`${sql}${end}COMMIT`)

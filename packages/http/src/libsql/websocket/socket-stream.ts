@@ -115,11 +115,14 @@ export class SocketStream {
 
   #watchIdleTime(): void {
     const { session } = this.stream
-    if (!session.transaction && !this.#cursor) return
+    const isOpen = (): boolean => !session.isAutocommit && !session.failure
+    if (!isOpen() && !this.#cursor) return
     const limit = session.holdsWriter ? 'transactionIdleMs' : 'streamIdleMs'
     this.#idleTimer = systemClock.setTimer(this.#limits[limit], () => {
+      // A transaction that no longer holds the writer gets the longer limit.
+      if (limit === 'transactionIdleMs' && !session.holdsWriter) return this.#watchIdleTime()
       this.closeCursor()
-      if (session.transaction) session.fail(tooIdle(this.#limits[limit], limit))
+      if (isOpen()) session.fail(tooIdle(this.#limits[limit], limit))
     })
   }
 }
