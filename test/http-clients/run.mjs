@@ -181,7 +181,7 @@ async function runBehindNginx(_, client) {
       ['go', url, () => run('go/clients')],
       ['websocket', url.replace('http', 'ws'), nodeTest('libsql')[1]],
     ]) {
-      await client.createDatabase((env.DATABASE = `nginx-${name}`))
+      await client.createDatabase((env.DATABASE = `nginx-${String(name)}`))
       await through(gatewayUrl, check)
     }
   } finally {

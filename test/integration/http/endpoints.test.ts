@@ -128,7 +128,10 @@ describe('/dump', () => {
         /"a" VALUES\((\d+)\);\nINSERT INTO "b" VALUES\(\1\);\nCOMMIT;\n$/,
       )
     await writes
-    const loaded = await create('loaded')
+    const loaded = await create(
+      'loaded',
+      'create table s (id integer primary key autoincrement); drop table s',
+    )
     expect(await dumpOf('loaded')).toBe('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCOMMIT;\n')
     await call('/d/loaded/db/load', await dumpOf('bank'))
     expect([...(await loaded.query('select n from b'))]).toEqual([{ n: 100 }])

@@ -221,7 +221,7 @@ describe('access', () => {
     await fixture.ql.client.createDatabase('other')
     for (const [jwt, code] of [
       [null, 'AUTHENTICATION_FAILED'],
-      [generateToken().token, 'AUTHENTICATION_FAILED'],
+      [generateToken(), 'AUTHENTICATION_FAILED'],
       [await fixture.tokenFor('admin', 'other'), 'PERMISSION_DENIED'],
     ] as const) {
       // A browser adds credentials to the handshake by itself, so those do not count.

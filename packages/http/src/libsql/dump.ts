@@ -82,9 +82,10 @@ function* plan(
     exchange.hold(columns.length * COLUMN_BYTES)
     // Indexes and triggers follow the rows, so that no trigger fires while the dump is loaded.
     if (type !== 'table') after += terminated(name, sql)
+    // An empty sqlite_sequence may have outlasted its tables, and would not exist after a load.
     else if (name === 'sqlite_sequence')
       lastQueries.push(
-        `select cast('DELETE FROM sqlite_sequence;' || char(10) as blob)`,
+        `select cast('DELETE FROM sqlite_sequence;' || char(10) as blob) where exists (select 1 from sqlite_sequence)`,
         insertsOf(name, columns, false),
       )
     else if (columns.length === 0)

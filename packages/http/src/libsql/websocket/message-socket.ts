@@ -135,8 +135,9 @@ export class MessageSocket {
    */
   async *messages(): AsyncGenerator<Buffer, void> {
     const exchange = this.#exchange
+    const inputs: AsyncIterable<Buffer> = this.#socket
     try {
-      for await (const input of this.#socket as AsyncIterable<Buffer>) {
+      for await (const input of inputs) {
         exchange.count(input.length)
         for (let at = 0; at < input.length; at += PIECE_BYTES) {
           if (exchange.isDue) await exchange.turn()
