@@ -1,3 +1,4 @@
+import type { CommandIo } from '../../packages/quorumlite/src/cli/command-types.ts'
 import { runCommand } from '../../packages/quorumlite/src/cli/run-command.ts'
 
 export interface CommandOutcome {
@@ -7,7 +8,15 @@ export interface CommandOutcome {
 }
 
 /** Runs a command line in this process. */
-export async function quorumlite(...args: string[]): Promise<CommandOutcome> {
+export function quorumlite(...args: string[]): Promise<CommandOutcome> {
+  return quorumliteWith({}, ...args)
+}
+
+/** Runs a command line in this process, with a terminal, a signal or other parts of its own. */
+export async function quorumliteWith(
+  io: Partial<CommandIo>,
+  ...args: string[]
+): Promise<CommandOutcome> {
   const out: string[] = []
   const err: string[] = []
   const code = await runCommand(args, {
@@ -15,6 +24,7 @@ export async function quorumlite(...args: string[]): Promise<CommandOutcome> {
     err: (line) => void err.push(line),
     progress: () => undefined,
     signal: new AbortController().signal,
+    ...io,
   })
   return { code, out: out.join('\n'), err: err.join('\n') }
 }

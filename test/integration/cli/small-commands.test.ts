@@ -1,9 +1,14 @@
-// The commands that only pass their arguments on to the API, and that no other test runs.
+// The commands, prompts and forms of output that no test of a larger subject runs.
 
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { open } from 'quorumlite'
+import { backup } from 'quorumlite/archive'
 import { changes, enableChanges } from 'quorumlite/changes'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type CommandOutcome, quorumlite } from '../../support/command-line.ts'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { type CommandOutcome, quorumlite, quorumliteWith } from '../../support/command-line.ts'
+import { FakeTerminal } from '../../support/fake-terminal.ts'
 import { type GatewayFixture, startGateway } from '../http/gateway-fixture.ts'
 
 let fixture: GatewayFixture
@@ -12,9 +17,14 @@ beforeAll(async () => {
 })
 afterAll(() => fixture.close())
 
+const path = (name: string): string => join(fixture.directory, name)
+
+function connection(): string[] {
+  return ['--connect', fixture.ql.node.addresses[0]!, '--secret', path('node/cluster.secret')]
+}
+
 function run(...args: string[]): Promise<CommandOutcome> {
-  const secret = join(fixture.directory, 'node/cluster.secret')
-  return quorumlite(...args, '--connect', fixture.ql.node.addresses[0]!, '--secret', secret)
+  return quorumlite(...args, ...connection())
 }
 
 test('databases limit sets the limit that the list shows', async () => {
@@ -41,4 +51,89 @@ test('changes trim deletes the changes after a cursor', async () => {
 
 test('transfer to the leader itself succeeds, and names it', async () => {
   expect(await run('transfer', '1')).toEqual({ code: 0, out: 'node 1 leads', err: '' })
+})
+
+test('activity --json lists the client of the command', async () => {
+  expect(JSON.parse((await run('activity', '--json')).out)).toMatchObject({
+    activities: expect.arrayContaining([expect.objectContaining({ kind: 'client' })]),
+    unanswered: [],
+  })
+})
+
+test('top takes over a terminal, follows its size, and gives it back', async () => {
+  const streams = new FakeTerminal({ isTTY: true, columns: 100 })
+  const written = vi.spyOn(streams.output, 'write')
+  const exit = quorumliteWith({ streams }, 'top', '-i', '100', ...connection())
+  await expect.poll(() => streams.text).toContain('node')
+  streams.takeText()
+  streams.output.columns = 30
+  streams.output.emit('resize')
+  expect(streams.takeText()).toHaveLength(24 * 30)
+  streams.output.emit('error', new Error('the terminal is gone'))
+  expect(await exit).toEqual({ code: 0, out: '', err: '' })
+  expect(written.mock.calls[0]![0]).toContain('\x1b[?1049h')
+  expect(written.mock.lastCall![0]).toContain('\x1b[?1049l')
+})
+
+test("recover changes a directory only after the answer 'yes'", async () => {
+  const dataDir = path('survivor')
+  await (await open({ dataDir, bootstrap: true, threads: 'inline' })).close()
+  const answer = (keys: string): Promise<CommandOutcome> => {
+    const streams = new FakeTerminal({ isTTY: true })
+    streams.input.end(keys)
+    return quorumliteWith({ streams }, 'recover', '--rejoin', dataDir)
+  }
+  for (const keys of ['y\n', '\n', '']) expect((await answer(keys)).err).toContain('not confirmed')
+  expect(existsSync(join(dataDir, 'set-aside-1'))).toBe(false)
+  expect(await answer('yes\n')).toMatchObject({ code: 0 })
+  expect(existsSync(join(dataDir, 'set-aside-1'))).toBe(true)
+})
+
+test('recover names a directory that does not exist', async () => {
+  const { err } = await quorumlite('recover', '--rejoin', '--yes', path('nowhere'))
+  expect(err).toContain(`cannot read ${path('nowhere')}`)
+})
+
+test('dev names its own options if a port is in use', async () => {
+  const { port } = new URL(fixture.url)
+  const { err } = await quorumlite('dev', '-d', path('dev'), '--port', '0', '--http-port', port)
+  expect(err).toContain('choose ports with --port and --http-port')
+})
+
+test('dev prints the link to the console, and ends with its signal', async () => {
+  const stop = new AbortController()
+  let printed = ''
+  const out = (text: string): void => {
+    printed += text
+    stop.abort()
+  }
+  const args = ['dev', '-d', path('dev'), '--port', '0', '--http-port', '0']
+  expect(await quorumliteWith({ out, signal: stop.signal }, ...args)).toMatchObject({ code: 0 })
+  expect(printed).toMatch(/http:\/\/127\.0\.0\.1:\d+\/console\/#token=\S+/)
+})
+
+test('load reports the progress of its upload', async () => {
+  writeFileSync(path('script.sql'), 'create table t (v); insert into t values (randomblob(3e6));')
+  const progress = vi.fn<(text: string) => void>()
+  const args = ['load', path('script.sql'), '--db', 'loaded', ...connection()]
+  expect(await quorumliteWith({ progress }, ...args)).toMatchObject({ code: 0 })
+  expect(progress.mock.lastCall![0]).toMatch(/MiB/)
+})
+
+test('migrate --all --json has the error of each database that has failed', async () => {
+  mkdirSync(path('migrations'))
+  writeFileSync(path('migrations/0001_wrong.sql'), 'insert into missing values (1)')
+  const { code, out } = await run('migrate', path('migrations'), '--all', '--json')
+  expect(code).not.toBe(0)
+  expect(JSON.parse(out).failed[0].error).toMatchObject({
+    message: expect.stringContaining('no such table: missing'),
+    retryable: false,
+  })
+})
+
+test('archive list --db has the URL for Litestream', async () => {
+  const url = pathToFileURL(path('archive')).href
+  await backup(fixture.ql.client, url)
+  const { out } = await quorumlite('archive', 'list', url, '--db', 'main')
+  expect(out).toContain(`for Litestream: ${url}`)
 })

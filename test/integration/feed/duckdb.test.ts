@@ -445,3 +445,14 @@ describe('the life of a copy', () => {
       await expect(call()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 })
+
+describe('an error of DuckDB', () => {
+  test('is DUCKDB_FAILED, if the instance is closed or the catalog does not exist', async () => {
+    const db = await create('a', 'create table t (n)')
+    const failed = { code: 'DUCKDB_FAILED', cause: expect.any(Error) }
+    await expect(syncToDuckDB(db, duckdb, { catalog: 'missing' })).rejects.toMatchObject(failed)
+    const closed = await DuckDBInstance.create()
+    closed.closeSync()
+    await expect(syncToDuckDB(db, closed)).rejects.toMatchObject(failed)
+  })
+})

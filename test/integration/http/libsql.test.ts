@@ -265,6 +265,60 @@ test('describe has parameters and columns', async () => {
   })
 })
 
+test('describe within a transaction knows the tables that it has created', async () => {
+  const results = await stream().send(
+    'begin',
+    'create table fresh (n integer)',
+    { type: 'describe', sql: 'select n from fresh' },
+    CLOSE,
+  )
+  expect(results[2]!.response!.result).toMatchObject({ cols: [{ name: 'n' }] })
+})
+
+describe('the conditions of a batch', () => {
+  const holds = { type: 'ok', step: 0 }
+  const fails = { type: 'error', step: 0 }
+  const batchWith = (condition: object): object => ({
+    type: 'batch',
+    batch: { steps: [{ stmt: { sql: 'select 1' } }, { stmt: { sql: 'select 2' }, condition }] },
+  })
+
+  test.each([
+    ['and', [holds, holds], true],
+    ['and', [holds, fails], false],
+    ['and', [], true],
+    ['or', [fails, holds], true],
+    ['or', [fails, fails], false],
+    ['or', [], false],
+  ])('%s of %j is %s', async (type, conds, runs) => {
+    const [batch] = await stream().send(batchWith({ type, conds }), CLOSE)
+    expect(batch!.response!.result!.step_results[1] !== null).toBe(runs)
+  })
+
+  test('may not refer to a later step, however deep', async () => {
+    const conds = [holds, { type: 'not', cond: { type: 'ok', step: 1 } }]
+    await expect(stream().send(batchWith({ type: 'or', conds }))).rejects.toThrow(/^400 /)
+  })
+
+  test('a transaction whose steps also check is_autocommit commits as a whole or not at all', async () => {
+    const isOpen = { type: 'not', cond: { type: 'is_autocommit' } }
+    const run = (id: number): Promise<unknown> => {
+      const inserts = [2, id].map((each) => `insert into parent (id) values (${each})`)
+      const steps = ['begin', ...inserts, 'commit'].map((sql, i) => ({
+        stmt: { sql },
+        condition: i > 0 ? { type: 'and', conds: [{ type: 'ok', step: i - 1 }, isOpen] } : null,
+      }))
+      const condition = { type: 'not', cond: { type: 'ok', step: 3 } }
+      const rollback = { stmt: { sql: 'rollback' }, condition }
+      return stream().send({ type: 'batch', batch: { steps: [...steps, rollback] } }, CLOSE)
+    }
+    await run(1)
+    expect(await count('parent')).toBe(1)
+    await run(3)
+    expect(await count('parent')).toBe(3)
+  })
+})
+
 describe('a cursor', () => {
   const cursor = (...steps: object[]): Promise<Response> =>
     send(`${fixture.url}/v3/cursor`, token, { batch: { steps } })

@@ -1,7 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { serveGateway } from 'quorumlite/http'
+import { createGateway, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { recordRuns } from '../feed/live/observer.ts'
 import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
@@ -43,6 +44,32 @@ test('parameters and rows keep their types', async () => {
   expect(await events.next()).toBe(
     `{"columns":["a","b","c","d","e","f","g","h"],"rows":[[${row}]]}`,
   )
+})
+
+test('a long blob, which is encoded in pieces, arrives whole', async () => {
+  const hex = randomBytes(300_000).toString('hex')
+  await using events = await follow(await fixture.tokenFor('read', 'main'), {
+    sql: 'select ? a',
+    params: [{ $blob: hex }],
+  })
+  expect(await events.next()).toBe(`{"columns":["a"],"rows":[[{"$blob":"${hex}"}]]}`)
+})
+
+test('a stream of gateway.fetch() ends with the signal of its request', async () => {
+  await using gateway = createGateway({ addresses: fixture.ql.node.addresses })
+  const abort = new AbortController()
+  const request = new Request('http://any/api/databases/main/live', {
+    method: 'POST',
+    headers: { authorization: `Bearer ${await fixture.tokenFor('read', 'main')}` },
+    body: JSON.stringify({ sql: 'select 1' }),
+    signal: abort.signal,
+  })
+  const response = await gateway.fetch(request)
+  expect(response.status).toBe(200)
+  const body = response.text()
+  abort.abort()
+  await expect(body).rejects.toThrow()
+  expect(request.signal.aborted).toBe(true)
 })
 
 test('the streams of one token share their runs, and a revocation ends only its own', async () => {

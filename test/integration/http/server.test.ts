@@ -1,4 +1,4 @@
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, existsSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -177,6 +177,15 @@ test('a write without an answer is reported as unknown, never as failed or rolle
 })
 
 describe('listening', () => {
+  const path = (name: string): string => join(fixture.directory, name)
+
+  /** Writes NAME.pem and NAME.key. Returns false if openssl is not installed. */
+  function generateCertificate(name: string): boolean {
+    const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
+    const args = `req -x509 ${key} -subj /CN=${name} -keyout ${name}.key -out ${name}.pem`
+    return spawnSync('openssl', args.split(' '), { cwd: fixture.directory }).status === 0
+  }
+
   test.each(['0.0.0.0:0', ':0', '[::]:0', '192.0.2.1:0'])(
     'plain HTTP on %s is refused before a directory exists',
     async (listen) => {
@@ -202,19 +211,7 @@ describe('listening', () => {
   test('a renewed certificate is used without a restart, and a broken one is not', async ({
     skip,
   }) => {
-    const path = (name: string): string => join(fixture.directory, name)
-    const generate = (name: string): void => {
-      const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
-      const args = `req -x509 ${key} -subj /CN=${name} -keyout ${name}.key -out ${name}.pem`.split(
-        ' ',
-      )
-      execFileSync('openssl', args, { cwd: fixture.directory, stdio: 'ignore' })
-    }
-    try {
-      for (const name of ['old', 'new']) generate(name)
-    } catch {
-      skip('openssl is not installed')
-    }
+    if (!generateCertificate('old') || !generateCertificate('new')) skip('openssl is not installed')
     const errors: string[] = []
     const logger = {
       info: () => undefined,
@@ -239,6 +236,24 @@ describe('listening', () => {
     expect(await subject()).toBe('old')
     copyFileSync(path('new.key'), path('old.key'))
     await expect.poll(subject).toBe('new')
+  })
+
+  test('a TLS connection that stays silent is closed, before its handshake and after it', async ({
+    skip,
+  }) => {
+    if (!generateCertificate('silent')) skip('openssl is not installed')
+    const url = await serve({
+      tls: { cert: { file: path('silent.pem') }, key: { file: path('silent.key') } },
+      limits: { bodyTimeoutMs: 500 },
+    })
+    const port = Number(new URL(url).port)
+    const sockets = [
+      connectTcp(port, '127.0.0.1'),
+      connectTls(port, '127.0.0.1', { rejectUnauthorized: false }),
+    ]
+    // The server may reset a connection instead of ending it.
+    for (const socket of sockets) socket.on('error', () => undefined).resume()
+    await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true, true])
   })
 
   test('only the listed origins may read responses', async () => {

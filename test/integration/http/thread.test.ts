@@ -2,10 +2,12 @@
 
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { connectWithHooks, forwarding } from '@quorumlite/client/internal'
 import { generateToken } from '@quorumlite/transport'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type GatewayFixture, HranaStream, send, startGateway } from './gateway-fixture.ts'
 
 const POLL = { timeout: 20_000 }
@@ -104,6 +106,26 @@ test('a client that claims an address cannot hide its own', async () => {
       expect.stringMatching(/, from 10\.9\.9\.9 via gateway 127\.0\.0\.1:\d+$/),
       expect.stringMatching(/, from 127\.0\.0\.1:\d+$/),
     ])
+})
+
+test('what the thread logs reaches the logger of the node', async ({ skip }) => {
+  const path = (name: string): string => join(fixture.directory, name)
+  const args =
+    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout a.key -out a.pem'
+  if (spawnSync('openssl', args.split(' '), { cwd: fixture.directory }).status !== 0)
+    skip('openssl is not installed')
+  const logged: string[] = []
+  const ignore = (): void => undefined
+  const error = (_: object, message: string): void => void logged.push(message)
+  const secure = await startGateway(
+    { tls: { cert: { file: path('a.pem') }, key: { file: path('a.key') } } },
+    { threads: 'workers', logger: { debug: ignore, info: ignore, warn: ignore, error } },
+  )
+  onTestFinished(() => secure.close())
+  writeFileSync(path('a.pem'), 'no certificate')
+  await expect.poll(() => logged).toContainEqual(expect.stringContaining('keeps its certificate'))
+  await secure.ql.http![Symbol.asyncDispose]()
+  await expect(fetch(secure.url)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
 })
 
 test('has a bounded heap, and starts again on its port after it has ended', async () => {

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { clusterOf } from '@quorumlite/cluster'
+import { PageStoreError } from '@quorumlite/sqlite'
 import type { AccessRole } from '@quorumlite/wire'
 import { openReadReplica, type ReadReplicaOptions, type ReadReplicaProgress } from 'quorumlite'
 import { afterEach, expect, test, vi } from 'vitest'
@@ -183,6 +184,39 @@ test('a commit that does not match its checksum makes it load all pages again', 
   await cluster.run(replica.waitFor((await write('update t set v = 77')).position))
   expect(discard).toHaveBeenCalled()
   expect(replica.query('select v from t')).toEqual([{ v: 77 }])
+})
+
+test('reads fail while it loads all pages again, and say why', async () => {
+  const { cluster, write, open } = await setUp()
+  await using replica = await open()
+  vi.spyOn(DatabaseCopy.prototype, 'apply').mockImplementationOnce(() => {
+    throw new PageStoreError('DIVERGED', 'planted')
+  })
+  let refusal: unknown
+  vi.spyOn(DatabaseCopy.prototype, 'load').mockImplementationOnce(function (
+    this: DatabaseCopy,
+    ...args
+  ) {
+    try {
+      replica.get(COUNT)
+    } catch (error) {
+      refusal = error
+    }
+    return this.load(...args)
+  })
+  await cluster.run(replica.waitFor((await write('insert into t values (2)')).position))
+  expect(refusal).toMatchObject({ code: 'UNAVAILABLE', cause: { message: 'planted' } })
+  expect(replica.get(COUNT)).toEqual({ n: 2 })
+})
+
+test.each([
+  ['NO_MEMORY', 'MEMORY_LOW'],
+  ['DIVERGED', 'DIVERGED'],
+] as const)('opening reports %s of its page store as %s', async (cause, code) => {
+  const { open } = await setUp()
+  vi.spyOn(DatabaseCopy.prototype, 'load').mockRejectedValue(new PageStoreError(cause, 'planted'))
+  const message = "the replica of 'main' could not be loaded: planted"
+  await expect(open()).rejects.toMatchObject({ code, message })
 })
 
 test('a database above bytesMax is refused, and ends a replica when it grows', async () => {

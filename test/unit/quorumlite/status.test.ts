@@ -86,3 +86,16 @@ test('shows whole problems and the voters, and counts what it leaves to --verbos
   for (const part of [...problems, 'checksum', 'available', '/p2p/K'])
     expect(verbose).toContain(part)
 })
+
+test('shows a snapshot in transfer with the progress that its receiver reports', () => {
+  const progress = { pagesDone: 10, pagesTotal: 50, bytes: 4096, elapsedMs: 2500, resumed: 0 }
+  const [sender, receiver] = healthy.nodes as [NodeReport, NodeReport]
+  const peers = [{ ...sender.status!.peers[0]!, nodeId: 2, snapshot: progress }]
+  const sending = { ...sender, status: { ...sender.status!, peers } }
+  expect(describeStatus({ ...healthy, nodes: [sending, receiver] })).toMatch(
+    /2 +1 +10 +50 +4096 +2 /,
+  )
+  const receiving = { ...progress, nodeId: 1, pagesDone: 8 }
+  const nodes = [sending, { ...receiver, status: { ...receiver.status!, receiving } }]
+  expect(describeStatus({ ...healthy, nodes })).toMatch(/2 +1 +8 +50 +4096 +2 /)
+})

@@ -35,6 +35,21 @@ describe.each([
 ] as const)('wa-sqlite on the local copy %s', (_, openCopy) => {
   beforeEach(() => open(openCopy()))
 
+  test.each(['create_module', 'set_authorizer', 'progress_handler', 'vfs_register'])(
+    'says that %s is not supported',
+    (name) => {
+      const api = local.sqlite3 as unknown as Record<string, (...values: unknown[]) => unknown>
+      expect(() => api[name]!(local.db, () => 0)).toThrow(`${name} is not supported`)
+    },
+  )
+
+  test('reports changes and limits', () => {
+    const api = local.sqlite3 as unknown as Record<string, (...values: number[]) => number>
+    const SQLITE_LIMIT_COLUMN = 2
+    expect(api['changes']!(local.db)).toBe(0)
+    expect(api['limit']!(local.db, SQLITE_LIMIT_COLUMN, -1)).toBe(2000)
+  })
+
   test('reads values of every type and passes them to functions', async () => {
     const values = ['naïve\0☃', '', new Uint8Array([0, 255]), new Uint8Array(), 1.5, null]
     const integers = [7, -(2 ** 40), 9_007_199_254_740_993n]
