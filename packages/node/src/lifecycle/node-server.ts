@@ -57,7 +57,7 @@ export interface NodeServerEvents {
  * Everything of a node except its SQL worker: data directory, network, replica and client streams.
  * It runs in the calling thread.
  */
-export class NodeServer implements AsyncDisposable {
+export class NodeServer {
   readonly info: NodeInfo
   readonly replica: Replica
   readonly listener: StreamListener
@@ -288,10 +288,6 @@ export class NodeServer implements AsyncDisposable {
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.stop()
   }
 
   async #stop(): Promise<void> {

@@ -164,6 +164,12 @@ export function cancelled(): QuorumliteError {
   return new QuorumliteError('CANCELLED', 'the statement was cancelled')
 }
 
+/** Builds the error for a statement that has ended the transaction that it was run in. */
+export function endedTransaction(): QuorumliteError {
+  const message = 'the statement ended the transaction that it was part of'
+  return new QuorumliteError('STATEMENT_REFUSED', message)
+}
+
 /** Whether the page store has run out of memory. The failed call has changed nothing. */
 export function isOutOfMemory(error: unknown): error is PageStoreError {
   return error instanceof PageStoreError && error.code === 'NO_MEMORY'

@@ -17,7 +17,7 @@ export class Scheduler {
     clock: Clock,
     sliceMs: number,
     onError: (error: unknown) => void,
-    afterTask: () => void = () => undefined,
+    afterTask: () => void,
   ) {
     this.#afterTask = afterTask
     this.clock = clock

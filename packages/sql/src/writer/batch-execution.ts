@@ -21,6 +21,7 @@ import {
   type ResultBudget,
 } from '../execution/result-encoding.ts'
 import {
+  endedTransaction,
   cancelled,
   toStatementFailure,
   type CapacityErrors,
@@ -269,9 +270,4 @@ function runEach(
   else while (results.length < statements.length) runNext()
   runner.endBatch()
   return results
-}
-
-function endedTransaction(): QuorumliteError {
-  const message = 'the statement ended the transaction that it was part of'
-  return new QuorumliteError('STATEMENT_REFUSED', message)
 }

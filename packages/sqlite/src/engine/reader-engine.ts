@@ -43,8 +43,6 @@ export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'loc
  * begins.
  */
 export interface ReaderStore extends AttachableStore, Disposable {
-  readonly name: string
-  readonly closed: boolean
   /** The version of the store that the last read saw. */
   readonly committedVersion: number
   /**
@@ -133,14 +131,6 @@ class RemoteStore implements ReaderStore {
 
   get handle(): WasmPageStore {
     return this.#store
-  }
-
-  get name(): string {
-    return this.#store.name
-  }
-
-  get closed(): boolean {
-    return this.#store.closed
   }
 
   get committedVersion(): number {

@@ -175,7 +175,6 @@ export interface Exports {
   ql_stage_drop(store: Pointer): void
 
   ql_open(store: Pointer, flags: number, out: Pointer): number
-  ql_conn_setup(connection: Pointer, flags: number): number
   ql_close(connection: Pointer): number
   ql_unwound(): Pointer
   ql_abandon(connection: Pointer): void
@@ -238,7 +237,6 @@ export interface Exports {
   sqlite3_libversion(): Pointer
   sqlite3_randomness(bytes: number, out: Pointer): void
   sqlite3_errmsg(connection: Pointer): Pointer
-  sqlite3_extended_errcode(connection: Pointer): number
   sqlite3_error_offset(connection: Pointer): number
   sqlite3_stmt_status(statement: Pointer, counter: number, reset: number): number
   sqlite3_column_count(statement: Pointer): number
@@ -248,7 +246,6 @@ export interface Exports {
   sqlite3_column_origin_name(statement: Pointer, column: number): Pointer
   sqlite3_bind_parameter_count(statement: Pointer): number
   sqlite3_bind_parameter_name(statement: Pointer, position: number): Pointer
-  sqlite3_clear_bindings(statement: Pointer): number
   sqlite3_stmt_readonly(statement: Pointer): number
   sqlite3_stmt_isexplain(statement: Pointer): number
   sqlite3_reset(statement: Pointer): number

@@ -28,7 +28,7 @@ export async function createPeerConnections(
   return connections
 }
 
-export class PeerConnections implements AsyncDisposable {
+export class PeerConnections {
   readonly #options: PeerConnectionsOptions
   readonly #connections = new Map<number, PeerConnection>()
   #closed = false
@@ -95,10 +95,6 @@ export class PeerConnections implements AsyncDisposable {
     const connections = [...this.#connections.values()]
     this.#connections.clear()
     await Promise.all(connections.map((connection) => connection.close()))
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
   }
 
   accept(channel: Channel): void {

@@ -1,13 +1,9 @@
 import type { Connection } from '@quorumlite/sqlite'
-import {
-  type Failure,
-  QuorumliteError,
-  type Statement,
-  type StatementResult,
-} from '@quorumlite/wire'
+import { type Failure, type Statement, type StatementResult } from '@quorumlite/wire'
 import { ChangeCapture } from '../../capture/change-capture.ts'
 import {
   type CapacityErrors,
+  endedTransaction,
   failure,
   toStatementFailure,
   wasStopped,
@@ -89,7 +85,7 @@ export class TransactionStatements {
       this.#isCapturing = true
       const run = (): StatementResult => this.#runner.step(statement, budget, timer)
       const result = encodeStepped(around ? around(run) : run(), budget)
-      if (writer.autocommit) throw endedByStatement()
+      if (writer.autocommit) throw endedTransaction()
       return { result }
     } catch (error) {
       this.#running.protect()
@@ -125,8 +121,4 @@ export class TransactionStatements {
   #readsOnly(sql: string): boolean {
     return prepareOrNot(this.#writer, sql)?.readonly ?? false
   }
-}
-
-function endedByStatement(): QuorumliteError {
-  return new QuorumliteError('STATEMENT_REFUSED', 'the statement ended the transaction it was in')
 }
