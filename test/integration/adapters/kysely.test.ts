@@ -392,3 +392,17 @@ test("Kysely's Migrator runs each migration once for three processes, and can tu
     expect(await addedPorts(db)).toEqual(['Kiel'])
     expect(await db.selectFrom('ship').selectAll().execute()).toHaveLength(2)
   }))
+
+test('a migration may give its own transaction the settings that SQLite has anyway', () =>
+  run(async (db) => {
+    const up = async (migrating: Kysely<Tables>): Promise<void> => {
+      const builder = migrating
+        .transaction()
+        .setIsolationLevel('serializable')
+        .setAccessMode('read write')
+      await builder.execute((trx) => addPort(trx, 'Kiel'))
+    }
+    const provider = { getMigrations: async () => ({ first: { up } }) }
+    expect((await new Migrator({ db, provider }).migrateToLatest()).error).toBeUndefined()
+    expect(await addedPorts(db)).toEqual(['Kiel'])
+  }))

@@ -1,6 +1,6 @@
 // The commands, prompts and forms of output that no test of a larger subject runs.
 
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { open } from 'quorumlite'
@@ -136,4 +136,15 @@ test('archive list --db has the URL for Litestream', async () => {
   await backup(fixture.ql.client, url)
   const { out } = await quorumlite('archive', 'list', url, '--db', 'main')
   expect(out).toContain(`for Litestream: ${url}`)
+})
+
+test('verify says what to do about a damaged directory', async () => {
+  const dataDir = path('damaged')
+  await (await open({ dataDir, bootstrap: true, threads: 'inline' })).close()
+  for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }))
+    if (name.includes('MANIFEST')) writeFileSync(join(dataDir, name), 'garbage'.repeat(100))
+  const { findings } = JSON.parse((await quorumlite('verify', '-d', dataDir, '--json')).out)
+  const { code, out } = await quorumlite('verify', '-d', dataDir)
+  expect(code).toBe(1)
+  expect(out).toContain(findings[0].hint)
 })

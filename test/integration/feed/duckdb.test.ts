@@ -447,6 +447,18 @@ describe('the life of a copy', () => {
 })
 
 describe('an error of DuckDB', () => {
+  test('is reported if another sync has written to the schema, and no row is written twice', async () => {
+    const db = await create('a', 'create table t (n integer); insert into t values (1)')
+    await using sync = await syncToDuckDB(db, duckdb, { follow: true, onWarning })
+    await sync.waitFor((await db.execute('insert into t values (2)')).position)
+    await query(`update _quorumlite_layout set value = 'of another sync' where kind = 'revision'`)
+    await db.execute('insert into t values (3)')
+    await expect.poll(() => query('select n from t order by n')).toEqual([[1n], [2n], [3n]])
+    expect(warnings).toContainEqual(
+      expect.objectContaining({ message: expect.stringContaining('another sync') }),
+    )
+  })
+
   test('is DUCKDB_FAILED, if the instance is closed or the catalog does not exist', async () => {
     const db = await create('a', 'create table t (n)')
     const failed = { code: 'DUCKDB_FAILED', cause: expect.any(Error) }

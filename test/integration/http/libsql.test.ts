@@ -297,7 +297,8 @@ describe('the conditions of a batch', () => {
 
   test('may not refer to a later step, however deep', async () => {
     const conds = [holds, { type: 'not', cond: { type: 'ok', step: 1 } }]
-    await expect(stream().send(batchWith({ type: 'or', conds }))).rejects.toThrow(/^400 /)
+    const [batch] = await stream().send(batchWith({ type: 'or', conds }), CLOSE)
+    expect(batch!.error!.code).toBe('BATCH_COND_BAD_STEP')
   })
 
   test('a transaction whose steps also check is_autocommit commits as a whole or not at all', async () => {

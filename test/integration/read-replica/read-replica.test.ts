@@ -7,6 +7,7 @@ import type { AccessRole } from '@quorumlite/wire'
 import { openReadReplica, type ReadReplicaOptions, type ReadReplicaProgress } from 'quorumlite'
 import { afterEach, expect, test, vi } from 'vitest'
 import { DatabaseCopy } from '../../../packages/quorumlite/src/read-replica/database-copy.ts'
+import { Replicator } from '../../../packages/quorumlite/src/read-replica/replicator.ts'
 import { InlineCluster, type InlineNodeOptions } from '../../support/inline-cluster.ts'
 import { setUp as setUpDisaster } from '../recovery/support.ts'
 
@@ -41,15 +42,19 @@ async function setUp(nodes = 1, limits: InlineNodeOptions['limits'] = {}) {
 }
 
 test('it has the API of db.local, with functions, and reports its progress', async () => {
-  const { write, open } = await setUp()
+  const { cluster, reader, write } = await setUp()
   await write(rows(200, 3_000))
   const progress: ReadReplicaProgress[] = []
   const functions = new URL('../../support/sql-functions.js', import.meta.url)
-  await using replica = await open({
+  const started = vi.spyOn(Replicator.prototype, 'open')
+  const opening = openReadReplica(reader, 'main', {
     functions,
     integers: 'bigint',
     onProgress: (it) => progress.push(it),
   })
+  // The functions are read from the real disk, and virtual time must not run out meanwhile.
+  await expect.poll(() => started).toHaveBeenCalled()
+  await using replica = await cluster.run(opening)
   expect(progress.length).toBeGreaterThan(2)
   expect(progress.at(-1)!.bytes).toBe(progress[0]!.bytesTotal)
   expect(replica.get(COUNT)).toEqual({ n: 201n })

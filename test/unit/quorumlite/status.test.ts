@@ -1,5 +1,6 @@
 import { clusterOf, type ClusterStatus, type NodeReport } from '@quorumlite/cluster'
 import { beforeAll, expect, test } from 'vitest'
+import { summarize } from '../../../packages/cluster/src/status.ts'
 import { summarizeStatus } from '../../../packages/quorumlite/src/cli/commands/cluster/status-summary.ts'
 import { describeStatus } from '../../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { displayWidth } from '../../../packages/quorumlite/src/cli/shell/rendering/display-width.ts'
@@ -98,4 +99,14 @@ test('shows a snapshot in transfer with the progress that its receiver reports',
   const receiving = { ...progress, nodeId: 1, pagesDone: 8 }
   const nodes = [sending, { ...receiver, status: { ...receiver.status!, receiving } }]
   expect(describeStatus({ ...healthy, nodes })).toMatch(/2 +1 +8 +50 +4096 +2 /)
+})
+
+test('two leaders in one term are the first problem', () => {
+  const answers = healthy.nodes.map(({ member, status }) => ({
+    member,
+    status: { ...status!, role: member.nodeId < 3 ? ('leader' as const) : status!.role },
+  }))
+  const status = summarize(answers)
+  expect(status.healthy).toBe(false)
+  expect(status.problems[0]).toContain('nodes 1 and 2 both lead')
 })

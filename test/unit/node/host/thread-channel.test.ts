@@ -1,5 +1,6 @@
 // The stream between the driver and the node in the same process, over a MessagePort.
 
+import { setImmediate } from 'node:timers/promises'
 import { MessageChannel } from 'node:worker_threads'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { systemClock } from '@quorumlite/runtime'
@@ -90,4 +91,14 @@ test('all frames arrive before the end of the channel', async () => {
   left.abort(new Error('enough'))
   expect((await received).map(({ length }) => length)).toEqual([10, 20_000])
   expect((await right.closed)?.message).toBe('enough')
+})
+
+test('frames that arrive during a pause are delivered in order after it', async () => {
+  const received = receive(right, 3)
+  right.pause()
+  for (const n of [1, 2, 3]) left.send(Uint8Array.of(n))
+  for (let turn = 0; turn < 5; turn++) await setImmediate()
+  expect(await Promise.race([received, Promise.resolve('paused')])).toBe('paused')
+  right.resume()
+  expect((await received).map(([n]) => n)).toEqual([1, 2, 3])
 })
