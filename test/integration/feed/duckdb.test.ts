@@ -6,7 +6,8 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import { type DuckDBSyncWarning, syncToDuckDB } from '@quorumlite/duckdb'
 import { type Client, connect, type Database, open, type Quorumlite } from 'quorumlite'
 import { disableChanges, enableChanges } from 'quorumlite/changes'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { SyncState } from '../../../packages/duckdb/src/sync-state.ts'
 import { RandomSql } from '../../support/random-sql.ts'
 import { SEED } from '../../support/seed.ts'
 import { duckDBContents, expectedInDuckDB } from '../../support/sink-contents.ts'
@@ -449,14 +450,22 @@ describe('the life of a copy', () => {
 describe('an error of DuckDB', () => {
   test('is reported if another sync has written to the schema, and no row is written twice', async () => {
     const db = await create('a', 'create table t (n integer); insert into t values (1)')
-    await using sync = await syncToDuckDB(db, duckdb, { follow: true, onWarning })
-    await sync.waitFor((await db.execute('insert into t values (2)')).position)
-    await query(`update _quorumlite_layout set value = 'of another sync' where kind = 'revision'`)
-    await db.execute('insert into t values (3)')
-    await expect.poll(() => query('select n from t order by n')).toEqual([[1n], [2n], [3n]])
-    expect(warnings).toContainEqual(
-      expect.objectContaining({ message: expect.stringContaining('another sync') }),
+    await syncToDuckDB(db, duckdb)
+    await db.execute('insert into t values (2)')
+    // The other sync writes after this one has read its state, and before its transaction.
+    vi.spyOn(SyncState.prototype, 'transaction').mockImplementationOnce(async function (
+      this: SyncState,
+      work,
+    ) {
+      await query("update _quorumlite_layout set value = 'of another sync' where kind = 'revision'")
+      return this.transaction(work)
+    })
+    await expect(syncToDuckDB(db, duckdb, { onWarning })).rejects.toThrow(
+      'another sync has written',
     )
+    expect(await query('select n from t')).toEqual([[1n]])
+    await syncToDuckDB(db, duckdb)
+    expect(await query('select n from t order by n')).toEqual([[1n], [2n]])
   })
 
   test('is DUCKDB_FAILED, if the instance is closed or the catalog does not exist', async () => {
