@@ -148,3 +148,8 @@ test('verify says what to do about a damaged directory', async () => {
   expect(code).toBe(1)
   expect(out).toContain(findings[0].hint)
 })
+
+test('changes webhook names a file of signing secrets that it cannot read', async () => {
+  const args = ['hook', 'http://127.0.0.1:1/', '--signing-secret', path('nowhere')]
+  expect((await run('changes', 'webhook', ...args)).err).toContain('cannot read --signing-secret')
+})

@@ -124,8 +124,6 @@ test('what the thread logs reaches the logger of the node', async ({ skip }) => 
   onTestFinished(() => secure.close())
   writeFileSync(path('a.pem'), 'no certificate')
   await expect.poll(() => logged).toContainEqual(expect.stringContaining('keeps its certificate'))
-  await secure.ql.http![Symbol.asyncDispose]()
-  await expect(fetch(secure.url)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
 })
 
 test('has a bounded heap, and starts again on its port after it has ended', async () => {

@@ -191,6 +191,12 @@ test('a commit that does not match its checksum makes it load all pages again', 
   expect(replica.query('select v from t')).toEqual([{ v: 77 }])
 })
 
+test('the position of a call that needed no node is reached at once', async () => {
+  const { open } = await setUp()
+  await using replica = await open()
+  await expect(replica.waitFor({ ...replica.position, index: 0 })).resolves.toBeUndefined()
+})
+
 test('reads fail while it loads all pages again, and say why', async () => {
   const { cluster, write, open } = await setUp()
   await using replica = await open()

@@ -89,7 +89,14 @@ test('shows whole problems and the voters, and counts what it leaves to --verbos
 })
 
 test('shows a snapshot in transfer with the progress that its receiver reports', () => {
-  const progress = { pagesDone: 10, pagesTotal: 50, bytes: 4096, elapsedMs: 2500, resumed: 0 }
+  const progress = {
+    nodeId: 2,
+    pagesDone: 10,
+    pagesTotal: 50,
+    bytes: 4096,
+    elapsedMs: 2500,
+    resumed: 0,
+  }
   const [sender, receiver] = healthy.nodes as [NodeReport, NodeReport]
   const peers = [{ ...sender.status!.peers[0]!, nodeId: 2, snapshot: progress }]
   const sending = { ...sender, status: { ...sender.status!, peers } }
