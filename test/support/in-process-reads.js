@@ -71,10 +71,30 @@ const timer = setInterval(() => timers++, 1)
 while (timers < 10) await db.query(SELECT, [1], stale)
 clearInterval(timer)
 
+// The metrics count a query once, whichever thread answers it.
+const totals = async () => {
+  const { metrics } = await ql.metrics()
+  const find = (name, label, value) =>
+    metrics[`quorumlite_${name}`].samples.find(({ labels }) => labels[label] === value)
+  return {
+    usage: find('usage_reads_total', 'database', 'main').value,
+    durations: find('request_duration_seconds', 'kind', 'query').buckets.at(-1),
+    here: find('short_queries_total', 'path', 'calling_thread').value,
+  }
+}
+const before = await totals()
+for (let i = 0; i < 100; i++) await db.query(SELECT, [1], stale)
+const after = await totals()
+const measured = {
+  usage: after.usage - before.usage,
+  durations: after.durations - before.durations,
+  hasLocalQueries: after.here > before.here,
+}
+
 await ql.close()
 const closed = (await read(SELECT, [1])).answer
 console.log(
-  JSON.stringify({ ...seen, lives, closed }, (_, value) =>
+  JSON.stringify({ ...seen, lives, measured, closed }, (_, value) =>
     typeof value === 'bigint' ? `${value}n` : value instanceof Uint8Array ? [...value] : value,
   ),
 )

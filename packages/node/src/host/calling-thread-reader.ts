@@ -3,6 +3,7 @@ import type { BudgetedReader, DatabaseAddress } from '@quorumlite/sql'
 import type { Statement } from '@quorumlite/wire'
 import type { LocalAnswer, LocalAttempt, LocalReader } from '../api/node.ts'
 import type { SharedLease } from '../replica/leases/shared-lease.ts'
+import type { QueryTally } from './query-tally.ts'
 import type { SharedTimeline } from './shared-timeline.ts'
 
 /** The databases of the SQL worker, as the calling thread sees them. */
@@ -39,6 +40,7 @@ export class CallingThreadReader implements LocalReader {
   readonly #timeline: SharedTimeline
   readonly #lease: SharedLease
   readonly #clock: Clock
+  readonly #tally: QueryTally | undefined
   /** When the time slice of this turn ends; undefined before the first query of a turn. */
   #sliceEndMs: number | undefined
   /** The queries that wait for a time slice, in the order of their calls. */
@@ -49,7 +51,9 @@ export class CallingThreadReader implements LocalReader {
     timeline: SharedTimeline,
     lease: SharedLease,
     clock: Clock,
+    tally?: QueryTally,
   ) {
+    this.#tally = tally
     this.#lease = lease
     this.#databases = databases
     this.#timeline = timeline
@@ -62,6 +66,26 @@ export class CallingThreadReader implements LocalReader {
 
   query(name: string, statement: Statement, minimum: number | 'linearizable'): LocalAttempt {
     const nowMs = this.#clock.nowMs()
+    const attempt = this.#attempt(name, statement, minimum, nowMs)
+    if (!(attempt instanceof Promise)) return this.#count(name, attempt, nowMs)
+    return attempt.then((answer) => this.#count(name, answer, nowMs))
+  }
+
+  #count(
+    name: string,
+    answer: LocalAnswer | undefined,
+    startedMs: number,
+  ): LocalAnswer | undefined {
+    if (answer?.rows) this.#tally?.add(name, startedMs)
+    return answer
+  }
+
+  #attempt(
+    name: string,
+    statement: Statement,
+    minimum: number | 'linearizable',
+    nowMs: number,
+  ): LocalAttempt {
     const isLinearizable = minimum === 'linearizable'
     if (isLinearizable) this.#lease.noteRead(nowMs)
     const address = this.#databases.addressOf(name)
@@ -139,7 +163,6 @@ export class CallingThreadReader implements LocalReader {
     // The position of the rows would be wrong if the database was replaced while the query ran.
     const timelineId = this.#timeline.id
     if (!timelineId || !this.#isCurrent(address)) return undefined
-    if (rows) this.#lease.countQuery()
     return { timelineId, index: rows ? rows.index : publishedIndex, rows }
   }
 

@@ -14,6 +14,7 @@ import { systemPlatform, type Platform } from '../lifecycle/platform.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
 import { InlineDatabases } from './inline-databases.ts'
+import { QueryTally } from './query-tally.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 
@@ -70,8 +71,9 @@ export async function openInlineNode(
       openStorage,
       sharedLease,
     })
-    const reader = new CallingThreadReader(databases, timeline, sharedLease, clock)
-    return new InlineNode(server, sql, { databases, reader }, failed, platform)
+    const tally = new QueryTally(clock, (queries) => server.listener.countQueries(queries))
+    const reader = new CallingThreadReader(databases, timeline, sharedLease, clock, tally)
+    return new InlineNode(server, sql, { databases, reader }, tally, failed, platform)
   } catch (cause) {
     sql.close()
     throw cause
@@ -84,12 +86,14 @@ export class InlineNode implements Node {
   readonly server: NodeServer
   readonly #sql: SqlSupervisor
   readonly #local: LocalAccess
+  readonly #tally: QueryTally
   readonly #platform: InlinePlatform
 
   constructor(
     server: NodeServer,
     sql: SqlSupervisor,
     local: LocalAccess,
+    tally: QueryTally,
     failed: Promise<Error>,
     platform: InlinePlatform,
   ) {
@@ -98,6 +102,7 @@ export class InlineNode implements Node {
     this.server = server
     this.#sql = sql
     this.#local = local
+    this.#tally = tally
     this.#platform = platform
   }
 
@@ -112,6 +117,7 @@ export class InlineNode implements Node {
   }
 
   collectMetrics(): Promise<NodeMetrics> {
+    this.#tally.flush()
     return this.server.replica.collectMetrics()
   }
 
@@ -128,6 +134,7 @@ export class InlineNode implements Node {
   }
 
   async stop(): Promise<void> {
+    this.#tally.flush()
     await this.server.stop()
     this.#sql.close()
   }

@@ -25,6 +25,7 @@ import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
+import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { type ConnectRequest, openPortChannel } from './thread-channel.ts'
@@ -38,6 +39,7 @@ export type HostCommand =
   | { readonly kind: 'acceptConnections'; readonly port: MessagePort }
   /** Asks for a `metrics` report. The reports come in the order of the commands. */
   | { readonly kind: 'collectMetrics' }
+  | { readonly kind: 'countQueries'; readonly queries: CallingThreadQueries }
   /** Answers the report `openBlocks`. `error` is the error of LevelDB if opening has failed. */
   | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
   /** Answers the report `mayFound`. `refusal` is undefined if the node may found a cluster. */
@@ -181,6 +183,7 @@ export function startReplicaWorker({
       heartbeatClock.close()
       return
     }
+    if (command.kind === 'countQueries') return server?.listener.countQueries(command.queries)
     if (command.kind === 'collectMetrics') {
       if (server) host.post({ kind: 'metrics', metrics: await server.replica.collectMetrics() })
       return

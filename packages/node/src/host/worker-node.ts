@@ -12,8 +12,10 @@ import {
   type StopOptions,
 } from '../api/stop-options.ts'
 import type { NodeServerEvents } from '../lifecycle/node-server.ts'
+import type { CallingThreadQueries } from '../monitoring/request-metrics.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { CallingThreadReader } from './calling-thread-reader.ts'
+import { QueryTally } from './query-tally.ts'
 import { SharedTimeline } from './shared-timeline.ts'
 import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
@@ -55,6 +57,8 @@ class WorkerNode implements Node {
   readonly #publications = new Publications()
   readonly #lease = new SharedLease()
   readonly #heartbeat = new ThreadHeartbeat(systemClock)
+  /** Undefined if the node has no metrics. */
+  readonly #tally: QueryTally | undefined
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
   readonly #connectionMemoryBytes: number
@@ -78,6 +82,9 @@ class WorkerNode implements Node {
     const local = new MessageChannel()
     this.#hostPort = host.port1
     this.#localPort = local.port2
+    const report = (queries: CallingThreadQueries): void =>
+      this.#hostPort.postMessage([{ kind: 'countQueries', queries } satisfies HostCommand])
+    this.#tally = options.metrics ? new QueryTally(systemClock, report) : undefined
     this.#sqlWorker = startSqlWorker(
       {
         options,
@@ -144,11 +151,18 @@ class WorkerNode implements Node {
       functions,
       pages,
     )
-    const reader = new CallingThreadReader(databases, this.#timeline, this.#lease, systemClock)
+    const reader = new CallingThreadReader(
+      databases,
+      this.#timeline,
+      this.#lease,
+      systemClock,
+      this.#tally,
+    )
     return { databases, reader }
   }
 
   collectMetrics(): Promise<NodeMetrics> {
+    this.#tally?.flush()
     this.#hostPort.postMessage([{ kind: 'collectMetrics' } satisfies HostCommand])
     return new Promise((resolve) => this.#metricsWaiters.push(resolve))
   }
@@ -191,6 +205,7 @@ class WorkerNode implements Node {
   }
 
   async #stop(): Promise<void> {
+    this.#tally?.flush()
     const stopped = new Promise<boolean>((resolve) => (this.#onStopped = resolve))
     this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
     // A worker that has exited has the thread id -1, and would never answer.

@@ -122,6 +122,12 @@ export class Histogram {
     this.#sumMs += durationMs * count
   }
 
+  /** Records all observations of a sample of another histogram. */
+  merge({ value, buckets }: MetricSample): void {
+    for (const [i, total] of buckets.entries()) this.#counts[i]! += total - (buckets[i - 1] ?? 0)
+    this.#sumMs += value * 1_000
+  }
+
   sample(labels: MetricLabels): MetricSample {
     let total = 0
     const buckets = Array.from(this.#counts, (count) => (total += count))

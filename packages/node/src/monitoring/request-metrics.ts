@@ -4,6 +4,7 @@ import {
   type ClientRequestBody,
   type ClientResponseBody,
   type Failure,
+  type MetricSample,
 } from '@quorumlite/wire'
 import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metric-registry.ts'
 
@@ -27,6 +28,12 @@ const LIMIT_CODES: ReadonlySet<string> = new Set([
 ])
 /** Matches the name of a limit in an error, in the form that `limitExceeded` writes. */
 const LIMIT_NAME = /\(limit (?:experimental\.)?(\w{1,48})[,)]/
+
+/** Queries that the thread of the application has answered by itself, without a request. */
+export interface CallingThreadQueries {
+  readonly byDatabase: ReadonlyMap<string, number>
+  readonly durations: MetricSample
+}
 
 interface PendingResponse {
   readonly count: number
@@ -61,6 +68,10 @@ export class RequestMetrics {
     if (!duration) return
     const { startedMs, count } = response
     response.whenAnswered(() => duration.record(this.#clock.nowMs() - startedMs, count))
+  }
+
+  onCallingThreadQueries({ durations }: CallingThreadQueries): void {
+    this.#durations.get('query')!.merge(durations)
   }
 
   onResponse(body: ClientResponseBody): void {

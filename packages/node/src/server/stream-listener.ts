@@ -9,14 +9,14 @@ import {
 import { failureToError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import { ArchiveMonitor } from '../monitoring/archive-monitor.ts'
-import { RequestMetrics } from '../monitoring/request-metrics.ts'
+import { type CallingThreadQueries, RequestMetrics } from '../monitoring/request-metrics.ts'
 import { Usage } from '../monitoring/principal-usage.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import { Authenticator } from './access/authenticator.ts'
 import { answerJoinToken } from './access/answer-join-token.ts'
-import type { Login } from './access/login-identity.ts'
+import { type Login, SECRET_HOLDER } from './access/login-identity.ts'
 import type { LoginRegistry } from './access/login-registry.ts'
 import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -50,6 +50,7 @@ export class StreamListener {
   readonly #activity: ActivityHandler
   readonly #archive: ArchiveMonitor
   #nextStreamId: number
+  #callingThreadQueries = 0
   #isDraining = false
   #refusesRemoteWork = false
   #closed: Error | undefined
@@ -89,6 +90,14 @@ export class StreamListener {
     metrics.gauge('limit_usage_ratio', 'The share of a limit that is in use.', () =>
       this.quotas.usage().map(({ name, used, max }) => [{ limit: name }, used && used / max]),
     )
+    metrics.observedCounter(
+      'short_queries_total',
+      'Queries that were answered without the SQL worker.',
+      () => [
+        [{ path: 'calling_thread' }, this.#callingThreadQueries],
+        [{ path: 'replica_worker' }, replica.reader.queries],
+      ],
+    )
     const delayed = metrics
       .counter('reads_delayed_total', 'Reads that were queued behind a long statement.')
       .with()
@@ -123,6 +132,16 @@ export class StreamListener {
   /** Authenticates a client stream, and serves it. */
   serve(channel: Channel, isInProcess: boolean): Promise<void> {
     return this.#admit(channel, (login) => this.#open(channel, login, isInProcess))
+  }
+
+  /** Adds queries to the metrics. They are those of the node's own client, which has the secret. */
+  countQueries(queries: CallingThreadQueries): void {
+    const nowMs = this.#options.replica.clock.nowMs()
+    this.#metrics?.onCallingThreadQueries(queries)
+    for (const [database, count] of queries.byDatabase) {
+      this.#callingThreadQueries += count
+      if (this.#usage) this.#usage.accountOf(database, SECRET_HOLDER, nowMs).reads += count
+    }
   }
 
   #open(channel: Channel, login: Login, isInProcess: boolean): void {

@@ -10,8 +10,7 @@ export interface LeaseEnd {
 const END = 0
 const WALL_END = 1
 const LAST_READ = 2
-const QUERIES = 3
-const WORDS = 4
+const WORDS = 3
 const HEADER_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT
 
 /**
@@ -23,8 +22,6 @@ export class SharedLease {
   readonly memory: SharedArrayBuffer
   readonly required: RequiredIndexes
   readonly #words: BigInt64Array
-  /** The same words, for the counter. It needs no atomic access, since only metrics show it. */
-  readonly #numbers: Float64Array
 
   constructor(
     memory: SharedArrayBuffer = new SharedArrayBuffer(HEADER_BYTES + RequiredIndexes.BYTES),
@@ -32,7 +29,6 @@ export class SharedLease {
     this.memory = memory
     this.required = new RequiredIndexes(memory, HEADER_BYTES)
     this.#words = new BigInt64Array(memory, 0, WORDS)
-    this.#numbers = new Float64Array(memory, 0, WORDS)
   }
 
   /** Whether the lease lasts. Both times have to be taken after the read has begun. */
@@ -53,15 +49,6 @@ export class SharedLease {
 
   noteRead(nowMs: number): void {
     this.#store(LAST_READ, nowMs)
-  }
-
-  /** The number of queries that the host thread has answered by itself, with or without a lease. */
-  get queries(): number {
-    return this.#numbers[QUERIES]!
-  }
-
-  countQuery(): void {
-    this.#numbers[QUERIES]!++
   }
 
   #load(word: number): number {

@@ -1,8 +1,7 @@
-import type { PublishedIndex, ReplicaReader, SqlClient } from '@quorumlite/sql'
+import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
 import { PAGE_BYTES, timelineNumber, timelineOf, roleOf } from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../../api/product-version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metric-registry.ts'
-import type { SharedLease } from '../leases/shared-lease.ts'
 import { toleratedFailures } from '../membership/removal-risk.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
@@ -16,8 +15,6 @@ export interface MetricSources extends StatusSources {
   readonly proposals: Proposals
   readonly writes: WriteService
   readonly readIndexes: ReadIndexBatcher
-  readonly reader: ReplicaReader
-  readonly sharedLease: SharedLease
 }
 
 /**
@@ -105,7 +102,7 @@ function registerLoad(sources: MetricSources): void {
   metrics.gauge('sessions', 'Open sessions of the cluster.', () => state.sessions.count)
 }
 
-function registerReads({ metrics, leases, sharedLease, reader }: MetricSources): void {
+function registerReads({ metrics, leases }: MetricSources): void {
   metrics.gauge('has_read_lease', '1 if this node holds a read lease.', () =>
     Number(leases.holder.isValid),
   )
@@ -113,11 +110,6 @@ function registerReads({ metrics, leases, sharedLease, reader }: MetricSources):
     'lease_recalls_total',
     'Leases that this node has recalled because they delayed commits.',
     () => leases.grantor.recalls,
-  )
-  metrics.observedCounter(
-    'short_queries_total',
-    'Queries that were answered without the SQL worker.',
-    () => by('path', { calling_thread: sharedLease.queries, replica_worker: reader.queries }),
   )
 }
 

@@ -184,8 +184,6 @@ function createReplica(parts: Parts): Replica {
     writes,
     readIndexes,
     leases,
-    sharedLease: options.sharedLease,
-    reader,
     snapshots,
     repair,
     scrubber,
