@@ -76,7 +76,7 @@ async function start(
   await forAll(runs, ({ servers, service, table }) => {
     const share = servers.isJavaScript ? 1 : NATIVE_WARM_UP_SHARE
     const seconds = warmUpSeconds * share * (isCold ? COLD_WARM_UPS : 1)
-    return service.call('run', { table, seconds })
+    return service.call('run', { table, seconds, isWarmUp: true })
   })
   return runs
 }

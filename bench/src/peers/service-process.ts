@@ -33,8 +33,10 @@ const commands: Commands = {
     running.set(table, { workload: await workload({ table, connect, concurrent }), clients })
   },
 
-  async run({ table, seconds }) {
-    const { callers, background = [], operationsPerCall = 1 } = running.get(table)!.workload
+  async run({ table, seconds, isWarmUp }) {
+    const { workload } = running.get(table)!
+    const { callers, background = [], warmUp = [], operationsPerCall = 1 } = workload
+    if (isWarmUp && warmUp.length > 0) await measureCalls(warmUp, seconds)
     const [{ operations, opsPerSecond }] = await Promise.all([
       measureCalls(callers, seconds),
       measureCalls(background, seconds),

@@ -31,7 +31,7 @@ export interface Commands {
     target: Target
     concurrent: boolean
   }): Promise<void>
-  run(argument: { table: string; seconds: number }): Promise<Slice>
+  run(argument: { table: string; seconds: number; isWarmUp?: true }): Promise<Slice>
   /** Verifies the tables, and closes the clients. */
   finish(argument: { table: string }): Promise<void>
   close(argument: undefined): Promise<void>

@@ -24,6 +24,8 @@ export function webRequests({ callers, busyWriter }: WebRequestOptions): StartWo
     return {
       callers: Array.from({ length: callers }, () => () => site.showPage()),
       background: busyWriter ? [write] : [],
+      // V8 needs thousands of writes to compile their path, as in a service that has run for a while.
+      warmUp: [() => site.like()],
       verify: () => site.verify(),
     }
   }

@@ -15,6 +15,8 @@ export interface Workload {
   readonly callers: readonly (() => Promise<unknown>)[]
   /** Callers that run meanwhile, and are not counted. */
   readonly background?: readonly (() => Promise<unknown>)[]
+  /** Callers that run before the warm-up and for as long, for code that the load itself calls too rarely. */
+  readonly warmUp?: readonly (() => Promise<unknown>)[]
   /** Default: 1. */
   readonly operationsPerCall?: number
   /** Throws unless the tables have exactly what was acknowledged. Reads check each result instead. */
