@@ -64,6 +64,22 @@ test('a node with readLeases: false asks for none, and still grants them', async
   expect(await readAndListHolders()).toEqual([1, 2])
 })
 
+test('without leases, a read does not wait for the next batch of publications', async () => {
+  await start({ readLeases: false })
+  const { clock } = cluster
+  const readMs = async (): Promise<number> => {
+    const beganMs = clock.nowMs()
+    await count(cluster.leader()!)
+    return clock.nowMs() - beganMs
+  }
+  await clock.advance(100)
+  const idleMs = await readMs()
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 2; i++) await cluster.run(client.execute('insert into t values (1)'))
+    expect(await readMs()).toBeLessThan(idleMs + 3)
+  }
+})
+
 test('there are no leases before cluster version 4', async () => {
   await start({ limits: { clusterVersionMax: CLUSTER_VERSION_MIN } })
   expect(await readAndListHolders()).toEqual([])
@@ -82,6 +98,7 @@ test('a leader that stops responds to its successor, which then waits for no lea
   await start()
   expect(await readAndListHolders()).toEqual(MACHINES)
   slowMachine = cluster.leader()!
+  await cluster.run(cluster.node(slowMachine).drain({ drainMs: 0 }))
   await cluster.stopNode(slowMachine)
   const beganMs = cluster.clock.nowMs()
   await cluster.run(client.execute('insert into t values (1)'))

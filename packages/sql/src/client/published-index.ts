@@ -14,10 +14,13 @@ interface Waiter {
  * The log index up to which the SQL worker has published commits. Reads wait for a minimum index.
  */
 export class PublishedIndex {
+  readonly #onWait: (() => void) | undefined
   #index: number
   #waiters: Waiter[] = []
 
-  constructor(index: number) {
+  /** `onWait` is called whenever a wait begins. */
+  constructor(index: number, onWait?: () => void) {
+    this.#onWait = onWait
     this.#index = index
   }
 
@@ -34,8 +37,9 @@ export class PublishedIndex {
    * calls.
    */
   whenPublished(index: number, run: () => void, timeout?: WaitTimeout): void {
-    if (index <= this.#index) run()
-    else this.#waiters.push({ index, run, timeout })
+    if (index <= this.#index) return run()
+    this.#waiters.push({ index, run, timeout })
+    this.#onWait?.()
   }
 
   advance(index: number): void {

@@ -1,5 +1,5 @@
 import { SequentialIdMap, QuorumliteError, errorToFailure, failureToError } from '@quorumlite/wire'
-import type { Port } from '@quorumlite/runtime'
+import type { Clock, Port } from '@quorumlite/runtime'
 import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type {
@@ -10,6 +10,7 @@ import type {
   Refused,
   WritesSplit,
 } from '../protocol/request-messages.ts'
+import { PublicationBatcher } from './publication-batcher.ts'
 
 type Answer = Extract<SqlReport, { requestId: number }>
 /**
@@ -46,16 +47,19 @@ interface PendingRequest {
  * component that asked.
  */
 export class SqlClient {
-  readonly #port: Port<SqlCommand, SqlReport>
+  readonly #commands: PublicationBatcher
   readonly #listeners = new Map<SqlEvent['kind'], ((event: SqlEvent) => void)[]>()
   readonly #requests = new SequentialIdMap<PendingRequest>()
   readonly #moved = new Set<number>()
   #signals: ThreadSignals | undefined
   #nextRequestId = 1
   #closed = false
+  #isPublicationAwaited: () => boolean = () => true
 
-  constructor(port: Port<SqlCommand, SqlReport>) {
-    this.#port = port
+  constructor(port: Port<SqlCommand, SqlReport>, clock: Clock) {
+    // A request in the SQL worker may wait for a publication, as the start of a transaction does.
+    const isAwaited = (): boolean => this.pending > 0 || this.#isPublicationAwaited()
+    this.#commands = new PublicationBatcher(port, clock, isAwaited)
     port.onBatch((batch) => {
       // Reports of damaged blocks are delivered first. The repair that they start answers the
       // request that has met the damage, so that its client tries another node.
@@ -92,7 +96,19 @@ export class SqlClient {
   }
 
   send(command: Exclude<SqlCommand, RequestCommand>, transfer?: readonly ArrayBuffer[]): void {
-    this.#port.post(command, transfer)
+    this.#commands.post(command, transfer)
+  }
+
+  /**
+   * Lets the SQL worker publish entries in batches while `isAwaited` returns false. The caller has
+   * to call `publishNow` when something begins to wait for a publication.
+   */
+  batchPublications(isAwaited: () => boolean): void {
+    this.#isPublicationAwaited = isAwaited
+  }
+
+  publishNow(): void {
+    this.#commands.flush()
   }
 
   /**
@@ -164,6 +180,7 @@ export class SqlClient {
   close(cause: Error): void {
     if (this.#closed) return
     this.#closed = true
+    this.#commands.stop()
     this.refuseAll(cause)
   }
 
@@ -183,7 +200,7 @@ export class SqlClient {
   }
 
   cancel(requestId: number): void {
-    if (this.#requests.has(requestId)) this.#port.post({ kind: 'cancel', requestId })
+    if (this.#requests.has(requestId)) this.#commands.post({ kind: 'cancel', requestId })
   }
 
   /**
@@ -193,7 +210,7 @@ export class SqlClient {
    */
   interrupt(requestId: number): void {
     this.#signals?.cancel(requestId)
-    this.#port.post({ kind: 'cancel', requestId })
+    this.#commands.post({ kind: 'cancel', requestId })
   }
 
   /**
@@ -227,7 +244,7 @@ export class SqlClient {
     if (this.#closed) return requestId
     this.#requests.set(requestId, request)
     // Sets the request id on the caller's object to avoid a copy.
-    this.#port.post(Object.assign(command, { requestId }) as RequestCommand, transfer)
+    this.#commands.post(Object.assign(command, { requestId }) as RequestCommand, transfer)
     return requestId
   }
 

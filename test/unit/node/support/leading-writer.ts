@@ -110,7 +110,7 @@ export function beginLeading(): void {
     provisional: false,
   })
   proposals = new Proposals(raft, () => undefined)
-  const sql = new SqlClient(fakeWorker())
+  const sql = new SqlClient(fakeWorker(), clock)
   const storage = { entries: (index: number) => [log[index - 1]!] }
   const small = { fragmentsInFlightMax: 2, pendingWritesMax: 4, pendingBytesMax: 1_000 }
   const limits = {

@@ -20,7 +20,7 @@ import type { ReplicaOptions } from './replica-options.ts'
  * @throws the cause if the state on disk cannot be restored
  */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
-  const sql = new SqlClient(options.sqlPort)
+  const sql = new SqlClient(options.sqlPort, options.clock)
   const teardown = new Teardown(sql, options.onFailed)
   try {
     return await Promise.race([teardown.failed, open(options, sql, teardown)])
@@ -75,6 +75,8 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
   const { activation, waiters } = cluster.leadership
   const { applier, snapshots } = pages
   sql.on('batchEnd', () => loop.wake())
+  // Under a lease, queries wait for publications in the host thread, where this one cannot see them.
+  sql.batchPublications(() => published.waiting > 0 || leases.holder.isValid)
   loop.start({
     propose: () => {
       activation.endIfLost()

@@ -59,7 +59,7 @@ export async function restoreCore(
   sql.on('sqlFailed', ({ failure }) => onFailure(failureToError(failure)))
   sql.on('workerExited', ({ cause }) => onFailure(cause))
   const started = new Promise<Started>((resolve) => sql.on('started', resolve))
-  const published = new PublishedIndex(0)
+  const published = new PublishedIndex(0, () => sql.publishNow())
   sql.on('applied', ({ index }) => published.advance(index))
   const blank = await started
   const state = readState(storage, options.clusterId)
