@@ -49,6 +49,8 @@ test('a text names a limit without describeLimit only if that is a stable one', 
     .filter((path) => /^packages\/[^/]+\/src\//.test(path))
     .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
   expect(files.toSorted()).toEqual([
+    // It names limits of the gateway, all of which are stable.
+    'packages/http/src/libsql/batons.ts',
     // `failureToError` completes the text that the state machine records.
     'packages/node/src/replica/state-machine/access-table.ts',
     // It repeats the name that `setTimeLimit` has got.
