@@ -39,7 +39,7 @@ export class GrowthLimits implements CapacityErrors {
   /** The limits that the store has at the moment. */
   #pagesMax = 0
   #transactionPagesMax = 0
-  /** The number of pages that the running transaction could write if there were enough memory. */
+  /** A transaction with more pages is too large for this thread. With fewer, it lacks memory. */
   #commitPagesMax = 0
   /** Pages that fit into the memory, and whether memory is low, as of the last refresh. */
   #growthPages = Infinity
@@ -62,6 +62,9 @@ export class GrowthLimits implements CapacityErrors {
     const { transactionPages } = this.refresh()
     this.#setPagesMax(sizeLimits.of(this.#database))
     this.#commitPagesMax = canMove ? this.#pagesWithoutDraft : limits.transactionPagesMax
+    // A write that exceeds the free memory becomes a draft, if there is room for one part of that.
+    if (canMove && transactionPages >= COMMIT_PAGES_MIN)
+      this.#commitPagesMax = Math.min(this.#commitPagesMax, transactionPages)
     const transactionPagesMax = Math.min(this.#commitPagesMax, transactionPages)
     if (transactionPagesMax !== this.#transactionPagesMax) {
       this.#transactionPagesMax = transactionPagesMax
