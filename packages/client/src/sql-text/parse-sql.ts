@@ -3,6 +3,7 @@
 
 import {
   firstTokens,
+  firstWord,
   firstWords,
   foldName,
   parseOnOff,
@@ -121,12 +122,12 @@ export function parseScript(sql: string): readonly ParsedSql[] {
 export function parseStatement(sql: string, verb: string): ParsedSql {
   if (READING_VERBS.has(verb)) return { sql, kind: 'read' }
   if (verb === 'pragma') return parsePragmaStatement(sql)
-  if (verb === 'drop') return { sql, kind: 'write', verb: 'drop' }
+  // The verb is empty if the text ends within a comment, which SQLite accepts.
+  if ((verb || firstWord(sql)) === 'drop') return { sql, kind: 'write', verb: 'drop' }
   if (verb === 'vacuum' && /^vacuum( main)?$/.test(firstWords(sql, 3)))
     return { sql, kind: 'write', verb: 'vacuum' }
   if (verb === 'alter' && ALTER_COLUMN.test(toWords(firstTokens(sql, 10))))
     return { sql, kind: 'alterColumn' }
-  // The verb is empty if the text ends within a comment, which SQLite accepts.
   const mayControl = /^(begin|commit|end|rollback|savepoint|release|)$/.test(verb)
   return (mayControl && parseControl(sql)) || { sql, kind: 'write' }
 }
