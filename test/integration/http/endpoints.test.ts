@@ -115,6 +115,11 @@ describe('/dump', () => {
     }
   })
 
+  test('has no carriage return in a value, because the sqlite3 shell would remove it', async () => {
+    await create('lines', `create table t as select 'a' || char(13, 10) || 'b' as text`)
+    expect(await dumpOf('lines')).toContain(`VALUES(CAST(X'610D0A62' AS TEXT));`)
+  })
+
   test('has one snapshot, and /db/load takes it', async () => {
     const db = await create('bank', 'create table a as select 0 n; create table b as select 0 n')
     const writes = Promise.all(

@@ -113,10 +113,10 @@ function insertsOf(
   const rowid = keepsRowids && ['rowid', '_rowid_', 'oid'].find(isFree)
   if (rowid) names.unshift(rowid)
   const head = `INSERT INTO ${quoteName(table)}${rowid ? `(${names.join(',')})` : ''} VALUES(`
-  // quote() would end a text at its first NUL.
+  // quote() would end a text at its first NUL, and the sqlite3 shell removes a CR before a LF.
   const literals = names.map(
     (name) =>
-      `iif(typeof(${name}) = 'text' and instr(cast(${name} as blob), x'00'), 'CAST(' || quote(cast(${name} as blob)) || ' AS TEXT)', quote(${name}))`,
+      `iif(typeof(${name}) = 'text' and (instr(cast(${name} as blob), x'00') or instr(${name}, char(13))), 'CAST(' || quote(cast(${name} as blob)) || ' AS TEXT)', quote(${name}))`,
   )
   const values = nest(literals, ` || ',' || `, (it) => `(${it})`)
   return `select cast(${quoteText(head)} || ${values} || ');' || char(10) as blob) from ${quoteName(table)}`
