@@ -5,11 +5,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { clusterOf } from '@quorumlite/cluster'
 import { generateToken } from '@quorumlite/transport'
 import { createGateway, type GatewaySettings, serveGateway } from 'quorumlite/http'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket } from 'ws'
 import { Budget } from '../../../packages/http/src/budget/budget.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
 import {
   type GatewayFixture,
   startGateway,
@@ -206,6 +208,38 @@ describe('the protocol', () => {
     },
   )
 
+  test('gateway.fetch() says that it cannot accept one', async () => {
+    await using gateway = createGateway({ addresses: fixture.ql.node.addresses })
+    const headers = { connection: 'upgrade', upgrade: 'websocket' }
+    const response = await gateway.fetch(new Request('http://any/', { headers }))
+    expect([response.status, await response.text()]).toEqual([
+      400,
+      expect.stringContaining('Use an http: or https: URL'),
+    ])
+  })
+
+  test('it outlasts its leader: an open transaction is lost whole, and other writes run once', async () => {
+    await using cluster = await ProcessCluster.start(3, () => ({ args: ['--http', '127.0.0.1:0'] }))
+    const client = await cluster.connect()
+    await client.execute('create table t (n)')
+    const { access } = clusterOf(client)
+    await access.grant('app', 'write', 'main')
+    const { token: jwt } = await access.createToken('app')
+    const leader = await cluster.leader(client)
+    const peer = await Peer.logIn(cluster.nodes.at(leader - 1)!.ready.http!, jwt)
+    await peer.run('begin')
+    expect(await peer.run('insert into t values (100)')).toBe('ok')
+    const waiting = Array.from({ length: 5 }, () => peer.run('insert into t values (1)', 2))
+    await cluster.nodes[leader]!.kill()
+    const rest = ['insert into t values (200)', 'insert into t values (400)', 'commit']
+    const outcomes = await Promise.all(
+      [...rest, 'insert into t values (10)'].map((sql) => peer.run(sql)),
+    )
+    expect(outcomes).toEqual([...rest.map(() => 'TRANSACTION_LOST'), 'ok'])
+    expect(new Set(await Promise.all(waiting))).toEqual(new Set(['ok']))
+    expect(await peer.run('select sum(n) from t')).toBe('15')
+  })
+
   test('a request that offers another upgrade, as Java does, is answered over HTTP', async () => {
     const body = '{"stmt":{"sql":"select 42"}}'
     const socket = connect(Number(new URL(fixture.url).port), '127.0.0.1')
@@ -252,6 +286,19 @@ describe('access', () => {
     await peer.run('begin immediate')
     await (what === 'token' ? access.revokeToken(created.id) : access.revokeGrant(what, 'main'))
     await peer.closed
+  })
+
+  test('revoking the token frees the responses that its client does not read', async () => {
+    const { access } = fixture.ql.cluster
+    await access.grant('deaf', 'read', 'main')
+    const created = await access.createToken('deaf')
+    const { url, budget } = await serve()
+    const peer = await Peer.logIn(url, created.token)
+    peer.socket.pause()
+    for (let i = 0; i < 20; i++) void peer.run('select zeroblob(4000000)', 1 + (i % 2))
+    await expect.poll(() => budget.bytes, POLL).toBeGreaterThan(12 * MIB)
+    await access.revokeToken(created.id)
+    await expect.poll(() => budget.bytes, POLL).toBeLessThan(MIB)
   })
 })
 
