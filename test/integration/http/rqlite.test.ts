@@ -1,6 +1,8 @@
 // What the clients of test/http-clients do not reach. The texts are those that rqlite sends.
 
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { SEED } from '../../support/seed.ts'
 import { type GatewayFixture, send, startGateway } from './gateway-fixture.ts'
 
 let fixture: GatewayFixture
@@ -30,6 +32,40 @@ test('numbers keep their type and all digits', async () => {
   expect(await text('/db/query?blob_array', body)).toBe(
     String.raw`{"results":[{"columns":["a","b","c","d","e","f"],"types":["integer","real","integer","text","blob","real"],"values":[[9223372036854775807,3.5,3,"\"1.5\\",[0,255],10000000000000000000]]}]}`,
   )
+})
+
+test('a dump without BEGIN shares commits, and keeps the rows before its first error', async () => {
+  const rows = Array.from({ length: 5000 }, (_, i) => `insert into parent (id) values (${i + 2});`)
+  rows[4500] = rows[0]!
+  const indexOf = async (): Promise<number> =>
+    (await fixture.ql.db.execute('update parent set done = not done where id = 1')).position.index
+  const before = await indexOf()
+  expect(await text('/db/load', rows.join('\n'))).toContain('UNIQUE constraint failed')
+  expect(await count('parent')).toBe(4501)
+  expect((await indexOf()) - before).toBeLessThan(300)
+})
+
+test(`a long list has the results of its statements sent one by one (seed ${SEED})`, async () => {
+  const random = createSeededRandom(SEED)
+  const pick = (max: number): number => randomInteger(random, 0, max)
+  const statements = Array.from({ length: 120 }, (_, i) => {
+    if (i === 60 || pick(60) === 0) return 'insert or fail into t values (null, 0), (1, 1)'
+    return [
+      ['insert into t (n) values (?)', i],
+      ['insert or ignore into t values (?, ?)', pick(30), i],
+      ['update t set n = n + 1 where id > ?', pick(30)],
+      ['delete from t where id = ? returning n', 2 + pick(30)],
+    ][pick(3)]
+  })
+  const run = async (lists: unknown[][]): Promise<unknown[]> => {
+    await fixture.ql.db.execute(`drop table if exists t;
+      create table t (id integer primary key, n); insert into t values (1, 1)`)
+    const results: unknown[] = []
+    for (const list of [...lists, ['select * from t']])
+      results.push(...((await json('/db/request', list)) as { results: unknown[] }).results)
+    return results
+  }
+  expect(await run([statements])).toEqual(await run(statements.map((each) => [each])))
 })
 
 test('a query attaches databases, and a write does not', async () => {

@@ -8,7 +8,7 @@ import {
   type ParsedSql,
   type SessionStatement,
 } from '@quorumlite/client/internal'
-import { BATCH_STATEMENTS_MAX, QuorumliteError } from '@quorumlite/wire'
+import { BATCH_STATEMENTS_MAX, firstWord, QuorumliteError } from '@quorumlite/wire'
 import { gone, type Steps } from '../exchange/exchange.ts'
 import { endsClient, HttpError, type SqlError } from '../exchange/http-error.ts'
 import { ResultRefusal } from '../auth/token-client.ts'
@@ -78,6 +78,10 @@ function* joinWrites(statements: readonly ParsedSql[], scope: RequestScope): Ste
 }
 
 const JOINED_CHARS = 32 * 1024
+/** Writes outside a transaction begin to share commits after this many have succeeded in a row. */
+const SERIES_MIN = 16
+const SERIES_CHARS = 1024 * 1024
+const CHANGES_ROWS = /^(insert|replace|update|delete)$/
 /** The kinds of statements that `Database.batch` can run. */
 const BLOCK_KINDS = new Set<ParsedSql['kind']>(['read', 'write', 'script', 'setting'])
 /**
@@ -93,6 +97,8 @@ export class StepRunner {
   readonly #steps: readonly Step[]
   readonly #session: GatewaySession
   readonly #scope: RequestScope
+  /** The number of steps that have succeeded since the last failure of a step or a series. */
+  #successes = 0
 
   constructor(steps: readonly Step[], session: GatewaySession, scope: RequestScope) {
     this.#steps = steps
@@ -116,6 +122,7 @@ export class StepRunner {
       else if (step.refusal) this.outcomes.push({ error: step.refusal })
       else if (step.parsed.kind === 'begin' && this.#session.isAutocommit) await this.#begin(i)
       else if (isProbe(step)) this.#succeed({ ...NO_RESULT, columns: ['1'] })
+      else if (this.#successes >= SERIES_MIN && (await this.#runSeries(i, end))) continue
       else await this.#record(this.#sending([step], () => this.#session.run(step, this.#scope)))
     }
   }
@@ -136,6 +143,40 @@ export class StepRunner {
       case 'is_autocommit':
         return this.#session.isAutocommit
     }
+  }
+
+  /**
+   * Runs consecutive writes outside a transaction as one batch, so that a dump without BEGIN does not
+   * take a round trip for each row. Returns false if the step at `index` has to run by itself.
+   *
+   * A batch that fails has changed nothing, and its steps then run one by one. A batch is no longer
+   * than the successes before it, so failures can at most double the work.
+   */
+  async #runSeries(index: number, end: number): Promise<boolean> {
+    if (!this.#session.isAutocommit) return false
+    const last = Math.min(end, index + Math.min(this.#successes, BATCH_STATEMENTS_MAX - 2))
+    const series: Step[] = []
+    for (let i = index, chars = 0; i < last; i++) {
+      const step = this.#steps[i]!
+      const { parsed, condition, refusal } = step
+      const isDue = i === index || !condition || followsSuccess(condition, i - 1)
+      chars += parsed.sql.length
+      if (!isDue || refusal || chars > SERIES_CHARS || !mayShareCommit(parsed)) break
+      series.push(step)
+    }
+    if (series.length < 2) return false
+    let results: SqlResult[]
+    try {
+      results = await this.#sending(series, () =>
+        this.#session.runBlock(series, 'commit', this.#scope),
+      )
+    } catch (error) {
+      if (mayBeCommitted(toSqlError(error)) || endsClient(error)) throw error
+      this.#successes = 0
+      return false
+    }
+    for (const result of results) this.#succeed(result)
+    return true
   }
 
   /**
@@ -246,6 +287,7 @@ export class StepRunner {
     const kept = wantsRows || result.rows.length === 0 ? result : { ...result, rows: [] }
     this.#scope.keep(kept)
     this.outcomes.push({ result: kept })
+    this.#successes++
   }
 
   #fail(error: SqlError): void {
@@ -254,7 +296,13 @@ export class StepRunner {
     // cannot keep a change that the client believes to have failed.
     if (error instanceof ResultRefusal && this.#session.holdsWriter) this.#session.fail(error)
     this.outcomes.push({ error: this.#scope.keepError(error) })
+    this.#successes = 0
   }
+}
+
+/** A batch that fails changes what the session knows of changes(), so a call of it runs by itself. */
+function mayShareCommit({ sql, kind }: ParsedSql): boolean {
+  return kind === 'write' && CHANGES_ROWS.test(firstWord(sql)) && !/changes\s*\(/i.test(sql)
 }
 
 function charsOf(steps: readonly Step[]): number {
