@@ -4,7 +4,10 @@
 import { parseSql, SqlSession } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { READING_HOLD_MS } from '../../../packages/client/src/sql-session/deferred-transaction.ts'
+import {
+  READING_HOLD_MS,
+  WRITE_CHECK_MS,
+} from '../../../packages/client/src/sql-session/deferred-transaction.ts'
 import { createVirtualClock } from '../../../packages/testing/src/virtual-clock.ts'
 import { startGateway } from '../http/gateway-fixture.ts'
 
@@ -39,6 +42,12 @@ function openSession() {
   return { session, run }
 }
 
+async function increment(): Promise<unknown> {
+  const { run } = openSession()
+  const n = Number(await run('begin', 'select n from account where id = 1'))
+  return run(`update account set n = ${n + 1} where id = 1`, 'commit')
+}
+
 test('a reader that pauses holds up no writer, and keeps its snapshot', async () => {
   const { run } = openSession()
   await run('begin', 'select n from account where id = 1')
@@ -47,12 +56,52 @@ test('a reader that pauses holds up no writer, and keeps its snapshot', async ()
   expect([await run('select sum(n) from account'), await run('commit')]).toEqual([0, 'ok'])
 })
 
+test('Sequelize can set the isolation level of such a reader', async () => {
+  const { session, run } = openSession()
+  await run('begin', 'PRAGMA read_uncommitted = OFF;', 'select n from account')
+  await pause()
+  expect([await run('select 1'), session.holdsWriter]).toEqual([1, false])
+})
+
+test.each([[['update account set n = 5']], [['begin immediate', 'delete from account', 'commit']]])(
+  'ten readers that pause hold up %j for one short check',
+  async (statements) => {
+    const readers = Array.from({ length: 10 }, () => openSession().run('begin', 'select 1'))
+    await readers[0]
+    const write = openSession().run(...statements)
+    await clock.advance(WRITE_CHECK_MS)
+    expect(await write).toBe('ok')
+    for (const reader of readers) {
+      expect(await reader).toBe(1)
+      await pause()
+    }
+  },
+)
+
+test('a transaction that has let a write pass keeps its turn before the next plain BEGIN', async () => {
+  const first = openSession()
+  await first.run('begin', 'select n from account where id = 1')
+  const second = increment()
+  const write = openSession().run('update account set n = 5 where id = 2')
+  await clock.advance(WRITE_CHECK_MS)
+  await write
+  await db.transaction((tx) => tx.query('select 1'))
+  expect(await first.run('update account set n = 1 where id = 1', 'commit')).toBe('ok')
+  expect([await second, await balances()]).toEqual(['ok', [2, 5]])
+})
+
+test('a BEGIN that is cancelled while it waits for its turn holds up no other', async () => {
+  const [first, controller] = [openSession(), new AbortController()]
+  await first.run('begin')
+  const cancelled = openSession().session.begin('deferred', { signal: controller.signal })
+  const third = increment()
+  controller.abort()
+  await expect(cancelled).rejects.toMatchObject({ code: 'ABORTED' })
+  await first.run('rollback')
+  expect(await third).toBe('ok')
+})
+
 test('twenty transactions that read and then change one row all succeed', async () => {
-  const increment = async (): Promise<unknown> => {
-    const { run } = openSession()
-    const n = Number(await run('begin', 'select n from account where id = 1'))
-    return run(`update account set n = ${n + 1} where id = 1`, 'commit')
-  }
   const outcomes = await Promise.all(Array.from({ length: 20 }, increment))
   expect([new Set(outcomes), await balances()]).toEqual([new Set(['ok']), [20, 0]])
 })

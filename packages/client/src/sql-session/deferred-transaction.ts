@@ -8,9 +8,12 @@ import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { OpenTransaction } from '../api/transaction.ts'
+import type { WriterTurn } from './writer-turns.ts'
 
 /** A transaction that has only read gives up the writer this long after it has got it. */
 export const READING_HOLD_MS = 500
+/** It checks at this interval whether a write of its client waits, and then gives it up earlier. */
+export const WRITE_CHECK_MS = 50
 /** The limit on the size of the recorded statements and their parameters. */
 const RECORDED_BYTES_MAX = 128 * 1024
 const STATEMENT_BYTES = 256
@@ -46,7 +49,9 @@ export class DeferredTransaction {
   #state: 'reading' | 'snapshot' | 'writing' | 'ended' = 'reading'
   #failure: QuorumliteError | undefined
   readonly #begin: (readOnly: boolean) => Promise<OpenTransaction>
-  readonly #timer: Timer
+  readonly #turn: WriterTurn
+  readonly #clock: Clock
+  #timer: Timer
   readonly #recorded: Recorded[] = []
   #recordedBytes = 0
   /** False if a read was too large to be recorded. */
@@ -58,14 +63,14 @@ export class DeferredTransaction {
   constructor(
     tx: OpenTransaction,
     begin: (readOnly: boolean) => Promise<OpenTransaction>,
+    turn: WriterTurn,
     clock: Clock,
   ) {
     this.#tx = tx
     this.#begin = begin
-    this.#timer = clock.setTimer(READING_HOLD_MS, () => {
-      // If no snapshot can be opened, the transaction keeps the writer.
-      this.#enqueue(() => this.#giveUpWriter()).catch(() => undefined)
-    })
+    this.#turn = turn
+    this.#clock = clock
+    this.#timer = this.#checkLater(WRITE_CHECK_MS)
   }
 
   /** The transaction of the driver in which statements run at present. */
@@ -114,19 +119,36 @@ export class DeferredTransaction {
       if (this.#state === 'snapshot') await this.#leaveSnapshot()
       if (this.#state !== 'ended') this.#state = 'writing'
       this.#recorded.length = 0
-    })
+    }).finally(this.#turn.end)
   }
 
   /** Resolves when `tx` no longer changes, so that the caller can commit it. */
   settle(): Promise<void> {
     this.#timer.cancel()
+    this.#turn.end()
     return this.inspect(() => Promise.resolve())
   }
 
   /** Stops all changes of `tx`. The caller rolls it back. */
   end(): void {
     this.#timer.cancel()
+    this.#turn.end()
     this.#state = 'ended'
+  }
+
+  /**
+   * The turn lasts for all of READING_HOLD_MS even if the writer is given up earlier. So the next
+   * plain BEGIN cannot change a row that this one has read, and is about to write.
+   */
+  #checkLater(heldMs: number): Timer {
+    return this.#clock.setTimer(WRITE_CHECK_MS, () => {
+      const isOver = heldMs >= READING_HOLD_MS
+      // If no snapshot can be opened, the transaction keeps the writer.
+      if (isOver || this.#turn.isWriteWaiting())
+        this.#enqueue(() => this.#giveUpWriter()).catch(() => undefined)
+      if (isOver) this.#turn.end()
+      else this.#timer = this.#checkLater(heldMs + WRITE_CHECK_MS)
+    })
   }
 
   async #giveUpWriter(): Promise<void> {
@@ -211,7 +233,7 @@ function messageOf(error: unknown): string {
 }
 
 function conflict(why: string): QuorumliteError {
-  const message = `the transaction was rolled back: it only read for ${READING_HOLD_MS} ms, so others could change its data, and ${why}`
+  const message = `the transaction was rolled back: it only read at first, so others could change its data, and ${why}`
   const hint = 'Run it again. With BEGIN IMMEDIATE, it holds the writer from the start.'
   return new QuorumliteError('TRANSACTION_CONFLICT', message, { hint })
 }

@@ -3,7 +3,7 @@
 // calls of the driver. docs/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
 import { onAbort, systemClock } from '@quorumlite/runtime'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { parsePragma, QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import type { BeginOptions, QueryOptions, StreamOptions } from '../api/options.ts'
 import type { Row, StatementDescription } from '../api/result.ts'
 import type { StatementInput } from '../api/sql-template.ts'
@@ -41,6 +41,7 @@ import {
   type SessionStatement,
   type SqlSessionOptions,
 } from './session-options.ts'
+import { announcingWrite, takeTurn, type WriterTurn } from './writer-turns.ts'
 
 /** A transaction of the driver. */
 interface Open {
@@ -214,9 +215,11 @@ export class SqlSession<T = Row> {
     const database = await this.#options.database(call.signal)
     const run = async (first: string[], last: string[]): Promise<RunResult<T>[]> => {
       const batch: StatementInput[] = [...first, ...texts, ...last]
-      const all = await database.batch(batch, options).catch((error: unknown) => {
-        throw withoutFirstStatements(error, first.length)
-      })
+      const all = await announcingWrite(database, database.batch(batch, options)).catch(
+        (error: unknown) => {
+          throw withoutFirstStatements(error, first.length)
+        },
+      )
       return substituted.map(({ restore }, i) => restore(all[first.length + i] as RunResult<T>))
     }
     if (end === 'rollback') return run([[...before, 'BEGIN'].join(';')], ['ROLLBACK'])
@@ -404,11 +407,13 @@ export class SqlSession<T = Row> {
           .batch([KEEP_CHILD_ROWS, { sql, params: params ?? [] }], options)
           .then((results) => results[1] as RunResult<T>)
       : database.execute<T>(sql, params, options)
-    const result = await reportingWrite(write, call).catch((error: unknown) => {
-      // Many pragmas with a value change nothing, so a token that may only read can run them.
-      if (verb !== 'pragma' || !isDenied(error)) throw error
-      return read().catch(() => Promise.reject(error as Error))
-    })
+    const result = await reportingWrite(announcingWrite(database, write), call).catch(
+      (error: unknown) => {
+        // Many pragmas with a value change nothing, so a token that may only read can run them.
+        if (verb !== 'pragma' || !isDenied(error)) throw error
+        return read().catch(() => Promise.reject(error as Error))
+      },
+    )
     if (kind === 'script') for (const change of settingsAfterScript(sql)) this.#remember(change)
     return result
   }
@@ -423,7 +428,7 @@ export class SqlSession<T = Row> {
     const run = (tx: OpenTransaction): Promise<RunResult<T>> =>
       tx.execute<T>(sql, params, this.#options.statementOptions)
     const result =
-      deferred && parsed.kind !== 'write' && parsed.kind !== 'script'
+      deferred && !mayWrite(parsed)
         ? await this.#use(call, () =>
             deferred.read({ sql, params, run, isControl: parsed.kind !== 'read' }),
           )
@@ -483,9 +488,15 @@ export class SqlSession<T = Row> {
       if (keepsChildRows) await tx.execute(KEEP_CHILD_ROWS)
       return tx
     }
+    const clock = this.#options.clock ?? systemClock
+    let turn: WriterTurn | undefined
     try {
-      const tx = await abortingWith(call.signal, controller, () => begin(options))
-      if (mode !== 'deferred' || options.long)
+      const tx = await abortingWith(call.signal, controller, async () => {
+        if (mode === 'deferred' && !options.long)
+          turn = await takeTurn(database, clock, controller.signal)
+        return turn || isReadOnly ? begin(options) : announcingWrite(database, begin(options))
+      })
+      if (!turn)
         return { kind: 'open', tx, controller, isReadOnly, isConcurrent: mode === 'concurrent' }
       const beginAgain = (readOnly: boolean): Promise<OpenTransaction> =>
         begin(
@@ -494,7 +505,7 @@ export class SqlSession<T = Row> {
             ...(readOnly && { readOnly, consistency: 'linearizable' as const }),
           }),
         )
-      const deferred = new DeferredTransaction(tx, beginAgain, this.#options.clock ?? systemClock)
+      const deferred = new DeferredTransaction(tx, beginAgain, turn, clock)
       return {
         kind: 'open',
         controller,
@@ -504,6 +515,7 @@ export class SqlSession<T = Row> {
         },
       }
     } catch (error) {
+      turn?.end()
       controller.abort(error)
       if (mode === 'deferred' && isDenied(error)) return this.#openTransaction('readOnly', call)
       throw error
@@ -546,8 +558,16 @@ export class SqlSession<T = Row> {
   }
 
   #textInTransaction({ sql, kind }: ParsedSql): string {
-    const mayIgnore = kind === 'setting' && this.#options.foreignKeyRules !== 'script'
-    return mayIgnore ? keepingForeignKeys(sql, toPragmas(this.settings)) : sql
+    if (this.#options.foreignKeyRules === 'script') return sql
+    const keep = (text: string): string => keepingForeignKeys(text, toPragmas(this.settings))
+    if (kind === 'setting') return keep(sql)
+    // On the node, an ON among several statements would let the rest of the transaction cascade.
+    if (kind !== 'script' || this.hasForeignKeys || !/foreign_keys/i.test(sql)) return sql
+    const statements = parseScript(sql)
+    if (!statements.some((each) => each.kind === 'setting' && each.on)) return sql
+    return statements
+      .map((each) => (each.kind === 'setting' ? keep(each.sql) : each.sql))
+      .join('\n;')
   }
 
   #statementOptions(call: SessionCall): QueryOptions {
@@ -568,6 +588,12 @@ export class SqlSession<T = Row> {
 
 /** After this script, a node lets DROP TABLE change no child rows until the transaction ends. */
 const KEEP_CHILD_ROWS = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON'
+
+/** Sequelize sets the isolation level of a transaction with `read_uncommitted`, which has no effect. */
+function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
+  if (verb === 'pragma' && parsePragma(sql)?.name === 'read_uncommitted') return false
+  return kind === 'write' || kind === 'script'
+}
 
 function hasDrop({ sql, kind, verb }: ParsedSql): boolean {
   return kind === 'script' ? parseScript(sql).some(hasDrop) : verb === 'drop'
