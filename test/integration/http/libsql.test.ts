@@ -55,6 +55,7 @@ describe('settings', () => {
 
   test.each([
     ['alone', [DROP]],
+    ['before a comment without an end', [`${DROP} /* old`]],
     ['in a transaction', ['begin', DROP, 'commit']],
     ['in a batch', [transactionOf('select 1', DROP)]],
     ['in a script', [sequence(`select 1; ${DROP}`)]],
@@ -92,6 +93,54 @@ describe('settings', () => {
     expect([await count('parent'), await count('child')]).toEqual([1, 1])
     await stream().run('pragma foreign_keys = on', 'delete from parent')
     expect(await count('child')).toBe(0)
+  })
+
+  test.each([
+    ['"Ärzte"', 'cascade', ['delete from "Ärzte"']],
+    ['"a""b"', 'cascade', ['delete from "a""b"']],
+    ['p', 'set default', ['replace into p values (1)']],
+    ['p', 'cascade', ['insert into p values (3)', 'delete from p where id < last_insert_rowid()']],
+  ])('after an unused OFF, %s is protected from %s by %j', async (parent, action, statements) => {
+    await fixture.ql.db.execute(`drop table if exists c; drop table if exists ${parent};
+      create table ${parent} (id integer primary key); insert into ${parent} values (1), (2);
+      create table c (id default 2 references ${parent} on delete ${action}); insert into c values (1)`)
+    await stream().run('pragma foreign_keys = off', CLOSE)
+    expect((await stream().run(...statements)).at(-1)).toBe('STATEMENT_REFUSED')
+    await stream().run('pragma foreign_keys = on', 'drop table c')
+  })
+
+  test('an OFF that is alone in its transaction, as gorqlite sends it, is unused too', async () => {
+    await stream().run(transactionOf('pragma foreign_keys = off'), CLOSE)
+    expect(await stream().run('delete from parent', 'pragma foreign_keys = on')).toEqual([
+      'STATEMENT_REFUSED',
+      'ok',
+    ])
+  })
+
+  test('the check after an unused OFF does not change last_insert_rowid()', async () => {
+    await stream().run('pragma foreign_keys = off', CLOSE)
+    const outcomes = await stream().run(
+      'begin',
+      'insert into parent (id) values (70)',
+      'insert into child (parent) values (last_insert_rowid())',
+      'select max(parent) from child',
+      'rollback',
+      'pragma foreign_keys = on',
+    )
+    expect(outcomes[3]).toBe('70')
+  })
+
+  test('one statement may follow the pragma in its text, as MikroORM sends it', async () => {
+    const on = 'pragma foreign_keys = on;'
+    const own = stream()
+    await own.run('pragma foreign_keys = off', 'begin', `${on}delete from parent`, 'commit')
+    expect([await count('parent'), await count('child')]).toEqual([0, 1])
+    const sql = `${on}create index i on child (parent);`
+    expect(
+      await own.run({ type: 'describe', sql }, sql, 'drop index i', 'pragma foreign_keys'),
+    ).toEqual(['ok', 'ok', 'ok', '1'])
+    for (const text of [`${on}select 1; select 2`, `select 1;${on}`])
+      expect(await own.run(text)).toEqual(['SQL_MANY_STATEMENTS'])
   })
 
   test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {

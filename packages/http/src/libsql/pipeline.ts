@@ -7,7 +7,7 @@ import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeColumns, encodeError, encodeResult } from './encode.ts'
 import type { StreamRequest } from './messages.ts'
-import { refusalOf, type Stream } from './stream.ts'
+import { refusalOf, type Stream, withoutLeadingPragma } from './stream.ts'
 
 /**
  * A request of a pipeline, after its SQL is parsed and its references to stored SQL are resolved.
@@ -122,7 +122,10 @@ export class Pipeline {
       case 'sequence':
         return { type: 'sequence', steps: yield* stream.toScript(request, scope) }
       case 'describe':
-        return { type: 'describe', parsed: yield* stream.resolve(request) }
+        return {
+          type: 'describe',
+          parsed: yield* withoutLeadingPragma(yield* stream.resolve(request)),
+        }
       case 'store_sql':
         yield* stream.stored.store(request.sql_id, request.sql)
         return { type: 'store_sql' }

@@ -5,11 +5,12 @@ import {
   type SessionStatement,
   type SettingChange,
   SqlSession,
+  substituteCounters,
 } from '@quorumlite/client/internal'
 import type { SqlValue } from '@quorumlite/wire'
 import { alterColumn } from './alter-column.ts'
 import type { RequestScope, SqlResult } from './request-scope.ts'
-import { followsUnusedOff, refuseCascade } from './stranded-foreign-keys.ts'
+import { followsUnusedOff, isChangedByTrial, refuseCascade } from './stranded-foreign-keys.ts'
 
 const ROW_OPTIONS = { values: true, columnTypes: true, integers: 'bigint' } as const
 /**
@@ -67,15 +68,19 @@ export class GatewaySession extends SqlSession<SqlValue[]> {
     end: 'commit' | 'rollback',
     scope: RequestScope,
   ): Promise<SqlResult[]> {
-    const suspects = statements.filter(({ parsed }) => followsUnusedOff(parsed, this, false))
+    // gorqlite sends each request as a transaction, also one with nothing but the pragma.
+    const isLone = statements.every(({ parsed }) => parsed.kind === 'setting')
+    const suspects = statements.filter(({ parsed }) => followsUnusedOff(parsed, this, isLone))
     if (suspects.length > 0 && end === 'commit') await this.#refuseCascade(statements, scope)
     return super.runBlock(statements, end, scope)
   }
 
-  async #refuseCascade(
-    statements: readonly SessionStatement[],
-    scope: RequestScope,
-  ): Promise<void> {
+  async #refuseCascade(given: readonly SessionStatement[], scope: RequestScope): Promise<void> {
+    if (!this.isAutocommit && isChangedByTrial(given[0]!.parsed)) return
+    const statements = given.map(({ parsed, params }) => ({
+      parsed: { ...parsed, sql: substituteCounters(parsed.sql, this.memory.counters).sql },
+      params,
+    }))
     if (!this.isAutocommit) return this.useTransaction(scope, (tx) => refuseCascade(tx, statements))
     const options = { ...this.beginOptions, signal: scope.signal }
     await using tx = await this.client.database(this.database).begin(options)

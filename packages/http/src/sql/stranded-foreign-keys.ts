@@ -15,6 +15,9 @@ import { QuorumliteError } from '@quorumlite/wire'
 const WINDOW_MS = 60_000
 /** An INSERT can delete rows, through a conflict clause of its table or a trigger. */
 const MAY_CASCADE = /\b(delete|update|replace|insert)\b/i
+/** Other names may be spelled differently in a statement, where their quotes are doubled. */
+const PLAIN_NAME = /^\w+$/
+const USES_ROWID = /last_insert_rowid/i
 /** Lists the foreign keys with actions, and says whether a trigger mentions their parent table. */
 const ACTIONS = `select t.name as child, k."from" as "column", lower(k."table") as parent,
     exists (select 1 from sqlite_schema where type = 'trigger' and instr(lower(sql), lower(k."table"))) as inTrigger
@@ -62,8 +65,7 @@ export function followsUnusedOff(
   const times = unused.get(shared)
   if (parsed.kind === 'setting' && parsed.name === 'foreign_keys') {
     if (parsed.on) times?.delete(database)
-    else if (isAutocommit)
-      unused.set(shared, (times ?? new Map<string, number>()).set(database, systemClock.nowMs()))
+    else if (isAutocommit) unused.set(shared, withEntry(database, times))
     return false
   }
   const atMs = times?.get(database)
@@ -71,6 +73,25 @@ export function followsUnusedOff(
   const isOver = !hasForeignKeys || systemClock.nowMs() > atMs + WINDOW_MS
   if (isOver) times!.delete(database)
   return !isOver && MAY_CASCADE.test(parsed.sql)
+}
+
+/** Also removes the entries that have expired, because the pragma can name any database. */
+function withEntry(database: string, times = new Map<string, number>()): Map<string, number> {
+  const nowMs = systemClock.nowMs()
+  times.delete(database)
+  for (const [name, atMs] of times) {
+    if (nowMs <= atMs + WINDOW_MS) break
+    times.delete(name)
+  }
+  return times.set(database, nowMs)
+}
+
+/**
+ * Whether a trial within the session's transaction would change the statement's effect. A rollback
+ * does not restore last_insert_rowid(), so the real run would get the rowid of the trial.
+ */
+export function isChangedByTrial({ sql }: ParsedSql): boolean {
+  return USES_ROWID.test(sql) && /\b(insert|replace)\b/i.test(sql)
 }
 
 /**
@@ -85,7 +106,8 @@ export async function refuseCascade(
 ): Promise<void> {
   const texts = statements.map(({ parsed }) => parsed.sql.toLowerCase())
   const actions = (await tx.query<Action>(ACTIONS)).filter(
-    ({ parent, inTrigger }) => inTrigger || texts.some((text) => text.includes(parent)),
+    ({ parent, inTrigger }) =>
+      inTrigger || !PLAIN_NAME.test(parent) || texts.some((text) => text.includes(parent)),
   )
   if (actions.length === 0) return
   const tryWith = (foreignKeys: 'ON' | 'OFF'): Promise<string[]> =>
@@ -104,10 +126,11 @@ export async function refuseCascade(
   if (changed) throw stranded(changed.child)
 }
 
-/** Counts the rows, references and violations of a child table. Each action changes one of these. */
+/** Counts the rows, references and violations of a child table, and adds up the references. */
 async function summarize(tx: Transaction, { child, column }: Action): Promise<string> {
   const quote = (name: string): string => `"${name.replaceAll('"', '""')}"`
-  const sql = `select count(*), count(${quote(column)}), (select count(*) from pragma_foreign_key_check(?)) from ${quote(child)}`
+  const key = quote(column)
+  const sql = `select count(*), count(${key}), count(distinct ${key}), total(${key}), (select count(*) from pragma_foreign_key_check(?)) from ${quote(child)}`
   return tx.query(sql, [child], { values: true }).then(
     (rows) => rows.join(),
     (error: Error) => error.message,

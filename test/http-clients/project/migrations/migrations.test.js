@@ -13,7 +13,6 @@ const cwd = import.meta.dirname
 const FILE = join(cwd, 'local.db')
 const SETUP = `CREATE TABLE author (id integer not null primary key, name text);
   CREATE TABLE book (id integer not null primary key, author_id integer references author (id) on delete cascade);
-  CREATE INDEX book_author_id_index on book (author_id);
   insert into author values (1, 'ann'), (2, 'bob'); insert into book values (1, 1), (2, 1), (3, 2)`
 /** The tables in which the tools note their progress have times in them. */
 const OBJECTS = `select type, name, sql from sqlite_schema
@@ -36,7 +35,14 @@ const TOOLS = {
   goose: { rebuild: go('goose'), remote: withToken },
   GORM: { rebuild: go('gorm'), remote: withToken },
   Knex: { rebuild: script('knex') },
-  MikroORM: { rebuild: script('mikro-orm') },
+  // MikroORM sends its CREATE INDEX in one text with a pragma. On a file, libSQL silently ignores the
+  // second statement, so the index needs a second run there.
+  MikroORM: {
+    rebuild(url) {
+      script('mikro-orm')(url)
+      if (url.startsWith('file:')) script('mikro-orm')(url)
+    },
+  },
   Payload: {
     create: (url) => run(process.execPath, 'rebuild.js', 'payload', url, 'create'),
     rebuild: script('payload'),
