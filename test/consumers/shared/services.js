@@ -1,6 +1,8 @@
 // A node with its archiver and its HTTP gateway, whose code is only loaded when they are used.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { get } from 'node:http'
 import { resolve } from 'node:path'
 import { open, generateSecret } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
@@ -22,6 +24,15 @@ try {
     body: JSON.stringify(['create table city (name)', "insert into city values ('Oslo')"]),
   })
   assert.equal(response.status, 200, await response.text())
+  // The first WebSocket loads the package `ws`, without its optional native peers.
+  const headers = {
+    connection: 'upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': Buffer.alloc(16).toString('base64'),
+  }
+  const [, socket] = await once(get(ql.http.url, { headers }), 'upgrade')
+  socket.destroy()
   const { position } = await ql.db.execute("insert into city values ('Bergen')")
   while (!((await ql.cluster.status()).archive?.to?.index >= position.index)) {
     await new Promise((later) => setTimeout(later, 100))
