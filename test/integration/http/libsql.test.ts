@@ -130,19 +130,6 @@ describe('settings', () => {
     expect(outcomes[3]).toBe('70')
   })
 
-  test('one statement may follow the pragma in its text, as MikroORM sends it', async () => {
-    const on = 'pragma foreign_keys = on;'
-    const own = stream()
-    await own.run('pragma foreign_keys = off', 'begin', `${on}delete from parent`, 'commit')
-    expect([await count('parent'), await count('child')]).toEqual([0, 1])
-    const sql = `${on}create index i on child (parent);`
-    expect(
-      await own.run({ type: 'describe', sql }, sql, 'drop index i', 'pragma foreign_keys'),
-    ).toEqual(['ok', 'ok', 'ok', '1'])
-    for (const text of [`${on}select 1; select 2`, `select 1;${on}`])
-      expect(await own.run(text)).toEqual(['SQL_MANY_STATEMENTS'])
-  })
-
   test('foreign_keys is ignored within a transaction, but DROP TABLE keeps the children', async () => {
     const statements = ['pragma foreign_keys = off', 'pragma foreign_keys', 'drop table parent']
     expect(await stream().run('begin', ...statements, 'commit', CLOSE)).toEqual([
@@ -312,6 +299,13 @@ test('describe has parameters and columns', async () => {
     is_explain: false,
     is_readonly: false,
   })
+})
+
+test('of several statements, describe takes the first, and execute refuses them', async () => {
+  const sql = 'select 1 as first; select 2 as second'
+  const [described, executed] = await stream().send({ type: 'describe', sql }, sql, CLOSE)
+  expect(described!.response!.result).toMatchObject({ cols: [{ name: 'first' }] })
+  expect(executed!.error!.code).toBe('SQL_MANY_STATEMENTS')
 })
 
 test('describe within a transaction knows the tables that it has created', async () => {

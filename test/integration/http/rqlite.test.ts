@@ -34,6 +34,12 @@ test('numbers keep their type and all digits', async () => {
   )
 })
 
+test('a transaction ignores foreign_keys = ON also among several statements', async () => {
+  const script = 'pragma foreign_keys = on; delete from parent'
+  await text('/db/execute', ['pragma foreign_keys = off', 'begin', script, 'commit'])
+  expect([await count('parent'), await count('child')]).toEqual([0, 1])
+})
+
 test('a dump without BEGIN shares commits, and keeps the rows before its first error', async () => {
   const rows = Array.from({ length: 5000 }, (_, i) => `insert into parent (id) values (${i + 2});`)
   rows[4500] = rows[0]!

@@ -7,7 +7,7 @@ import type { RequestScope, SqlResult } from '../sql/request-scope.ts'
 import { type Outcome, type Step, StepRunner, toSqlError } from '../sql/step-runner.ts'
 import { encodeColumns, encodeError, encodeResult } from './encode.ts'
 import type { StreamRequest } from './messages.ts'
-import { refusalOf, type Stream, withoutLeadingPragma } from './stream.ts'
+import { refusalOf, type Stream } from './stream.ts'
 
 /**
  * A request of a pipeline, after its SQL is parsed and its references to stored SQL are resolved.
@@ -121,11 +121,13 @@ export class Pipeline {
         return { type: 'batch', steps: yield* stream.toSteps(request.batch, scope) }
       case 'sequence':
         return { type: 'sequence', steps: yield* stream.toScript(request, scope) }
-      case 'describe':
-        return {
-          type: 'describe',
-          parsed: yield* withoutLeadingPragma(yield* stream.resolve(request)),
-        }
+      case 'describe': {
+        // The package `libsql` has a whole text described, and then sends only its first statement.
+        const parsed = yield* stream.resolve(request)
+        if (parsed.kind !== 'script') return { type: 'describe', parsed }
+        scope.exchange.hold(parsed.sql.length)
+        return { type: 'describe', parsed: (yield* scope.parseScript(parsed.sql))[0]! }
+      }
       case 'store_sql':
         yield* stream.stored.store(request.sql_id, request.sql)
         return { type: 'store_sql' }

@@ -12,7 +12,6 @@ import type { Batch, SqlReference, Stmt } from './messages.ts'
 /** The estimated memory of a session with its timers, or with a transaction of the driver. */
 const STREAM_BYTES = 16 * 1024
 const TEXT_BYTES = 128
-const LEADING_PRAGMA = /^pragma foreign_keys = (?:on|off);/
 
 /** The SQL texts that a client has stored: for one stream over HTTP, or for a whole WebSocket. */
 export class StoredSql {
@@ -96,7 +95,7 @@ export class Stream {
     const problem =
       args?.length && named?.length
         ? invalid('ARGS_BOTH_POSITIONAL_AND_NAMED', 'give the arguments by position or by name')
-        : refusalOf(yield* withoutLeadingPragma(parsed))
+        : refusalOf(parsed)
     const refusal = problem && scope.keepError(problem)
     return { parsed, params, condition, wantsRows: stmt.want_rows ?? true, refusal }
   }
@@ -135,16 +134,6 @@ export class Stream {
 
 function bytesOf({ sql }: ParsedSql): number {
   return TEXT_BYTES + 2 * sql.length
-}
-
-/**
- * Returns the statement after a `pragma foreign_keys`, or else the whole text. MikroORM 6 sends the
- * pragma that ends a rebuild together with its next statement, and both run. All other texts with
- * several statements are refused, because an SQL injection could add a statement to them.
- */
-export function* withoutLeadingPragma(parsed: ParsedSql): Steps<ParsedSql> {
-  if (parsed.kind !== 'script' || !LEADING_PRAGMA.test(parsed.sql)) return parsed
-  return yield* parseSqlInSteps(parsed.sql.replace(LEADING_PRAGMA, ''))
 }
 
 /** Returns the error for an SQL text that is not exactly one statement. */

@@ -35,14 +35,8 @@ const TOOLS = {
   goose: { rebuild: go('goose'), remote: withToken },
   GORM: { rebuild: go('gorm'), remote: withToken },
   Knex: { rebuild: script('knex') },
-  // MikroORM sends its CREATE INDEX in one text with a pragma. On a file, libSQL silently ignores the
-  // second statement, so the index needs a second run there.
-  MikroORM: {
-    rebuild(url) {
-      script('mikro-orm')(url)
-      if (url.startsWith('file:')) script('mikro-orm')(url)
-    },
-  },
+  // MikroORM puts its CREATE INDEX into one text with a pragma, of which libSQL runs only the pragma.
+  MikroORM: { rebuild: script('mikro-orm') },
   Payload: {
     create: (url) => run(process.execPath, 'rebuild.js', 'payload', url, 'create'),
     rebuild: script('payload'),
