@@ -133,6 +133,16 @@ describe('values and names', () => {
     )
   })
 
+  test('a vector is a blob under both of its type names', async () => {
+    const db = await create(
+      'a',
+      `create table t (a F32_BLOB(1), b FLOAT32(1)); create index i on t (libsql_vector_idx(b));
+      insert into t values (vector32('[1]'), vector32('[2]'))`,
+    )
+    await syncToDuckDB(db, reader)
+    expect(await columnsOf('t')).toBe('a BLOB, b BLOB, _quorumlite_key HUGEINT')
+  })
+
   test('rows are told apart by the bytes of their keys, or without a key by their rowids', async () => {
     const keys =
       "(1), ('1'), (x'31'), ('a'), ('A'), (null), (null), (cast(x'fe' as text)), (cast(x'ff' as text))"
