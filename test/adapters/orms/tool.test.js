@@ -5,6 +5,7 @@
 //   the tables, and the second rebuilds `author`, to which `book` refers with ON DELETE CASCADE.
 // - `operations` draw their values and return a function of the tool.
 // - `recreate` drops the tables with the tool's own means, and creates them again.
+// - `missingTypes`, if the tool lists its column types, returns those that `author` lacks.
 // - `raw`, `read`, `transfer`, `describeError` and `close` do what they say.
 
 import assert from 'node:assert/strict'
@@ -16,8 +17,18 @@ import { below, oneOf } from './values.js'
 
 const STEPS = Number(process.env.QUORUMLITE_DIFFERENTIAL_STEPS ?? 300)
 const name = process.argv[2]
-const { open, migrate, operations, recreate, raw, read, transfer, describeError, close } =
-  await import(`./tools/${name}.js`)
+const {
+  open,
+  migrate,
+  operations,
+  recreate,
+  raw,
+  read,
+  transfer,
+  describeError,
+  close,
+  missingTypes,
+} = await import(`./tools/${name}.js`)
 
 const cluster = await createTestCluster({ nodes: 3 })
 const databaseOf = (i) => (i < 3 ? cluster.node(i).db : cluster.db)
@@ -46,6 +57,7 @@ await test(`${name}: all processes migrate at once, and a rebuilt table keeps it
 })
 
 await test(`${name}: random operations give what they give on its own driver`, async () => {
+  assert.deepEqual(missingTypes?.(theirs) ?? [], [])
   const columns = (await raw(theirs, `select name from pragma_table_info('author')`)).map(
     (column) => `typeof("${column.name}") || hex("${column.name}") as "${column.name}"`,
   )

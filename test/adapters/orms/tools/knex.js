@@ -1,7 +1,25 @@
 import { inMigration, knexOptions } from '@quorumlite/orms'
 import createKnex from 'knex'
 import { below } from '../values.js'
-import { someAuthor, someFields, someId, sometimesFailing } from './author.js'
+import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
+
+/** Each type is a method of the table builder, perhaps with arguments. */
+const { types, someAuthor, someFields } = defineAuthors([
+  [draw.whole, ['tinyint', 'smallint', 'mediumint', 'integer', 'bit']],
+  [draw.big, ['bigint', 'bigInteger']],
+  [draw.fraction, ['float', 'double', 'real']],
+  [draw.decimal, ['decimal', ['decimal', null]]],
+  [draw.boolean, ['boolean']],
+  [draw.text, ['string', 'text', 'mediumtext', 'longtext', ['specificType', 'nchar(9)']]],
+  [draw.text, ['geometry', 'geography', 'point']],
+  [draw.bytes, ['binary', ['uuid', { useBinaryUuid: true }]]],
+  [draw.date, ['datetime', 'timestamp', 'date']],
+  [draw.day, ['date']],
+  [draw.time, ['time']],
+  [draw.uuid, ['uuid']],
+  [draw.choice, [['enu', CHOICES]]],
+  [() => JSON.stringify(draw.json()), ['json', 'jsonb']],
+])
 
 export function open(target) {
   if (typeof target !== 'string') return createKnex(knexOptions(createKnex, target))
@@ -23,18 +41,14 @@ const MIGRATIONS = [
       .createTable('author', (table) => {
         table.increments()
         table.string('name').notNullable().unique()
-        table.integer('count')
-        table.bigInteger('big')
-        table.double('score')
-        table.decimal('price')
-        table.boolean('active')
-        table.datetime('born')
         table.string('note')
-        table.binary('photo')
-        table.json('data')
+        for (const [name, type] of Object.entries(types)) {
+          const [method, ...args] = Array.isArray(type) ? type : [type]
+          table[method](name, ...args)
+        }
       })
       .createTable('book', (table) => {
-        table.increments()
+        table.bigIncrements()
         table.integer('author_id').references('author.id').onDelete('cascade')
       })
   },
@@ -51,16 +65,14 @@ export function migrate(knex, count, database) {
   return database ? inMigration(database, latest) : latest()
 }
 
-const toRow = ({ data, ...rest }) => ({ ...rest, data: data ? JSON.stringify(data) : null })
-
 export const operations = {
-  insert(row = toRow(someAuthor())) {
+  insert(row = someAuthor()) {
     return (knex) => knex('author').insert(row)
   },
-  upsert(row = toRow(someAuthor())) {
+  upsert(row = someAuthor()) {
     return (knex) => knex('author').insert(row).onConflict('id').merge().returning('*')
   },
-  update(id = someId(), fields = toRow(someFields())) {
+  update(id = someId(), fields = someFields()) {
     return (knex) => knex('author').where({ id }).update(fields)
   },
   delete(id = someId()) {
@@ -76,7 +88,7 @@ export const operations = {
     return (knex) => knex.raw('select ? / 2 as a, typeof(?) as b, ? as c, ? as d', values)
   },
   nested(
-    rows = [toRow(someAuthor()), toRow(someAuthor())],
+    rows = [someAuthor(), someAuthor()],
     inner = sometimesFailing(),
     outer = sometimesFailing(),
   ) {

@@ -1,30 +1,41 @@
-import { EntitySchema } from '@mikro-orm/core'
+import { EntitySchema, types as TYPES } from '@mikro-orm/core'
 import { Migration, Migrator } from '@mikro-orm/migrations'
 import { MikroORM, NodeSqliteDialect, SqliteDriver } from '@mikro-orm/sql'
 import { QuorumliteDialect } from '@quorumlite/kysely'
 import { inMigration } from '@quorumlite/orms'
-import { someAuthor, someFields, someId, sometimesFailing } from './author.js'
+import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
 
-const TYPES = {
-  count: 'integer',
-  big: 'bigint',
-  score: 'double',
-  price: 'decimal',
-  active: 'boolean',
-  born: 'datetime',
-  note: 'string',
-  photo: 'blob',
-  data: 'json',
-}
+const { types, someAuthor, someFields } = defineAuthors([
+  [draw.whole, ['integer', 'smallint', 'tinyint', 'mediumint']],
+  // node:sqlite refuses to return an integer above 2^53-1.
+  [() => BigInt(Math.min(draw.big(), 2 ** 53 - 1)), ['bigint']],
+  [draw.fraction, ['float', 'double']],
+  [draw.decimal, ['decimal']],
+  [draw.boolean, ['boolean']],
+  [draw.text, ['character', 'string', 'text', 'unknown']],
+  [draw.bytes, ['blob', 'uint8array']],
+  [draw.date, ['datetime']],
+  [draw.day, ['date']],
+  [draw.time, ['time', 'interval']],
+  [draw.uuid, ['uuid']],
+  [draw.choice, ['enum']],
+  [draw.list, ['array', 'enumArray']],
+  [draw.json, ['json']],
+])
+const toProperty = (type) => ({
+  nullable: true,
+  ...(type.startsWith('enum')
+    ? { enum: true, items: CHOICES, array: type === 'enumArray' }
+    : { type: TYPES[type] }),
+})
 const id = { type: 'integer', primary: true }
 const Author = new EntitySchema({
   name: 'Author',
   properties: {
     id,
     name: { type: 'string', unique: true },
-    ...Object.fromEntries(
-      Object.entries(TYPES).map(([name, type]) => [name, { type, nullable: true }]),
-    ),
+    note: toProperty('string'),
+    ...Object.fromEntries(Object.entries(types).map(([name, type]) => [name, toProperty(type)])),
   },
 })
 const Book = new EntitySchema({
@@ -76,7 +87,8 @@ export function migrate({ migrator }, count, database) {
 }
 
 /** node:sqlite returns a blob as a Uint8Array, and better-sqlite3 as a Buffer. */
-const toPlain = (author) => ({ ...author, photo: author.photo && [...author.photo] })
+const toPlain = (author) =>
+  Object.entries(author).map(([name, it]) => [name, it instanceof Uint8Array ? [...it] : it])
 
 export const operations = {
   create(row = someAuthor()) {
@@ -119,6 +131,9 @@ export const operations = {
       })
   },
 }
+
+export const missingTypes = () =>
+  Object.keys(TYPES).filter((type) => !Object.values(types).includes(type))
 
 export const recreate = ({ schema }) => schema.drop().then(() => schema.create())
 

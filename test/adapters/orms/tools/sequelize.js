@@ -1,21 +1,34 @@
 import { inMigration, sequelizeOptions } from '@quorumlite/orms'
 import { DataTypes, Op, Sequelize } from 'sequelize'
 import { SequelizeStorage, Umzug } from 'umzug'
-import { someAuthor, someFields, someId, sometimesFailing } from './author.js'
+import { oneOf } from '../values.js'
+import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
+
+const named = (names) => names.split(' ').map((name) => DataTypes[name])
+const { types, someAuthor, someFields } = defineAuthors([
+  [draw.whole, [...named('TINYINT SMALLINT MEDIUMINT INTEGER'), DataTypes.INTEGER(11)]],
+  [draw.big, named('BIGINT')],
+  [() => oneOf(draw.fraction(), NaN, Infinity), named('FLOAT REAL DOUBLE')],
+  [draw.decimal, [DataTypes.DECIMAL, DataTypes.DECIMAL(10, 2)]],
+  [draw.boolean, named('BOOLEAN')],
+  [
+    draw.text,
+    [...named('STRING CHAR TEXT CITEXT'), DataTypes.STRING.BINARY, DataTypes.CHAR.BINARY],
+  ],
+  [draw.bytes, [DataTypes.BLOB, DataTypes.BLOB('tiny'), DataTypes.BLOB('long')]],
+  [draw.date, named('DATE DATEONLY')],
+  [draw.time, named('TIME')],
+  [draw.uuid, named('UUID')],
+  [draw.choice, [DataTypes.ENUM(...CHOICES)]],
+  [draw.json, named('JSON JSONB')],
+])
 
 const id = () => ({ type: DataTypes.INTEGER, primaryKey: true, autoIncrement: true })
 const authorColumns = () => ({
   id: id(),
   name: { type: DataTypes.STRING, allowNull: false, unique: true },
-  count: DataTypes.INTEGER,
-  big: DataTypes.BIGINT,
-  score: DataTypes.DOUBLE,
-  price: DataTypes.DECIMAL(10, 2),
-  active: DataTypes.BOOLEAN,
-  born: DataTypes.DATE,
   note: DataTypes.STRING,
-  photo: DataTypes.BLOB,
-  data: DataTypes.JSON,
+  ...types,
 })
 const bookColumns = () => ({
   id: id(),

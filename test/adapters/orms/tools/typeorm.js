@@ -1,18 +1,29 @@
 import { createDataSource } from '@quorumlite/orms'
 import { DataSource, EntitySchema, LessThan, QueryFailedError, Table, TableColumn } from 'typeorm'
-import { someAuthor, someFields, someId, sometimesFailing } from './author.js'
+import { CHOICES, defineAuthors, draw, someId, sometimesFailing } from './author.js'
 
-const TYPES = {
-  count: 'integer',
-  big: 'bigint',
-  score: 'double',
-  price: 'decimal',
-  active: 'boolean',
-  born: 'datetime',
-  note: 'varchar',
-  photo: 'blob',
-  data: 'json',
-}
+const { types, someAuthor, someFields } = defineAuthors([
+  [draw.whole, ['int', 'integer', 'tinyint', 'smallint', 'mediumint', 'int2']],
+  [draw.big, ['bigint', 'unsigned big int', 'int8']],
+  [draw.fraction, ['real', 'double', 'double precision', 'float']],
+  [draw.decimal, ['numeric', 'decimal']],
+  [draw.boolean, ['boolean']],
+  [draw.text, ['character', 'varchar', 'varying character', 'nchar', 'native character']],
+  [draw.text, ['nvarchar', 'text', 'clob']],
+  [draw.bytes, ['blob']],
+  [draw.date, ['datetime']],
+  [draw.day, ['date']],
+  [draw.time, ['time']],
+  [draw.uuid, ['uuid']],
+  [draw.choice, ['simple-enum']],
+  [draw.list, ['simple-array']],
+  [draw.json, ['json', 'jsonb', 'simple-json']],
+])
+const toColumn = (type) => ({
+  type,
+  nullable: true,
+  ...(type === 'simple-enum' && { enum: CHOICES }),
+})
 const id = { type: 'integer', primary: true, generated: true }
 const entities = [
   new EntitySchema({
@@ -20,9 +31,8 @@ const entities = [
     columns: {
       id: { type: 'integer', primary: true },
       name: { type: 'varchar', unique: true },
-      ...Object.fromEntries(
-        Object.entries(TYPES).map(([name, type]) => [name, { type, nullable: true }]),
-      ),
+      note: toColumn('varchar'),
+      ...Object.fromEntries(Object.entries(types).map(([name, type]) => [name, toColumn(type)])),
     },
   }),
   new EntitySchema({ name: 'book', columns: { id, author_id: { type: 'integer' } } }),
@@ -104,6 +114,9 @@ export const operations = {
       })
   },
 }
+
+export const missingTypes = ({ driver }) =>
+  driver.supportedDataTypes.filter((type) => !Object.values(types).includes(type))
 
 export const recreate = (dataSource) =>
   dataSource.dropDatabase().then(() => dataSource.synchronize())
