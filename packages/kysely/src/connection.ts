@@ -14,6 +14,7 @@ import {
 } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
+import type { TableRebuilds } from './table-rebuilds.ts'
 
 // These queries mark the start and end of transactions and of migrations. They are passed through
 // `executeQuery`, because Kysely's query log wraps that method. They are recognized by object
@@ -35,6 +36,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   readonly #database: Database
   readonly #options: AdapterOptions
   readonly #roundsIntegers: boolean
+  readonly #rebuilds: TableRebuilds
   /** Set within `inMigration`, whose transaction runs all queries, with BEGIN and COMMIT as text. */
   readonly #scope: MigrationScope | undefined
   #transaction: OpenTransaction | undefined
@@ -43,7 +45,12 @@ export class QuorumliteConnection implements DatabaseConnection {
   #cancellation: AbortController | undefined
   #isReleased = false
 
-  constructor(database: Database, { options, roundsIntegers }: AdapterSettings) {
+  constructor(
+    database: Database,
+    { options, roundsIntegers }: AdapterSettings,
+    rebuilds: TableRebuilds,
+  ) {
+    this.#rebuilds = rebuilds
     this.#database = database
     this.#scope = MigrationScope.current(database)
     this.#options = options
@@ -149,7 +156,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     options: AdapterOptions,
   ): Promise<RunResult<object>> {
     if (this.#scope)
-      return this.#scope.execute(sql, toDriverParameters(parameters), this.#roundsIntegers)
+      return this.#scope.execute(this, sql, toDriverParameters(parameters), this.#roundsIntegers)
     if (this.#migrator?.hasEnded === false)
       return this.#migrator.execute(
         sql,
@@ -157,13 +164,10 @@ export class QuorumliteConnection implements DatabaseConnection {
         this.#transaction,
         options.signal,
       )
-    return runStatement(
-      this.#transaction ?? this.#database,
-      sql,
-      parameters,
-      options,
-      this.#roundsIntegers,
-    )
+    const target = this.#transaction ?? this.#database
+    const run = (text: string): Promise<RunResult<object>> =>
+      runStatement(target, text, parameters, options, this.#roundsIntegers)
+    return this.#transaction || parameters.length > 0 ? run(sql) : this.#rebuilds.run(sql, run)
   }
 
   async #begin(readOnly: boolean): Promise<void> {

@@ -3,6 +3,7 @@ import { type AdapterSettings, trackAsyncContext } from '@quorumlite/client/inte
 import { quoteName } from '@quorumlite/wire'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
+import { TableRebuilds } from './table-rebuilds.ts'
 
 /**
  * Kysely's driver for quorumlite. It needs no pool: a connection only holds the state of a
@@ -11,6 +12,7 @@ import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 export class QuorumliteDriver implements Driver {
   readonly #database: Database
   readonly #settings: AdapterSettings
+  readonly #rebuilds = new TableRebuilds()
   #tracking: Disposable | undefined
 
   constructor(database: Database, settings: AdapterSettings) {
@@ -27,7 +29,7 @@ export class QuorumliteDriver implements Driver {
   }
 
   async acquireConnection(): Promise<QuorumliteConnection> {
-    return new QuorumliteConnection(this.#database, this.#settings)
+    return new QuorumliteConnection(this.#database, this.#settings, this.#rebuilds)
   }
 
   async releaseConnection(connection: QuorumliteConnection): Promise<void> {

@@ -7,6 +7,7 @@ import {
   MigrationScope,
   NO_RESULT,
   type ParsedSql,
+  parseScript,
   type RunResult,
   type SettingChange,
   SqlSession,
@@ -51,17 +52,31 @@ export class Connection {
     return this.#session.settings
   }
 
-  /** Runs a statement after the earlier ones. */
+  get isInTransaction(): boolean {
+    return !this.#session.isAutocommit
+  }
+
+  /** Runs a statement or a script after the earlier ones. */
   async run(parsed: ParsedSql, params: SqlParameters = []): Promise<RunResult<object>> {
     if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the connection is closed')
     const { database, roundsIntegers } = this.#target
     if (parsed.kind === 'empty') return { ...NO_RESULT, rows: [] }
     const scope = MigrationScope.current(database)
-    if (scope) return scope.execute(parsed.sql, params, roundsIntegers)
+    if (scope) return scope.execute(this, parsed.sql, params, roundsIntegers)
     const result = await this.#enqueue(parsed, params)
     // Callers may change the array, which the session shares among results without rows.
     const rows = result.rows.length > 0 ? fromDriverRows([...result.rows], roundsIntegers) : []
     return { ...result, rows }
+  }
+
+  /** Compiles a statement after the earlier ones, and rejects with its error. Runs nothing. */
+  async check(parsed: ParsedSql): Promise<void> {
+    // The session does not see the tables that a migration has created so far.
+    if (MigrationScope.current(this.#target.database)) return
+    if (parsed.kind !== 'read' && parsed.kind !== 'write') return
+    const described = this.#turn.then(() => this.#session.describe(parsed))
+    this.#turn = described.catch(() => undefined)
+    await described
   }
 
   /** Waits for the queued statements, and rolls an open transaction back. */
@@ -78,7 +93,7 @@ export class Connection {
         this.#queuedCount--
         if (this.#mayOverlap(parsed))
           return resolve(this.#createSession(this.settings).run({ parsed, params }))
-        const result = this.#runInSession(parsed, params)
+        const result = this.#runSteps(parsed, params)
         resolve(result)
         await result.catch(() => undefined)
       })
@@ -89,6 +104,16 @@ export class Connection {
     if (!this.#target.allowsOverlap || !this.#session.isAutocommit) return false
     if (this.settings.some(({ name }) => name === 'defer_foreign_keys')) return false
     return kind === 'read' || (kind === 'write' && verb === undefined)
+  }
+
+  /** Runs a script that leaves a transaction open, or ends an earlier one, statement by statement. */
+  async #runSteps(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
+    const isScript = parsed.kind === 'script' && Object.keys(params).length === 0
+    const steps = isScript ? parseScript(parsed.sql) : []
+    if (endsOwnTransactions(steps)) return this.#runInSession(parsed, params)
+    let result: RunResult<object> = NO_RESULT
+    for (const step of steps) result = await this.#runInSession(step, [])
+    return result
   }
 
   async #runInSession(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
@@ -119,4 +144,15 @@ export class Connection {
       memory: { counters: undefined, isAfterFailedCommit: false },
     })
   }
+}
+
+/** Whether the statements end each transaction that they begin, and no other. */
+function endsOwnTransactions(statements: readonly ParsedSql[]): boolean {
+  let isOpen = false
+  for (const { kind } of statements) {
+    const ends = kind === 'commit' || kind === 'rollback'
+    if (ends && !isOpen) return false
+    if (ends || kind === 'begin') isOpen = !ends
+  }
+  return !isOpen
 }

@@ -3,12 +3,13 @@
 export { inMigration } from './in-migration.ts'
 export { type KnexOptions, knexOptions } from './knex.ts'
 export { type SequelizeOptions, sequelizeOptions } from './sequelize.ts'
-export {
-  createSqlite3,
-  type Sqlite3Callback,
-  type Sqlite3Database,
-  type Sqlite3Method,
-  type Sqlite3Module,
-  type Sqlite3RunResult,
-} from './sqlite3.ts'
+export { createSqlite3 } from './sqlite3.ts'
+export type {
+  Sqlite3Callback,
+  Sqlite3Database,
+  Sqlite3Method,
+  Sqlite3Module,
+  Sqlite3RunResult,
+  Sqlite3Statement,
+} from './sqlite3-types.ts'
 export { createDataSource } from './typeorm.ts'

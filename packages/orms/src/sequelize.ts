@@ -1,7 +1,9 @@
 import type { Database } from '@quorumlite/client'
 import type { AdapterOptions } from '@quorumlite/client/internal'
 import { toTarget } from './connection.ts'
-import { createModule, type Sqlite3Module } from './sqlite3.ts'
+import { inMigration } from './in-migration.ts'
+import { createModule } from './sqlite3.ts'
+import type { Sqlite3Module } from './sqlite3-types.ts'
 
 /** The options of `new Sequelize()` that choose its database. */
 export interface SequelizeOptions {
@@ -9,7 +11,25 @@ export interface SequelizeOptions {
   readonly dialectModule: Sqlite3Module
   readonly dialectOptions: { readonly mode: number }
   readonly storage: string
+  /** Makes each rebuild of a table one transaction. Add your own hooks with `addHook()`. */
+  readonly hooks: { readonly beforeQuery: () => void }
 }
+
+interface SequelizeInternals {
+  /** `_cls` is set by `useCLS()`, with which queries find their transaction by themselves. */
+  readonly constructor: { readonly _cls?: { get(name: string): unknown } }
+  getQueryInterface(): Record<(typeof REBUILDING)[number], (...args: unknown[]) => Promise<unknown>>
+  removeHook(name: string, hook: () => void): void
+}
+
+/** The methods of the query interface that copy a table, drop it and create it again. */
+const REBUILDING = [
+  'changeColumn',
+  'removeColumn',
+  'renameColumn',
+  'addConstraint',
+  'removeConstraint',
+] as const
 
 /**
  * Returns the options with which Sequelize 6 uses `database`. `sequelize.close()` does not close it.
@@ -26,5 +46,27 @@ export function sequelizeOptions(
   // With the default storage, `:memory:`, all transactions would share one connection. With the
   // default mode, Sequelize would create the folder of the file, synchronously.
   const dialectOptions = { mode: dialectModule.OPEN_READWRITE }
-  return { dialect: 'sqlite', dialectModule, dialectOptions, storage: 'quorumlite' }
+  // A hook is the only way from the options to the instance, which sequelize-cli creates itself.
+  function beforeQuery(this: SequelizeInternals): void {
+    this.removeHook('beforeQuery', beforeQuery)
+    makeRebuildsAtomic(this, database)
+  }
+  const hooks = { beforeQuery }
+  return { dialect: 'sqlite', dialectModule, dialectOptions, storage: 'quorumlite', hooks }
+}
+
+/**
+ * Sequelize rebuilds a table in separate statements, without a transaction. That loses the writes of
+ * other callers between them, and can lose all rows if two processes do it at once.
+ */
+function makeRebuildsAtomic(sequelize: SequelizeInternals, database: Database): void {
+  const queryInterface = sequelize.getQueryInterface()
+  for (const name of REBUILDING) {
+    const method = queryInterface[name].bind(queryInterface)
+    queryInterface[name] = (...args) => {
+      const options = args.at(-1) as { transaction?: unknown } | undefined
+      const transaction = options?.transaction ?? sequelize.constructor._cls?.get('transaction')
+      return transaction ? method(...args) : inMigration(database, () => method(...args))
+    }
+  }
 }

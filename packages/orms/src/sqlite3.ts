@@ -1,4 +1,4 @@
-// The part of node-sqlite3's interface that Knex and Sequelize use, and its other ways to run SQL:
+// The interface of node-sqlite3, on which Knex and Sequelize run too:
 // https://github.com/TryGhost/node-sqlite3/wiki/API
 
 import { EventEmitter } from 'node:events'
@@ -6,6 +6,7 @@ import { isDate, isRegExp } from 'node:util/types'
 import type { Database } from '@quorumlite/client'
 import {
   type AdapterOptions,
+  type ParsedSql,
   parseScript,
   parseSql,
   type RunResult,
@@ -14,63 +15,27 @@ import {
 import type { SqlParameter, SqlParameters } from '@quorumlite/wire'
 import { Connection, type Target, toTarget } from './connection.ts'
 import { toSqlite3Error } from './native-errors.ts'
+import type {
+  Sqlite3Callback,
+  Sqlite3Database,
+  Sqlite3Module,
+  Sqlite3Statement,
+} from './sqlite3-types.ts'
 
-/** What `this` is in a callback. */
-export interface Sqlite3RunResult {
-  /** The rowid of the last row that this connection has inserted. */
-  readonly lastID: number | bigint
-  /** The rows that the statement has inserted, changed or deleted. */
-  readonly changes: number
-}
-
-export type Sqlite3Callback<T = void> = (
-  this: Sqlite3RunResult,
-  error: Error | null,
-  result: T,
-) => void
-
-export interface Sqlite3Method<T> {
-  /**
-   * Parameters are one array, one object with names, or separate arguments. The callback is last.
-   *
-   * @example
-   * const connection = new (createSqlite3(db).Database)('main')
-   * connection.get('select * from port where id = ?', [7], (error, row) => console.log(error, row))
-   */
-  (sql: string, callback?: Sqlite3Callback<T>): Sqlite3Database
-  (sql: string, params: unknown, callback?: Sqlite3Callback<T>): Sqlite3Database
-  (sql: string, ...params: unknown[]): Sqlite3Database
-}
-
-/** A connection. Its statements run in order. An error without a callback is emitted as `error`. */
-export interface Sqlite3Database extends EventEmitter {
-  readonly filename: string
-  readonly run: Sqlite3Method<void>
-  readonly get: Sqlite3Method<Record<string, unknown> | undefined>
-  readonly all: Sqlite3Method<Record<string, unknown>[]>
-  /** Runs a script. */
-  exec(sql: string, callback?: Sqlite3Callback): Sqlite3Database
-  serialize(work?: () => void): void
-  parallelize(work?: () => void): void
-  /** Rolls an open transaction back. The database of quorumlite stays open. */
-  close(callback?: (error: Error | null) => void): void
-}
-
-/** What `require('sqlite3')` returns. The file name and the mode of `new Database` are ignored. */
-export interface Sqlite3Module {
-  readonly Database: new (
-    filename: string,
-    mode?: number | ((error: Error | null) => void),
-    callback?: (error: Error | null) => void,
-  ) => Sqlite3Database
-  readonly OPEN_READWRITE: number
-  readonly OPEN_CREATE: number
-  verbose(): Sqlite3Module
+/** https://sqlite.org/c3ref/c_open_autoproxy.html */
+const MODES = {
+  OPEN_READONLY: 0x1,
+  OPEN_READWRITE: 0x2,
+  OPEN_CREATE: 0x4,
+  OPEN_URI: 0x40,
+  OPEN_FULLMUTEX: 0x1_0000,
+  OPEN_SHAREDCACHE: 0x2_0000,
+  OPEN_PRIVATECACHE: 0x4_0000,
 }
 
 /**
  * Returns a module with the interface of node-sqlite3, whose connections all use `database`. It has
- * no prepared statements, `each`, backups or extensions.
+ * no backups, extensions, `interrupt`, or events for tracing.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database
  * @example
@@ -83,13 +48,14 @@ export function createSqlite3(database: Database, options: AdapterOptions = {}):
 
 export function createModule(target: Target): Sqlite3Module {
   const module: Sqlite3Module = {
+    ...MODES,
     Database: class extends CallbackConnection {
       constructor(filename: string, ...rest: unknown[]) {
-        super(target, filename, takeCallback(rest))
+        const onOpen = takeCallback(rest)
+        const isReadOnly = (Number(rest[0]) & 0x3) === MODES.OPEN_READONLY
+        super(new Calls(new Connection(target), isReadOnly), filename, onOpen)
       }
     },
-    OPEN_READWRITE: 2,
-    OPEN_CREATE: 4,
     verbose: () => module,
   }
   return module
@@ -97,21 +63,69 @@ export function createModule(target: Target): Sqlite3Module {
 
 type Callback = (this: unknown, error: Error | null, result?: unknown) => void
 
-/** Sequelize reports the ids of a bulk insert only if the class has this name. */
-class Statement {
-  declare lastID: number | bigint
-  declare changes: number
+/** What the statements of one connection share. */
+class Calls {
+  readonly connection: Connection
+  readonly #isReadOnly: boolean
+  #lastID: number | bigint = 0
+  #pendingCount = 0
+  readonly #idleCallbacks: (() => void)[] = []
+
+  constructor(connection: Connection, isReadOnly: boolean) {
+    this.connection = connection
+    this.#isReadOnly = isReadOnly
+  }
+
+  /** The result has the rowid of the connection's last insert, also if this statement made none. */
+  async run(parsed: ParsedSql, params: SqlParameters): Promise<RunResult<object>> {
+    if (this.#isReadOnly && mayWrite(parsed)) {
+      const message = 'SQLITE_READONLY: attempt to write a readonly database'
+      throw Object.assign(new Error(message), { errno: 8, code: 'SQLITE_READONLY' })
+    }
+    const result = await this.connection.run(parsed, params)
+    this.#lastID = result.lastInsertRowid ?? this.#lastID
+    return { ...result, lastInsertRowid: this.#lastID }
+  }
+
+  /** Callbacks run outside of promises, so that what they throw is an uncaught exception. */
+  callBack<T>(
+    outcome: Promise<T>,
+    onResult: (result: T) => void,
+    onError: (error: Error) => void,
+  ): void {
+    this.#pendingCount++
+    const deliver = (callback: () => void): void =>
+      process.nextTick(() => {
+        try {
+          callback()
+        } finally {
+          this.#pendingCount--
+          while (this.#pendingCount === 0 && this.#idleCallbacks.length > 0)
+            this.#idleCallbacks.shift()!()
+        }
+      })
+    outcome.then(
+      (result) => deliver(() => onResult(result)),
+      (cause: Error) => deliver(() => onError(toSqlite3Error(cause))),
+    )
+  }
+
+  /** Calls back once all calls have had their callbacks: at once, if that is so already. */
+  whenIdle(callback: () => void): void {
+    if (this.#pendingCount === 0) callback()
+    else this.#idleCallbacks.push(callback)
+  }
 }
 
 class CallbackConnection extends EventEmitter implements Sqlite3Database {
   readonly filename: string
-  readonly #connection: Connection
-  #lastID: number | bigint = 0
+  open = true
+  readonly #calls: Calls
 
-  constructor(target: Target, filename: string, onOpen: Callback | undefined) {
+  constructor(calls: Calls, filename: string, onOpen: Callback | undefined) {
     super()
     this.filename = filename
-    this.#connection = new Connection(target)
+    this.#calls = calls
     process.nextTick(() => {
       onOpen?.call(this, null)
       this.emit('open')
@@ -119,70 +133,185 @@ class CallbackConnection extends EventEmitter implements Sqlite3Database {
   }
 
   run(sql: string, ...args: unknown[]): this {
-    return this.#send(sql, args, ({ lastInsertRowid, changes }, statement) => {
-      Object.assign(statement, { lastID: lastInsertRowid ?? this.#lastID, changes })
-    })
+    this.#statement(sql).run(...args)
+    return this
   }
 
   get(sql: string, ...args: unknown[]): this {
-    return this.#send(sql, args, ({ rows }) => rows[0])
+    this.#statement(sql).get(...args)
+    return this
   }
 
   all(sql: string, ...args: unknown[]): this {
-    return this.#send(sql, args, ({ rows }) => rows)
+    this.#statement(sql).all(...args)
+    return this
+  }
+
+  each(sql: string, ...args: unknown[]): this {
+    this.#statement(sql).each(...args)
+    return this
+  }
+
+  prepare(sql: string, ...args: unknown[]): Statement {
+    const callback = takeCallback(args)
+    const statement = this.#statement(sql).bind(...args)
+    // Compiling takes a request. Without a callback, the first call reports the same error.
+    if (callback) {
+      const done = (error: Error | void): void => callback.call(statement, error ?? null)
+      this.#calls.callBack(this.#calls.connection.check(parseSql(sql)), done, done)
+    }
+    return statement
   }
 
   exec(sql: string, callback?: Sqlite3Callback): this {
-    // A script of the driver has to end the transactions that it begins, so one BEGIN or COMMIT is
-    // sent as a statement. `parseScript` also drops the comments around it.
+    // `parseScript` drops the comments around a single statement, which may be BEGIN or COMMIT.
     const [first, second] = parseScript(sql)
-    return this.#send(
-      first && !second ? first.sql : sql,
-      callback ? [callback] : [],
-      () => undefined,
-    )
+    return this.run(first && !second ? first.sql : sql, ...(callback ? [callback] : []))
   }
 
-  serialize(work?: () => void): void {
+  serialize(work?: () => void): this {
     work?.call(this)
+    return this
   }
 
-  parallelize(work?: () => void): void {
-    work?.call(this)
+  parallelize(work?: () => void): this {
+    return this.serialize(work)
+  }
+
+  configure(): this {
+    return this
+  }
+
+  wait(callback: (error: null) => void): this {
+    this.#calls.whenIdle(() => process.nextTick(callback, null))
+    return this
   }
 
   close(callback?: (error: Error | null) => void): void {
-    void this.#connection.close().then(() =>
-      process.nextTick(() => {
-        callback?.(null)
-        this.emit('close')
-      }),
+    this.#calls.whenIdle(() => {
+      this.open = false
+      void this.#calls.connection.close().then(() =>
+        process.nextTick(() => {
+          callback?.(null)
+          this.emit('close')
+        }),
+      )
+    })
+  }
+
+  #statement(sql: string): Statement {
+    return new Statement(this, this.#calls, sql)
+  }
+}
+
+/** Sequelize reports the ids of a bulk insert only if the class has this name. */
+class Statement implements Sqlite3Statement {
+  declare lastID: number | bigint
+  declare changes: number
+  readonly #database: Sqlite3Database
+  readonly #calls: Calls
+  readonly #sql: string
+  #params: SqlParameters = []
+  /** The rows that `get` has not returned yet. */
+  #cursor: Promise<Iterator<object>> | undefined
+  /** Settles when the last call has its outcome. */
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(database: Sqlite3Database, calls: Calls, sql: string) {
+    this.#database = database
+    this.#calls = calls
+    this.#sql = sql
+  }
+
+  get sql(): string {
+    return this.#sql
+  }
+
+  bind(...args: unknown[]): this {
+    const callback = takeCallback(args)
+    this.#bind(args)
+    return this.reset(callback)
+  }
+
+  run(...args: unknown[]): this {
+    const callback = takeCallback(args)
+    return this.#callBack(this.#execute(args), callback, ({ lastInsertRowid, changes }) => {
+      Object.assign(this, { lastID: lastInsertRowid, changes })
+      callback?.call(this, null)
+    })
+  }
+
+  get(...args: unknown[]): this {
+    const callback = takeCallback(args)
+    if (args.length > 0 || !this.#cursor)
+      this.#cursor = this.#execute(args).then(({ rows }) => rows.values())
+    const cursor = this.#cursor
+    // After an error, the next call runs the statement again.
+    cursor.catch(() => this.#cursor === cursor && this.reset())
+    return this.#callBack(cursor, callback, (rows) => callback?.call(this, null, rows.next().value))
+  }
+
+  all(...args: unknown[]): this {
+    const callback = takeCallback(args)
+    return this.#callBack(this.#execute(args), callback, ({ rows }) =>
+      callback?.call(this, null, rows),
     )
   }
 
-  /** Callbacks run outside of promises, so that what they throw is an uncaught exception. */
-  #send(
-    sql: string,
-    args: unknown[],
-    toResult: (result: RunResult<object>, statement: Statement) => unknown,
-  ): this {
-    const callback = takeCallback(args)
-    const statement = new Statement()
-    this.#connection.run(parseSql(sql), toParameters(args)).then(
-      (result) => {
-        this.#lastID = result.lastInsertRowid ?? this.#lastID
-        const value = toResult(result, statement)
-        if (callback) process.nextTick(() => callback.call(statement, null, value))
-      },
-      (cause: Error) => {
-        const error = toSqlite3Error(cause)
-        process.nextTick(() =>
-          callback ? callback.call(statement, error) : this.emit('error', error),
-        )
-      },
-    )
+  each(...args: unknown[]): this {
+    const onComplete = typeof args.at(-2) === 'function' ? takeCallback(args) : undefined
+    const onRow = takeCallback(args)
+    // A caller that waits only for the second callback must not wait forever after an error.
+    const onError: Callback = (error) => {
+      onRow?.call(this, error)
+      onComplete?.call(this, error, 0)
+    }
+    return this.#callBack(this.#execute(args), onRow && onError, ({ rows }) => {
+      for (const row of rows) onRow?.call(this, null, row)
+      onComplete?.call(this, null, rows.length)
+    })
+  }
+
+  reset(callback?: Sqlite3Callback): this {
+    this.#cursor = undefined
+    if (callback) this.#callBack(this.#last, undefined, () => callback.call(this, null))
     return this
   }
+
+  finalize(callback?: Sqlite3Callback): Sqlite3Database {
+    this.reset(callback)
+    return this.#database
+  }
+
+  #bind(args: readonly unknown[]): void {
+    if (args.length > 0) this.#params = toParameters(args)
+    this.#cursor = undefined
+  }
+
+  #execute(args: readonly unknown[]): Promise<RunResult<object>> {
+    this.#bind(args)
+    return this.#calls.run(parseSql(this.#sql), this.#params)
+  }
+
+  #callBack<T>(
+    outcome: Promise<T>,
+    onError: Callback | undefined,
+    onResult: (result: T) => void,
+  ): this {
+    this.#calls.callBack(outcome, onResult, (error) => {
+      if (onError) onError.call(this, error)
+      else this.#database.emit('error', error)
+    })
+    this.#last = outcome.catch(() => undefined)
+    return this
+  }
+}
+
+function mayWrite({ sql, kind, verb }: ParsedSql): boolean {
+  if (kind === 'script') return parseScript(sql).some(mayWrite)
+  // Programs also send pragmas such as `busy_timeout` to a connection that only reads.
+  if (verb === 'pragma') return kind === 'write' && /user_version|application_id/i.test(sql)
+  return kind === 'write'
 }
 
 /** Removes the last argument if it is a function, and returns it. */
@@ -196,7 +325,10 @@ function toParameters(args: readonly unknown[]): SqlParameters {
   if (first === undefined && args.length === 1) return []
   const isValue = ArrayBuffer.isView(first) || isDate(first) || isRegExp(first)
   if (typeof first !== 'object' || first === null || isValue) return args.map(toParameter)
-  return Object.fromEntries(Object.entries(first).map(([name, it]) => [name, toParameter(it)]))
+  const entries = Object.entries(first).map(([name, it]) => [name, toParameter(it)] as const)
+  // Keys that are numbers are positions, from 1 on.
+  const isByPosition = entries.every(([name], i) => name === String(i + 1))
+  return isByPosition ? entries.map(([, value]) => value) : Object.fromEntries(entries)
 }
 
 /** node-sqlite3 binds a number as an INTEGER if it fits into 32 bits, and a date as a REAL. */

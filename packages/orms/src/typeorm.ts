@@ -73,6 +73,8 @@ function replaceConnections(driver: Driver, target: Target): void {
   const Base = driver.createQueryRunner().constructor as new (driver: Driver) => QueryRunner
   /** The pragmas that the application has set. They apply to all later query runners. */
   let settings: readonly SettingChange[] = []
+  const inTransaction = new Set<Connection>()
+  const runnerOfScope = new WeakMap<MigrationScope, QueryRunner>()
 
   class QuorumliteQueryRunner extends Base {
     /** This is no private field, because objects that `query` derives from a runner need it too. */
@@ -92,6 +94,7 @@ function replaceConnections(driver: Driver, target: Target): void {
     override async release(): Promise<void> {
       const released = this.quorumliteConnection
       this.quorumliteConnection = new Connection(target, settings)
+      inTransaction.delete(released)
       await released.close()
       await super.release()
     }
@@ -120,6 +123,10 @@ function replaceConnections(driver: Driver, target: Target): void {
       } = await connection
         .run(parsed, toDriverParameters(values))
         .catch((cause: Error) => Promise.reject(toBetterSqlite3Error(cause)))
+        .finally(() => {
+          if (connection.isInTransaction) inTransaction.add(connection)
+          else inTransaction.delete(connection)
+        })
       if (parsed.kind === 'setting' && !MigrationScope.current(target.database))
         settings = connection.settings.filter(({ name }) => name !== 'defer_foreign_keys')
       return {
@@ -132,7 +139,17 @@ function replaceConnections(driver: Driver, target: Target): void {
 
   Object.assign(driver, {
     connect: () => Promise.resolve(),
-    disconnect: () => Promise.resolve(),
-    createQueryRunner: () => new QuorumliteQueryRunner(driver),
+    /** Rolls open transactions back, which would otherwise hold up all writers until they expire. */
+    disconnect: () => Promise.all([...inTransaction].map((connection) => connection.close())),
+    /**
+     * A migration has one query runner, as on better-sqlite3. So the repositories of the data source
+     * know that its transaction is open, and do not begin another one.
+     */
+    createQueryRunner(): QueryRunner {
+      const scope = MigrationScope.current(target.database)
+      const runner = (scope && runnerOfScope.get(scope)) ?? new QuorumliteQueryRunner(driver)
+      if (scope) runnerOfScope.set(scope, runner)
+      return runner
+    },
   })
 }

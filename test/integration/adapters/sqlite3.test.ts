@@ -3,10 +3,11 @@
 import { setImmediate } from 'node:timers/promises'
 import { QuorumliteDialect } from '@quorumlite/kysely'
 import { createSqlite3, inMigration, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
+import { systemClock } from '@quorumlite/runtime'
 import { Kysely, sql as kyselySql } from 'kysely'
 import { QuorumliteError } from 'quorumlite'
 import { createTestCluster, type TestCluster } from 'quorumlite/testing'
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
 let cluster: TestCluster
 
@@ -86,6 +87,42 @@ test('runs statements in order, and rolls back when it is closed', async () => {
   await new Promise((resolve) => connection.close(resolve))
   await expect(all('select 1')).rejects.toMatchObject({ code: 'CLOSED' })
   expect((await cluster.db.execute('delete from book')).changes).toBe(2)
+})
+
+test('runs a prepared statement with each set of parameters, and reports whether it compiles', async () => {
+  const { connection } = connect()
+  const seen: unknown[] = []
+  connection.prepare('select * from nothing', (error) => seen.push(error?.message))
+  const insert = connection.prepare('insert into author (name) values (?)')
+  for (const name of ['Bo', 'Cy'])
+    insert.run(name, function () {
+      seen.push(this.lastID)
+    })
+  insert.finalize(() => seen.push('finalized'))
+  connection.each(
+    'select name from author where id > ?',
+    1,
+    (_: unknown, row: unknown) => seen.push(row),
+    (_: unknown, rowCount: unknown) => seen.push(rowCount),
+  )
+  await new Promise((resolve) => connection.wait(resolve))
+  const noTable = 'SQLITE_ERROR: no such table: nothing'
+  expect(seen).toEqual([noTable, 2, 3, 'finalized', { name: 'Bo' }, { name: 'Cy' }, 2])
+})
+
+test('runs what a callback starts after `close` was called', async () => {
+  const { connection } = connect()
+  connection.get('select 1', () => connection.run('delete from book'))
+  await new Promise((resolve) => connection.close(resolve))
+  expect(await count('book')).toBe(0)
+})
+
+test('runs a script that begins or ends a transaction of the connection', async () => {
+  const { each } = connect()
+  await each('begin; delete from book', 'delete from author; rollback')
+  expect([await count('author'), await count('book')]).toEqual([1, 2])
+  await each('begin; delete from book', 'delete from author; commit')
+  expect([await count('author'), await count('book')]).toEqual([0, 0])
 })
 
 test.each([
@@ -190,5 +227,57 @@ test('inMigration commits nothing after an error, a row without its parent, or a
   expect([await count('author'), await count('book')]).toEqual([1, 2])
   await migrate()
   expect(await count('book')).toBe(3)
+  await kysely.destroy()
+})
+
+test('inMigration lets the transactions of several connections take turns', async () => {
+  const ends = ['commit', 'rollback', 'commit']
+  await inMigration(cluster.db, () =>
+    Promise.all(ends.map((end) => connect().each('begin', 'insert into book values (1)', end))),
+  )
+  expect(await count('book')).toBe(4)
+})
+
+test('inMigration refuses a transaction that the open one waits for, and keeps the open one', async () => {
+  const [outer, inner] = [connect(), connect()]
+  await inMigration(cluster.db, async () => {
+    await outer.each('begin', 'insert into book values (1)')
+    const setTimer = systemClock.setTimer.bind(systemClock)
+    const shortened = vi
+      .spyOn(systemClock, 'setTimer')
+      .mockImplementation((delayMs, callback) =>
+        setTimer(new Error().stack!.includes('migration-scope') ? 0 : delayMs, callback),
+      )
+    onTestFinished(() => shortened.mockRestore())
+    await expect(inner.each('begin')).rejects.toMatchObject({ code: 'INVALID_MIGRATIONS' })
+    shortened.mockRestore()
+    await inner.each('rollback')
+    await outer.each('commit')
+  })
+  expect(await count('book')).toBe(3)
+})
+
+test("inMigration fails if a ROLLBACK has undone another connection's write", async () => {
+  const [first, second] = [connect(), connect()]
+  const migration = inMigration(cluster.db, async () => {
+    await first.each('begin')
+    await second.each('insert into book values (1)')
+    await first.each('rollback')
+  })
+  await expect(migration).rejects.toMatchObject({ code: 'INVALID_MIGRATIONS' })
+})
+
+test("keeps a row that is written during a rebuild by MikroORM's schema generator", async () => {
+  const kysely = new Kysely({ dialect: new QuorumliteDialect({ database: cluster.db }) })
+  const send = (sql: string) => kyselySql.raw(sql).execute(kysely)
+  await send('pragma foreign_keys = off;')
+  await send('create table `author__temp_alter` (id integer primary key, name, born);')
+  await send('insert into `author__temp_alter` select `id`, `name`, null as `born` from `author`;')
+  await cluster.db.execute(`insert into author values (2, 'Bo')`)
+  await send('drop table `author`;')
+  expect(await count('author')).toBe(2)
+  await send('alter table `author__temp_alter` rename to `author`;')
+  expect(await cluster.db.query('select born from author')).toHaveLength(2)
+  expect(await count('book')).toBe(2)
   await kysely.destroy()
 })

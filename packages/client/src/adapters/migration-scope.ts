@@ -3,17 +3,29 @@
 // transaction, whichever of the tool's connections they use, so that processes take turns.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { settlesWithin, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { OperationOptions } from '../api/options.ts'
 import type { OpenTransaction } from '../api/transaction.ts'
-import type { RunResult } from '../sql-session/session-options.ts'
+import { OPERATION_TIMEOUT_MS } from '../limits.ts'
+import { NO_RESULT, type RunResult } from '../sql-session/session-options.ts'
+import { type ParsedSql, parseSql } from '../sql-text/parse-sql.ts'
 import { fromDriverRows } from './adapter-values.ts'
 import { MigratorRun } from './migrator-run.ts'
 import { toAdapterSettings } from './run-statement.ts'
 
 const storage = new AsyncLocalStorage<readonly MigrationScope[]>()
 const openScopes = new Set<MigrationScope>()
+
+/** A transaction of the tool, from its BEGIN to its end. It is a savepoint in that of the scope. */
+interface Block {
+  readonly connection: object
+  /** The functions that let waiting transactions continue when it has ended. */
+  readonly waiters: (() => void)[]
+  /** Whether another connection has written meanwhile, which a ROLLBACK would undo unnoticed. */
+  hasOtherWrites: boolean
+}
 
 /** The transaction in which adapters run the statements that the function of `inMigration` makes. */
 export class MigrationScope {
@@ -22,6 +34,12 @@ export class MigrationScope {
   readonly #transaction: OpenTransaction
   /** Settles after the last statement. The calls of an SQL session must not overlap. */
   #last: Promise<unknown> = Promise.resolve()
+  /** For each connection, settles after its last statement, which may still wait for a block. */
+  readonly #lastOf = new Map<object, Promise<unknown>>()
+  #block: Block | undefined
+  /** The connections whose last BEGIN was refused. Their ROLLBACK must not end another's block. */
+  readonly #refused = new WeakSet<object>()
+  #hasUndoneOtherWrites = false
 
   private constructor(database: Database, run: MigratorRun, transaction: OpenTransaction) {
     this.#database = database
@@ -56,26 +74,87 @@ export class MigrationScope {
       throw error
     } finally {
       openScopes.delete(scope)
+      scope.#endBlock()
       // Before Node 24, an enabled storage slows down all promises of the process.
       if (openScopes.size === 0) storage.disable()
     }
   }
 
-  /** Runs a statement after all earlier ones. */
-  execute(sql: string, params: SqlParameters, roundsIntegers: boolean): Promise<RunResult<object>> {
-    const result = this.#last.then(async () => {
-      const outcome = await this.#run.execute(sql, params, this.#transaction, undefined)
-      return { ...outcome, rows: fromDriverRows(outcome.rows, roundsIntegers) }
+  /**
+   * Runs a statement after the earlier ones of `connection`, which is any object that identifies a
+   * connection of the tool. Its BEGIN waits until the transaction of another connection has ended.
+   */
+  execute(
+    connection: object,
+    sql: string,
+    params: SqlParameters,
+    roundsIntegers: boolean,
+  ): Promise<RunResult<object>> {
+    const result = Promise.resolve(this.#lastOf.get(connection)).then(async () => {
+      const outcome = await this.#executeInTurn(connection, sql, params)
+      return { ...outcome, rows: fromDriverRows([...outcome.rows], roundsIntegers) }
     })
-    this.#last = result.catch(() => undefined)
+    const last: Promise<unknown> = result
+      .catch(() => undefined)
+      .then(() => this.#lastOf.get(connection) === last && this.#lastOf.delete(connection))
+    this.#lastOf.set(connection, last)
     return result
   }
 
+  async #executeInTurn(
+    connection: object,
+    sql: string,
+    params: SqlParameters,
+  ): Promise<RunResult<object>> {
+    const { kind } = parseSql(sql)
+    if (this.#refused.delete(connection) && kind === 'rollback') return NO_RESULT
+    for (;;) {
+      const attempt = this.#last.then(async () => {
+        const block = this.#block
+        if (kind === 'begin' && block && block.connection !== connection)
+          return { ended: new Promise<void>((resolve) => block.waiters.push(resolve)) }
+        const result = await this.#run.execute(sql, params, this.#transaction, undefined)
+        this.#followBlock(connection, kind)
+        return result
+      })
+      this.#last = attempt.catch(() => undefined)
+      const outcome = await attempt
+      if (!('ended' in outcome)) return outcome
+      // The wait is limited, because the open transaction may itself wait for this one.
+      if (await settlesWithin(systemClock, OPERATION_TIMEOUT_MS, outcome.ended)) continue
+      this.#refused.add(connection)
+      const message = `a transaction of a migration has waited ${OPERATION_TIMEOUT_MS} ms for another one`
+      const hint = 'Within a transaction, make all queries through its own object.'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+    }
+  }
+
+  /** Updates `#block` after a statement has succeeded. */
+  #followBlock(connection: object, kind: ParsedSql['kind']): void {
+    const block = this.#block
+    const isOwn = block?.connection === connection
+    if (isOwn && block.hasOtherWrites && kind === 'rollback') this.#hasUndoneOtherWrites = true
+    if (!this.#run.hasOpenBlock) this.#endBlock()
+    else if (!block) this.#block = { connection, waiters: [], hasOtherWrites: false }
+    else if (!isOwn && (kind === 'write' || kind === 'script')) block.hasOtherWrites = true
+  }
+
+  #endBlock(): void {
+    for (const wake of this.#block?.waiters ?? []) wake()
+    this.#block = undefined
+  }
+
   async #commit(): Promise<void> {
-    await this.#last
+    await Promise.all(this.#lastOf.values())
     if (this.#run.hasOpenBlock) {
       const message = 'a migration has ended after its BEGIN without a COMMIT, and was rolled back'
       throw new QuorumliteError('INVALID_MIGRATIONS', message)
+    }
+    if (this.#hasUndoneOtherWrites) {
+      const message =
+        'a migration was rolled back, because the ROLLBACK of one of its transactions has undone a write from outside of that transaction'
+      const hint = 'While a transaction is open, write only through its own object.'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
     }
     await this.#run.beforeCommit(this.#transaction)
     await this.#transaction.commit()

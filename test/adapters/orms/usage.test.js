@@ -1,0 +1,134 @@
+// Ways to use the tools that differ from one to the next, and the module like node-sqlite3 beside
+// node-sqlite3 itself.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createDataSource, createSqlite3, inMigration, sequelizeOptions } from '@quorumlite/orms'
+import { createTestCluster } from 'quorumlite/testing'
+import { DataTypes, Sequelize } from 'sequelize'
+import sqlite3 from 'sqlite3'
+import { DataSource, EntitySchema } from 'typeorm'
+
+const cluster = await createTestCluster({ nodes: 3, client: { timeoutMs: 60_000 } })
+
+/** Returns a new database, as each of the three nodes has it. */
+async function createDatabase(name) {
+  await cluster.db.createDatabase(name)
+  return [0, 1, 2].map((i) => cluster.node(i).database(name))
+}
+
+const countOf = async (db, table) => (await db.query(`select * from ${table}`)).length
+
+function openSequelize(db) {
+  const sequelize = new Sequelize({ ...sequelizeOptions(db), logging: false })
+  const Port = sequelize.define('port', { name: DataTypes.TEXT })
+  Port.hasMany(sequelize.define('ship', {}), { onDelete: 'cascade' })
+  return sequelize
+}
+
+await test('sequelize: rebuilds without inMigration lose no row, also in two processes at once', async () => {
+  const databases = await createDatabase('altered')
+  const [writer, ...others] = databases.map(openSequelize)
+  await writer.sync()
+  await (await writer.models.port.create()).createShip()
+  let acknowledged = 1
+  const altering = { isDone: false }
+  const writing = (async () => {
+    for (; !altering.isDone; acknowledged++) await writer.models.port.create()
+  })()
+  await Promise.all(others.map((sequelize) => sequelize.sync({ alter: true })))
+  altering.isDone = true
+  await writing
+  assert.equal(await countOf(databases[0], 'ports'), acknowledged)
+  assert.equal(await countOf(databases[0], 'ships'), 1)
+  // A rebuild within the caller's transaction must not wait for that transaction.
+  await writer.transaction((transaction) =>
+    writer.getQueryInterface().removeColumn('ports', 'name', { transaction }),
+  )
+})
+
+await test('sequelize: a seed within inMigration can run transactions at once', async () => {
+  const [db] = await createDatabase('seeded')
+  const sequelize = openSequelize(db)
+  await inMigration(db, async () => {
+    await sequelize.sync()
+    const seed = (name) => sequelize.models.port.findOrCreate({ where: { name } })
+    await Promise.all(['Oslo', 'Sète', 'Oslo'].map(seed))
+  })
+  assert.equal(await countOf(db, 'ports'), 2)
+})
+
+const entities = [
+  new EntitySchema({ name: 'port', columns: { id: { type: 'integer', primary: true } } }),
+]
+
+await test('typeorm: a migration can use the repositories of the data source', async () => {
+  const [db] = await createDatabase('repositories')
+  class Seed1700000000001 {
+    async up(runner) {
+      await runner.query('create table port (id integer primary key)')
+      await runner.dataSource.getRepository('port').save({ id: 1 })
+    }
+  }
+  const options = { entities, migrations: [Seed1700000000001], migrationsRun: true }
+  await createDataSource(DataSource, db, options).initialize()
+  assert.equal(await countOf(db, 'port'), 1)
+})
+
+await test('typeorm: destroy() rolls an open transaction back', async () => {
+  const [db] = await createDatabase('destroyed')
+  const dataSource = createDataSource(DataSource, db, { entities, synchronize: true })
+  const runner = (await dataSource.initialize()).createQueryRunner()
+  await runner.startTransaction()
+  await runner.query('insert into port values (1)')
+  await dataSource.destroy()
+  await assert.rejects(runner.query('insert into port values (2)'), { code: 'CLOSED' })
+  await db.execute('insert into port values (3)')
+  assert.equal(await countOf(db, 'port'), 1)
+})
+
+/** Returns the arguments of all callbacks of a program, in the order of the calls. */
+async function runCallbacks({ Database, OPEN_READONLY }, filename) {
+  const seen = []
+  const see = () => {
+    const calls = []
+    seen.push(calls)
+    return (error, result) => calls.push([error?.code, result])
+  }
+  const db = new Database(filename)
+  db.configure('busyTimeout', 1000)
+  db.serialize(() => {
+    db.exec('create table t (id integer primary key, v unique); begin', see())
+    const insert = db.prepare('insert into t (v) values (?)', see())
+    for (const value of ['a', 2, 0.5, 'a']) {
+      const callback = see()
+      insert.run(value, function (error) {
+        callback(error, error ? undefined : [this.lastID, this.changes, this.sql])
+      })
+    }
+    insert.finalize(see())
+    db.exec('insert into t (v) values (null); commit', see())
+    db.prepare('selec', see())
+    const select = db.prepare('select * from t where id > $id', { $id: 2 })
+    select.get(see()).get(see()).get(see()).reset(see()).get(see()).get({ $id: 0 }, see())
+    select.bind({ $id: 1 }, see()).all(see()).each({ $id: 2 }, see(), see()).finalize()
+    db.each('select * from t where 0', see(), see())
+    db.each('select v from t where id < ?', 3, see())
+    db.get('select ? as a, ? as b', { 1: 'x', 2: 'y' }, see())
+  })
+  await new Promise((resolve) => db.close(resolve))
+  const reader = new Database(filename, OPEN_READONLY)
+  reader.run('delete from t', see()).all('select count(*) from t', see())
+  await new Promise((resolve) => reader.close(resolve))
+  return seen
+}
+
+await test('sqlite3: callbacks get what they get from node-sqlite3', async () => {
+  const [db] = await createDatabase('callbacks')
+  assert.deepEqual(
+    await runCallbacks(createSqlite3(db), 'main'),
+    await runCallbacks(sqlite3, `callbacks-${process.pid}.db`),
+  )
+})
+
+await cluster.close()
