@@ -12,6 +12,7 @@ import {
 import { jsonArrayFrom } from 'kysely/helpers/sqlite'
 import { describe, expect, test } from 'vitest'
 import { QuorumliteConnection } from '../../../packages/kysely/src/connection.ts'
+import { TableRebuilds } from '../../../packages/kysely/src/table-rebuilds.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 
 interface Tables {
@@ -163,7 +164,11 @@ describe('queries', () => {
         code: 'ABORTED',
         outcome: 'not-executed',
       })
-      const connection = new QuorumliteConnection(database, toAdapterSettings(database, {}))
+      const connection = new QuorumliteConnection(
+        database,
+        toAdapterSettings(database, {}),
+        new TableRebuilds(),
+      )
       const running = connection.executeQuery(CompiledQuery.raw('select 1'), new AbortController())
       await connection.cancelQuery()
       await expect(running).rejects.toMatchObject({ code: 'ABORTED' })

@@ -92,7 +92,7 @@ test('runs statements in order, and rolls back when it is closed', async () => {
 test('runs a prepared statement with each set of parameters, and reports whether it compiles', async () => {
   const { connection } = connect()
   const seen: unknown[] = []
-  connection.prepare('select * from nothing', (error) => seen.push(error?.message))
+  connection.prepare('select * from absent', (error) => seen.push(error?.message))
   const insert = connection.prepare('insert into author (name) values (?)')
   for (const name of ['Bo', 'Cy'])
     insert.run(name, function () {
@@ -106,7 +106,7 @@ test('runs a prepared statement with each set of parameters, and reports whether
     (_: unknown, rowCount: unknown) => seen.push(rowCount),
   )
   await new Promise((resolve) => connection.wait(resolve))
-  const noTable = 'SQLITE_ERROR: no such table: nothing'
+  const noTable = 'SQLITE_ERROR: no such table: absent'
   expect(seen).toEqual([noTable, 2, 3, 'finalized', { name: 'Bo' }, { name: 'Cy' }, 2])
 })
 
