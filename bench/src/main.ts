@@ -28,6 +28,7 @@ import { http } from './suites/http.ts'
 import { join } from './suites/join.ts'
 import { large } from './suites/large.ts'
 import { largeFaults } from './suites/large-faults.ts'
+import { leases } from './suites/leases.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
 import { metrics } from './suites/metrics.ts'
@@ -53,6 +54,7 @@ const SUITES: readonly Suite[] = [
   bulk,
   compare,
   reads,
+  leases,
   failover,
   rolling,
   replace,

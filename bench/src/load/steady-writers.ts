@@ -5,13 +5,15 @@ export class SteadyWriters {
   readonly failures: unknown[] = []
   readonly #client: Client
   readonly #callers: Promise<void>[]
+  readonly #earlierRows: number
   #acknowledged = 0
   #lastMs = performance.now()
   #pauseMs = 0
   #isStopped = false
 
-  private constructor(client: Client, callers: number, inTransactions: boolean) {
+  private constructor(client: Client, callers: number, inTransactions: boolean, rows: number) {
     this.#client = client
+    this.#earlierRows = rows
     const insert = 'INSERT INTO kv(v) VALUES(1)'
     const write = (): Promise<unknown> =>
       inTransactions ? client.transaction((tx) => tx.execute(insert)) : client.execute(insert)
@@ -23,8 +25,8 @@ export class SteadyWriters {
     callers: number,
     inTransactions = false,
   ): Promise<SteadyWriters> {
-    await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
-    return new SteadyWriters(client, callers, inTransactions)
+    await client.execute('CREATE TABLE IF NOT EXISTS kv(k INTEGER PRIMARY KEY, v BLOB)')
+    return new SteadyWriters(client, callers, inTransactions, await countRows(client))
   }
 
   /** The longest time in which no write was acknowledged, since the last call. */
@@ -34,15 +36,20 @@ export class SteadyWriters {
     return pauseMs
   }
 
-  /** @throws Error if an acknowledged write is missing, or was executed twice */
-  async stop(): Promise<void> {
+  /**
+   * Waits for the last writes, and returns the longest pause since `takePauseMs` was last called.
+   *
+   * @throws Error if an acknowledged write is missing, or was executed twice
+   */
+  async stop(): Promise<number> {
     this.#isStopped = true
     await Promise.all(this.#callers)
-    const [row] = await this.#client.query<{ n: number }>('SELECT count(*) AS n FROM kv')
-    const surplus = row!.n - this.#acknowledged
+    const rows = (await countRows(this.#client)) - this.#earlierRows
+    const surplus = rows - this.#acknowledged
     if (surplus < 0 || surplus > this.failures.length) {
-      throw new Error(`${row!.n} rows after ${this.#acknowledged} acknowledged inserts`)
+      throw new Error(`${rows} rows after ${this.#acknowledged} acknowledged inserts`)
     }
+    return this.#pauseMs
   }
 
   async #repeat(write: () => Promise<unknown>): Promise<void> {
@@ -60,4 +67,9 @@ export class SteadyWriters {
       }
     }
   }
+}
+
+async function countRows(client: Client): Promise<number> {
+  const [row] = await client.query<{ n: number }>('SELECT count(*) AS n FROM kv')
+  return row!.n
 }

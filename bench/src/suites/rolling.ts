@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { SteadyWriters } from '../load/steady-writers.ts'
-import type { Result, Suite, SuiteOptions } from '../suite.ts'
+import { medianOf, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_BENCH_ROUNDS'] ?? 20)
 const CALLERS = 64
@@ -58,8 +58,4 @@ async function measure(
     rounds: ROUNDS,
   }
   return { name, callers: CALLERS, extra, reference: 'bar 0 failed calls, median 100 ms' }
-}
-
-function medianOf(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0
 }

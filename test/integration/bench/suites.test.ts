@@ -78,6 +78,14 @@ test('reads in an embedding service are measured', () => {
   expect(out).toMatch(/^db\.local +1 +[\d,]+ /m)
 })
 
+test('leases compares many tenants with one, and their memory with its budget', () => {
+  const few = { QUORUMLITE_BENCH_TENANTS: '2' }
+  const { status, out } = benchWith(few, 'leases', '--only', 'tenants:', ...SHORT)
+  expect(status).toBe(0)
+  expect(out).toMatch(/^tenants: reads of 2 .*( +[\d.,]+){5} +one tenant; ratio at most 2: /m)
+  expect(out).toMatch(/^tenants: memory of 20, SQL worker .*( +[\d.,]+){5} +connection.*: met$/m)
+})
+
 test('inserts are measured on three processes', () => {
   const { status, out } = bench('writes', '--only', 'callers=1 connections=1', ...SHORT)
   expect(status).toBe(0)
