@@ -89,6 +89,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.#context.addGuard(guard)
   }
 
+  /** Sends BEGIN unless that was done. */
   async begin(): Promise<NodeTransaction> {
     using deadline = this.#deadline()
     return this.nodeTransaction ?? (await this.#begin(deadline))

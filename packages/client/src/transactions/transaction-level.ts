@@ -91,8 +91,6 @@ export abstract class TransactionLevel implements Transaction {
    * delayed until the first statement.
    */
   abstract readonly nodeTransaction: NodeTransaction | undefined
-  /** Sends BEGIN unless that was done. */
-  abstract begin(): Promise<NodeTransaction>
   abstract rollback(): Promise<void>
   /** Executes an encoded statement now, without the queue. */
   abstract send(statement: Uint8Array): Promise<StatementResult>
@@ -266,10 +264,6 @@ class NestedTransaction extends TransactionLevel {
 
   get nodeTransaction(): NodeTransaction | undefined {
     return this.#outer.nodeTransaction
-  }
-
-  begin(): Promise<NodeTransaction> {
-    return this.#outer.begin()
   }
 
   send(statement: Uint8Array): Promise<StatementResult> {

@@ -242,28 +242,20 @@ function guardExports(
 ): Exports {
   const guarded: Record<string, AnyFunction> = {}
   for (const [name, value] of Object.entries(raw)) {
-    if (typeof value !== 'function') continue
+    if (typeof value !== 'function' || value.length > FIXED_PARAMETERS) continue
     guarded[name] = guard(value as AnyFunction, onTrap)
   }
   return guarded as unknown as Exports
 }
 
 /**
- * Wrappers of exports with up to this many parameters list them one by one, which is several times
- * faster than a rest parameter.
+ * The wrapper of an export lists this many parameters one by one, which is several times faster than
+ * a rest parameter. Exports with more are left out, because the wrapper would drop their last
+ * arguments. The only one is `sqlite3_create_function_v2`, which nothing calls.
  */
 const FIXED_PARAMETERS = 6
 
 function guard(call: AnyFunction, onTrap: (cause: unknown) => Error): AnyFunction {
-  if (call.length > FIXED_PARAMETERS) {
-    return (...values) => {
-      try {
-        return call(...values)
-      } catch (cause) {
-        throw onTrap(cause)
-      }
-    }
-  }
   return (a, b, c, d, e, f) => {
     try {
       return call(a, b, c, d, e, f)

@@ -5,7 +5,10 @@ import type { StorageLevel } from '../storage-types.ts'
 import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
-export async function getRow(level: RowStore, key: Uint8Array): Promise<Uint8Array | undefined> {
+export async function getRow(
+  level: StorageLevel,
+  key: Uint8Array,
+): Promise<Uint8Array | undefined> {
   try {
     return await level.get(key)
   } catch (error) {
@@ -14,7 +17,7 @@ export async function getRow(level: RowStore, key: Uint8Array): Promise<Uint8Arr
 }
 
 /** Throws STORAGE_DAMAGED if there is no such row. */
-export async function getRequiredRow(level: RowStore, key: Uint8Array): Promise<Uint8Array> {
+export async function getRequiredRow(level: StorageLevel, key: Uint8Array): Promise<Uint8Array> {
   const bytes = await getRow(level, key)
   if (bytes === undefined) throw corrupted(describeKey(key), 'it is missing')
   return bytes

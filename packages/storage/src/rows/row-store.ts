@@ -21,7 +21,6 @@ interface RowBatch {
 export interface RowStore {
   /** Reads a row in the calling thread. It uses no thread of the pool, so it is not queued. */
   getSync(key: Uint8Array, options: object): Uint8Array | undefined
-  get(key: Uint8Array): Promise<Uint8Array | undefined>
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   keys(range: RangeOptions): { all(): Promise<Uint8Array[]> }
   batch(): RowBatch
@@ -40,7 +39,6 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
   const level: RowStore = database
   return {
     getSync: (key, options) => level.getSync(key, options),
-    get: (key) => disk.run('read', () => level.get(key)),
     getMany: (keys) => disk.run('read', () => level.getMany(keys)),
     keys: (range) => {
       const keys = level.keys(range)

@@ -41,7 +41,7 @@ type EncodedOperation =
 
 // The manifest is a separate constant because abstract-level's types lack `getSync`, and would
 // reject it in an inline object.
-const MANIFEST = { encodings: { view: true }, getSync: true, has: true, permanence: true }
+const MANIFEST = { encodings: { view: true }, getSync: true, permanence: true }
 
 export class SimulatedLevel extends AbstractLevel<
   Buffer | Uint8Array | string,
@@ -114,10 +114,6 @@ export class SimulatedLevel extends AbstractLevel<
     const values = keys.map((key) => this._getSync(key))
     await this.#handle().turn()
     return values
-  }
-
-  async _has(key: Uint8Array): Promise<boolean> {
-    return (await this._get(key)) !== undefined
   }
 
   _iterator(options: RangeOptions): SimulatedIterator {
