@@ -19,9 +19,12 @@ const APPLIED = 5
 let clock: VirtualClock
 let group: GroupStorage
 let receiver: SnapshotReceiver
+/** The stream that a repair opens. */
+let peerChannel: Channel | undefined
 
 beforeEach(async () => {
   clock = createVirtualClock()
+  peerChannel = undefined
   const disk = createSimulatedDisk({ random: { next: () => 0 } })
   const storage = await openStorage({ ...disk.open() })
   group = storage.group(1)
@@ -35,26 +38,38 @@ beforeEach(async () => {
   state.appliedIndex = APPLIED
   receiver = new SnapshotReceiver({
     group: 1,
-    raft: { id: 2, step: () => 'ignored' } as never,
+    raft: { id: 2, step: () => 'accepted' } as never,
     loop: { wake: () => undefined },
     state,
     storage: group,
     clock,
     compression: inlineCompression,
-    network: { openStream: () => Promise.reject(new Error('there is no peer')) },
+    network: {
+      openStream: async () => peerChannel ?? Promise.reject(new Error('there is no peer')),
+    },
   })
 })
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
+function offer(channel: Channel): Promise<void> {
+  return receiver.accept(new SnapshotStream(channel, clock), { group: 1, term: 1, from: 1 })
+}
+
+function fetchForRepair(channel?: Channel): Promise<void> {
+  peerChannel = channel
+  const damage = { corrupt: [], lost: [], needsAllPages: false, isConfirmed: true }
+  return receiver.fetch(3, damage, () => true)
+}
+
 /** The other end of one transfer. */
 class Sender {
   readonly received: SnapshotFrame[] = []
-  readonly over: Promise<void>
+  readonly over: Promise<unknown>
   #deliver: (bytes: Uint8Array) => void = () => undefined
   #close: (cause?: Error) => void = () => undefined
 
-  constructor() {
+  constructor(start = offer) {
     const closed = new Promise<Error | undefined>((resolve) => (this.#close = resolve))
     const channel = {
       onFrame: (deliver: (bytes: Uint8Array) => void) => (this.#deliver = deliver),
@@ -65,9 +80,7 @@ class Sender {
       abort: (cause: Error) => this.#close(cause),
       closed,
     }
-    const stream = new SnapshotStream(channel as unknown as Channel, clock)
-    const accepted = receiver.accept(stream, { group: 1, term: 1, from: 1 })
-    this.over = accepted.catch(() => undefined)
+    this.over = start(channel as unknown as Channel).catch((cause: unknown) => cause)
   }
 
   async receivedRequest(): Promise<Extract<SnapshotFrame, { kind: 'request' }>['value']> {
@@ -157,4 +170,64 @@ test('a request says how often the staged pages were resumed, until they are del
   expect([await requestAndBreak(), await requestAndBreak()]).toEqual([1, 2])
   await refuse(7)
   expect(await requestAndBreak()).toBe(0)
+})
+
+/** Sends a whole snapshot at index 9, which has no databases. */
+async function sendEmptySnapshot(sender: Sender): Promise<void> {
+  await sender.receivedRequest()
+  const position = { appliedIndex: 9, appliedTerm: 1, confState: conf }
+  const state = Object.assign(StateMachine.decode(STATE), position).encode()
+  const metadata = { index: 9, term: 1, confState: conf }
+  sender.send({ kind: 'begin', value: { metadata, state, pagesTotal: 0 } })
+  sender.send({ kind: 'end', value: { pagesSent: 0 } })
+}
+
+/** Lets virtual time pass until the transfer is over, and returns its error. */
+async function outcomeOf(sender: Sender): Promise<unknown> {
+  const outcomes: unknown[] = []
+  void sender.over.then((outcome) => outcomes.push(outcome))
+  while (outcomes.length === 0) await nextTurn().then(() => clock.advance(1_000))
+  return outcomes[0]
+}
+
+test('a snapshot that Raft accepts but never installs is refused in the end', async () => {
+  const sender = new Sender()
+  await sendEmptySnapshot(sender)
+  expect(await outcomeOf(sender)).toBeUndefined()
+  expect(sender.received.at(-1)).toMatchObject({
+    kind: 'response',
+    value: { accepted: false, reason: 'this node has caught up from the log' },
+  })
+  expect(group.checkpoint?.index).toBe(3)
+})
+
+describe('the pages for a repair', () => {
+  test('do not become the checkpoint of a node that does not reach their index', async () => {
+    const sender = new Sender(fetchForRepair)
+    await sendEmptySnapshot(sender)
+    expect(await outcomeOf(sender)).toMatchObject({
+      code: 'UNAVAILABLE',
+      message: 'this node is at 5, the pages that it received are of 9',
+    })
+    expect(group.checkpoint?.index).toBe(3)
+  })
+
+  // Any other kind of error would end the node, and not only this attempt.
+  test('are UNAVAILABLE if the network fails', async () => {
+    await expect(fetchForRepair()).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+      message: 'node 3 sent no pages: there is no peer',
+    })
+  })
+})
+
+test('a stream whose peer reads nothing is aborted', async () => {
+  let abort!: (cause: Error) => void
+  const drained = new Promise<void>((_, reject) => (abort = reject))
+  const closed = drained.catch((cause: unknown) => cause)
+  const channel = { onFrame() {}, send: () => false, drained: () => drained, abort, closed }
+  const stream = new SnapshotStream(channel as unknown as Channel, clock)
+  const sent = stream.send({ kind: 'end', value: { pagesSent: 0 } }).catch((it: unknown) => it)
+  await clock.advance(30_000)
+  expect(await sent).toMatchObject({ code: 'TIMEOUT' })
 })

@@ -89,3 +89,16 @@ test('a check leaves its thread to the holder of the writer', async () => {
   await worker.clock.advance(100)
   expect(outcomeOf(worker.answer(requestId, 'executed')).error).toBeUndefined()
 })
+
+test('a file whose check ends with its thread is not imported', async () => {
+  using worker = await openLeader({ limits: PATIENT, threadDelayMs: () => 5 })
+  const requestId = await worker.importFile(await fileOf('CREATE TABLE imported (v)'))
+  await worker.runPending()
+  worker.writeThreads[0]!.terminate()
+  await worker.clock.advance(100)
+  expect(outcomeOf(worker.answer(requestId, 'executed')).error).toMatchObject({
+    code: 'ENGINE_FAILED',
+    message: expect.stringContaining('the thread that checked the file ended'),
+  })
+  expect(await worker.rows('SELECT name FROM sqlite_schema')).toEqual([])
+})

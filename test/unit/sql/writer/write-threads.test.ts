@@ -1,8 +1,10 @@
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { PageStore } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
+import { StatementRunner } from '../../../../packages/sql/src/execution/statement-runner.ts'
 import type { SqlCommand } from '../../../../packages/sql/src/protocol/messages.ts'
 import type { Executed } from '../../../../packages/sql/src/protocol/request-messages.ts'
+import { WasmConnection } from '../../../../packages/sqlite/src/connection/wasm-connection.ts'
 import {
   MAIN,
   openLeader,
@@ -204,6 +206,10 @@ describe('a long write ends', () => {
       (blocked) => ({ kind: 'withdrawBlocked', blocked }),
     ],
     'when its token is revoked': ['UNAVAILABLE', () => ({ kind: 'withdrawStream', stream: 1 })],
+    'when the writer begins a new epoch': [
+      'UNAVAILABLE',
+      () => ({ kind: 'abortSpeculation', database: MAIN, epoch: 1 }),
+    ],
     'with the leadership': ['NOT_LEADER', () => ({ kind: 'setLeadership', term: 0, epochs: [] })],
     'with its database': ['DATABASE_NOT_FOUND', () => ({ kind: 'dropDatabase', database: MAIN })],
   }
@@ -478,4 +484,20 @@ test('VACUUM in a thread removes the free pages with an ordinary commit', async 
   expect([error, moves()]).toEqual([undefined, 1])
   expect(await worker.rows('PRAGMA page_count')).toEqual([[12]])
   expect(await worker.rows('PRAGMA integrity_check')).toEqual([['ok']])
+})
+
+test('a write is refused if SQLite has left its transaction after a statement', async () => {
+  await open()
+  // No SQL is known to do this, since the authorizer refuses COMMIT and ROLLBACK.
+  const autocommit = vi.spyOn(WasmConnection.prototype, 'autocommit', 'get')
+  const runStatement = vi.spyOn(StatementRunner.prototype, 'run')
+  runStatement.mockImplementationOnce(function (this: StatementRunner, ...values) {
+    const result = this.run(...values)
+    autocommit.mockReturnValueOnce(true)
+    return result
+  })
+  const { error } = await run([SHORT, SHORT])
+  vi.restoreAllMocks()
+  expect(error?.message).toContain('the statement ended the transaction')
+  expect(await count()).toBe(0)
 })

@@ -1,0 +1,50 @@
+// A repair runs in the background, so nobody would notice an error that it does not pass on.
+
+import { createVirtualClock } from '@quorumlite/testing'
+import { expect, test } from 'vitest'
+import { DatabaseAvailability } from '../../../../packages/node/src/replica/checkpoint/database-availability.ts'
+import { Repair } from '../../../../packages/node/src/replica/integrity/corruption-repair.ts'
+
+const ignore = (): void => undefined
+
+test.each([
+  ['waits for a peer', false],
+  ['fetches pages', true],
+])('a storage that fails while a repair %s fails the node', async (_, isConnected) => {
+  const clock = createVirtualClock()
+  const cause = new Error('the disk has failed')
+  const failures: unknown[] = []
+  /** Stands for the parts of the replica that the repair only tells to stop serving. */
+  const silent = new Proxy({}, { get: () => ignore })
+  const members = new Map([[2, { nodeId: 2 }]])
+  const pinCheckpoint = (): never => {
+    throw cause
+  }
+  const repair = new Repair({
+    raft: { id: 1, leader: 2 },
+    state: {
+      databases: new Map(),
+      members: Object.assign(members, { all: () => [{ nodeId: 2 }] }),
+    },
+    storage: { checkpoint: { index: 3 }, pinCheckpoint },
+    network: { isConnected: () => isConnected },
+    databases: new DatabaseAvailability({ suspend: async () => undefined, resume: ignore }),
+    sql: silent,
+    published: silent,
+    writes: silent,
+    readIndexes: silent,
+    queue: silent,
+    rebuild: silent,
+    stepDown: silent,
+    clock,
+    onEvent: ignore,
+    onFailure: (failure: unknown) => {
+      failures.push(failure)
+      repair.stop()
+    },
+  } as never)
+  repair.start()
+  repair.onDamaged([{ database: 1, pgno: 2 }])
+  await clock.advance(10_000)
+  expect(failures).toEqual([cause])
+})

@@ -1,0 +1,109 @@
+// The loop and the receiver of messages around a real Raft node, with a disk that the test controls.
+
+import { MessageType } from '@quorumlite/raft'
+import { createVirtualClock } from '@quorumlite/testing'
+import { encodeRaftFrame } from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { MetricRegistry } from '../../../../packages/node/src/monitoring/metric-registry.ts'
+import { RaftMessageReceiver } from '../../../../packages/node/src/replica/raft/message-receiver.ts'
+import {
+  type ReadyHandlers,
+  ReadyLoop,
+} from '../../../../packages/node/src/replica/raft/ready-loop.ts'
+import { append, message, snapshotAt } from '../../raft/support/messages.ts'
+import { Single } from '../../raft/support/single.ts'
+
+const ignore = (): void => undefined
+
+/** Starts a follower that has entry 1. Each of its writes waits until the test ends it. */
+function startFollower() {
+  const clock = createVirtualClock()
+  const { raw: raft, storage } = new Single({ log: [1] })
+  const writes: { what: string; succeed: () => void; fail: (cause: Error) => void }[] = []
+  const acknowledged: number[] = []
+  const failures: unknown[] = []
+  const onFailure = (cause: unknown): void => void failures.push(cause)
+  const write = (what: string): Promise<void> =>
+    new Promise((succeed, fail) => writes.push({ what, succeed, fail }))
+  const disk: ConstructorParameters<typeof ReadyLoop>[1] = {
+    initialState: () => storage.initialState(),
+    async append({ entries = [] }) {
+      await write(`entries ${entries.map(({ index }) => index).join()}`)
+      storage.append(entries)
+    },
+  }
+  const handlers: Partial<ReadyHandlers> = {
+    propose: ignore,
+    beforeReady: ignore,
+    onSoftState: ignore,
+    send(_, messages) {
+      for (const { type, index } of messages)
+        if (type === MessageType.appendResponse) acknowledged.push(index)
+    },
+    async install(snapshot) {
+      await write(`snapshot ${snapshot.metadata.index}`)
+      storage.applySnapshot(snapshot)
+    },
+  }
+  const loop = new ReadyLoop(raft, disk, clock, new MetricRegistry(), onFailure)
+  loop.start(handlers as ReadyHandlers)
+  /** Lets the loop run, and lists the writes that it has begun so far. */
+  const begun = async (): Promise<string[]> => {
+    loop.wake()
+    await clock.advance(1)
+    return writes.map(({ what }) => what)
+  }
+  return { clock, raft, loop, writes, begun, acknowledged, failures, onFailure }
+}
+
+function receiveSnapshotAndEntries(): ReturnType<typeof startFollower> {
+  const follower = startFollower()
+  follower.raft.step(message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(5, 1, [1, 2, 3]) }))
+  follower.raft.step(append(2, 1, [5, 1], [1, 1]))
+  return follower
+}
+
+test('entries that arrive with a snapshot are written after it, and acknowledged after both', async () => {
+  const { raft, writes, begun, acknowledged, failures } = receiveSnapshotAndEntries()
+  expect(await begun()).toEqual(['snapshot 5'])
+  // This entry must not overtake the two that wait for the snapshot.
+  raft.step(append(2, 1, [7, 1], [1]))
+  expect(await begun()).toEqual(['snapshot 5'])
+
+  writes[0]!.succeed()
+  expect(await begun()).toEqual(['snapshot 5', 'entries 6,7'])
+  expect(acknowledged).toEqual([])
+
+  writes[1]!.succeed()
+  expect(await begun()).toEqual(['snapshot 5', 'entries 6,7', 'entries 8'])
+  expect(acknowledged.at(-1)).toBe(7)
+  expect(failures).toEqual([])
+})
+
+test.each([0, 1])('neither is acknowledged if write %d of the two fails', async (failing) => {
+  const { writes, begun, acknowledged, failures } = receiveSnapshotAndEntries()
+  const cause = new Error('the disk has failed')
+  await begun()
+  if (failing === 1) writes[0]!.succeed()
+  await begun()
+  writes[failing]!.fail(cause)
+  expect(await begun()).toHaveLength(failing + 1)
+  expect(acknowledged).toEqual([])
+  expect(failures).toEqual([cause])
+})
+
+test('a node fails if the leader relies on entries that it has lost', () => {
+  const { clock, raft, loop, failures, onFailure } = startFollower()
+  const [leases, network] = [{ onFrame: ignore }, { reconnect: ignore }]
+  const options = { group: 1, raft, loop, leases, network, clock, onFailure }
+  const messages = [message(MessageType.heartbeat, 2, 1, { commit: 2 })]
+  new RaftMessageReceiver(options).onFrame(2, encodeRaftFrame({ group: 1, messages }))
+  expect(failures).toMatchObject([
+    {
+      code: 'DIVERGED',
+      message: expect.stringContaining('node 2 relies on log entries'),
+      hint: expect.stringContaining('Remove this node'),
+    },
+  ])
+  expect(raft.commit).toBe(0)
+})
