@@ -353,6 +353,24 @@ describe('a backup', () => {
     expect((await archive.list())[0]!.ranges).toHaveLength(1)
   })
 
+  test('refuses a chosen node that has less than the archive', async () => {
+    const world = await ArchivedCluster.start({ nodes: 3 })
+    const { cluster } = world
+    await world.write('main')
+    await world.wait(1_000)
+    const behind = cluster.running().find((i) => i !== cluster.leader())!
+    for (const { peerId } of cluster.machines) cluster.network.partition(peerId, `peer-${behind}`)
+    const { sha256 } = await world.write('main')
+    await world.backup({ readFrom: 'leader' })
+    const readFrom = cluster.node(behind).info.nodeId
+    await expect(world.backup({ stale: true, readFrom })).rejects.toMatchObject({
+      code: 'ARCHIVE_REFUSED',
+      message: expect.stringContaining(`but node ${readFrom} has only`),
+    })
+    expect(await world.restore(await world.open(), 'main')).toMatchObject({ sha256 })
+    await expect(world.backup({ readFrom: 'db-1' as never })).rejects.toThrow('the id of a node')
+  })
+
   test('takes what one node has, without a majority', async () => {
     const world = await ArchivedCluster.start({ nodes: 3 })
     const { sha256 } = await world.write('main')

@@ -1,12 +1,15 @@
 // The commands, prompts and forms of output that no test of a larger subject runs.
 
+import { EventEmitter } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ReadStream } from 'node:tty'
 import { pathToFileURL } from 'node:url'
+import { QuorumliteError } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { backup } from 'quorumlite/archive'
 import { changes, enableChanges } from 'quorumlite/changes'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi, onTestFinished } from 'vitest'
 import { type CommandOutcome, quorumlite, quorumliteWith } from '../../support/command-line.ts'
 import { FakeTerminal } from '../../support/fake-terminal.ts'
 import { type GatewayFixture, startGateway } from '../http/gateway-fixture.ts'
@@ -152,4 +155,61 @@ test('verify says what to do about a damaged directory', async () => {
 test('changes webhook names a file of signing secrets that it cannot read', async () => {
   const args = ['hook', 'http://127.0.0.1:1/', '--signing-secret', path('nowhere')]
   expect((await run('changes', 'webhook', ...args)).err).toContain('cannot read --signing-secret')
+})
+
+test('activity names a node that has not answered', async () => {
+  const { cluster } = fixture.ql
+  const unanswered = [{ nodeId: 2, error: new QuorumliteError('TIMEOUT', 'it is\x1b silent') }]
+  const activity = vi.spyOn(Object.getPrototypeOf(cluster) as typeof cluster, 'activity')
+  onTestFinished(() => activity.mockRestore())
+  activity.mockResolvedValue({ activities: [], omitted: 0, unanswered } as never)
+  const { out } = await run('activity')
+  expect(out).toMatch(/^! node 2 is missing: it is.* silent$/m)
+  expect(out).not.toContain('\x1b')
+})
+
+test('top ends at the key q, and takes the keyboard out of raw mode', async () => {
+  const terminal = new FakeTerminal({ isTTY: true })
+  const keys = new EventEmitter()
+  const rawModes: boolean[] = []
+  const input = Object.assign(Object.create(ReadStream.prototype) as ReadStream, {
+    on: keys.on.bind(keys),
+    setRawMode: (isRaw: boolean) => (rawModes.push(isRaw), input),
+    pause: () => input,
+  }) as ReadStream
+  const exit = quorumliteWith(
+    { streams: { input, output: terminal.output } },
+    'top',
+    ...connection(),
+  )
+  await expect.poll(() => terminal.text).toContain('node')
+  keys.emit('data', Buffer.from('q'))
+  expect(await exit).toEqual({ code: 0, out: '', err: '' })
+  expect(rawModes).toEqual([true, false])
+})
+
+test('start ends without an error if it is stopped while it waits for other nodes', async () => {
+  const args = [
+    'start',
+    '--peers',
+    '127.0.0.1:1',
+    '--listen',
+    '127.0.0.1:0',
+    '--secret',
+    path('node/cluster.secret'),
+    '--data',
+  ]
+  const stopped = await quorumliteWith({ signal: AbortSignal.abort() }, ...args, path('stopped'))
+  expect(stopped).toMatchObject({ code: 0, out: '' })
+  writeFileSync(path('no-directory'), '')
+  expect(await quorumlite(...args, path('no-directory'))).toMatchObject({
+    err: expect.stringContaining('INVALID_ARGUMENT'),
+  })
+})
+
+test('archive run exits if the store refuses it', async () => {
+  writeFileSync(path('no-archive'), '')
+  const { code, err } = await run('archive', 'run', path('no-archive/below'))
+  expect(err).toContain('ARCHIVE_REFUSED')
+  expect(code).not.toBe(0)
 })

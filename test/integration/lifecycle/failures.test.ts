@@ -1,10 +1,13 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { ProposalDroppedError } from '@quorumlite/raft'
 import { QuorumliteError } from '@quorumlite/wire'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, onTestFinished, vi } from 'vitest'
+import { StagedDatabases } from '../../../packages/node/src/lifecycle/staged-databases.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { InsertLoad, auditInserts } from '../../support/insert-load.ts'
+import { recoverMachine, withStorage } from '../recovery/support.ts'
 
 // How a node fails when its disk or a worker fails, and what it leaves behind.
 
@@ -243,5 +246,65 @@ describe('membership', () => {
       expect(confState.learners).toEqual([])
       await cluster.close()
     }
+  })
+})
+
+test('a node reports that the leader refuses its new record, and asks again', async () => {
+  const client = await start()
+  const leader = await cluster.awaitLeader()
+  const i = [1, 2].find((other) => other !== leader)!
+  const { nodeId } = cluster.node(i).info
+  await cluster.stopNode(i)
+  const refusal = new QuorumliteError('INVALID_ARGUMENT', 'it is not wanted')
+  const join = vi.spyOn(replica(leader).membership.changes, 'join').mockRejectedValue(refusal)
+  await cluster.startNode(i, { failureDomain: 'moved' })
+  const problems = () => cluster.events.filter(({ event }) => event.kind === 'addressProblem')
+  await cluster.until(() => problems().length > 0, 'a report')
+  expect(problems()[0]!.event.message).toMatch(/not recorded yet: .*it is not wanted/)
+  join.mockRestore()
+  const record = () => replica(leader).state.members.get(nodeId)
+  await cluster.until(() => record()?.failureDomain === 'moved', 'the new record')
+  await cluster.run(client.close())
+})
+
+test('a change of the members that Raft keeps dropping is refused in the end', async () => {
+  const client = await start(1)
+  await cluster.run(client.close())
+  const { raft, membership, state } = replica(0)
+  const propose = vi.spyOn(raft, 'proposeConfChange').mockImplementation(() => {
+    throw new ProposalDroppedError('uncommittedLimit')
+  })
+  const moved = { ...state.members.get(raft.id)!, failureDomain: 'moved' }
+  await expect(cluster.run(membership.changes.join(moved as never))).rejects.toMatchObject({
+    code: 'CONFIG_CHANGE_IN_PROGRESS',
+    cause: expect.any(ProposalDroppedError),
+  })
+  expect(propose.mock.calls.length).toBeGreaterThan(1)
+})
+
+test('the scrubber removes its position from the disk at the end of a cycle', async () => {
+  const client = await start(1)
+  await cluster.run(client.close())
+  await cluster.stopNode(0)
+  const scrubbed = { database: 1, pgno: 1 }
+  await withStorage(cluster, 0, (storage) => storage.updateIdentity({ scrubbed }))
+  await cluster.startNode(0, { limits: { scrubCycleMs: 0 } })
+  await cluster.clock.advance(5_000)
+  await cluster.stopNode(0)
+  expect(await withStorage(cluster, 0, (storage) => storage.identity!.scrubbed)).toBeUndefined()
+})
+
+test('a recovery names the database whose commits do not fit its pages', async () => {
+  const client = await start(1)
+  await cluster.run(client.execute('insert into t values (1)'))
+  await cluster.run(client.close())
+  cluster.crash(0)
+  // The replay loses the first commit, so the second one finds other pages than it expects.
+  const open = vi.spyOn(StagedDatabases.prototype, 'open')
+  onTestFinished(() => open.mockRestore())
+  open.mockResolvedValueOnce({ apply: () => undefined } as never)
+  await expect(recoverMachine(cluster, 0)).rejects.toMatchObject({
+    code: 'STORAGE_DAMAGED',
+    message: expect.stringContaining("'main'"),
   })
 })

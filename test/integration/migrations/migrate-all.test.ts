@@ -165,3 +165,12 @@ test.each([
     })
   }),
 )
+
+test('without a selection, all databases are migrated', async () => {
+  const cluster = await InlineCluster.start({ seed: 3, nodes: 1 })
+  onTestFinished(() => cluster.close())
+  const client = await cluster.connect()
+  await cluster.run(client.createDatabase('tenant'))
+  const { migrated } = await cluster.run(migrateAll(client, MIGRATIONS))
+  expect(migrated.map(({ database }) => database)).toEqual(['main', 'tenant'])
+})

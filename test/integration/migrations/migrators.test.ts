@@ -8,10 +8,11 @@ import { splitStatements } from '@quorumlite/client/internal'
 import { drizzle, migrate as migrateDrizzle } from '@quorumlite/drizzle'
 import { QuorumliteDialect } from '@quorumlite/kysely'
 import { migrate as migratePrisma } from '@quorumlite/prisma'
+import { QuorumliteError } from '@quorumlite/wire'
 import { Kysely, Migrator, sql } from 'kysely'
 import { migrate } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import * as temporary from '../../support/temporary-script.ts'
 
 const node = await createTestDatabase()
@@ -541,4 +542,18 @@ test('temporary objects outlive the COMMIT of a file, but not its migration', as
   expect([...(await db.query(temporary.STATE, [], { values: true }))]).toEqual([
     [temporary.EXPECTED],
   ])
+})
+
+test("Kysely's migrator says that the migrations are applied if only their VACUUM fails", async () => {
+  const db = await databaseWith(FAMILY)
+  const execute = db.execute.bind(db)
+  const full = new QuorumliteError('DISK_LOW', 'the disk is nearly full')
+  vi.spyOn(db, 'execute').mockImplementation((statement, ...rest) =>
+    statement === 'VACUUM' ? Promise.reject(full) : execute(statement, ...rest),
+  )
+  await expect(migrateKysely(db, 'delete from child; vacuum')).rejects.toMatchObject({
+    code: 'DISK_LOW',
+    message: expect.stringContaining('the migrations were applied, but their VACUUM failed'),
+  })
+  expect(await keysOf(db, 'child')).toEqual([])
 })

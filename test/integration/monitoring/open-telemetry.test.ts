@@ -7,6 +7,7 @@ import {
   SimpleSpanProcessor,
   type ReadableSpan,
 } from '@opentelemetry/sdk-trace-base'
+import { RawNode } from '@quorumlite/raft'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, expect, test, vi } from 'vitest'
 
@@ -124,4 +125,17 @@ test('the SDK collects the current metrics of the node', async () => {
 test('`tracing: false` creates no spans', async () => {
   await using quiet = await createTestDatabase({ client: { tracing: false } })
   expect(await spansOf(() => quiet.transaction((tx) => tx.query('select 1')))).toEqual([])
+})
+
+// This test comes last, because it ends the node of all others.
+test('a node that has failed is reported as neither ready nor leading', async () => {
+  vi.spyOn(RawNode.prototype, 'ready').mockImplementationOnce(() => {
+    throw new Error('a bug')
+  })
+  db.execute('insert into t values (2, 2)').catch(() => undefined)
+  const values = async (): Promise<unknown[]> =>
+    (await reader.collect()).resourceMetrics.scopeMetrics[0]!.metrics.filter(({ descriptor }) =>
+      /^quorumlite_(ready|is_leader)$/.test(descriptor.name),
+    ).map(({ dataPoints }) => dataPoints[0]!.value)
+  await expect.poll(values).toEqual([0, 0])
 })

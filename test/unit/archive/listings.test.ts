@@ -148,3 +148,11 @@ test.each<[string, () => Response, RegExp]>([
   const store = openStore(new FakeS3().url, { ...answering(answer), clock: impatientClock }, signal)
   await expect(collect(store.list('a/'))).rejects.toThrow(message)
 })
+
+test('a store that encodes only ~ and / is understood', async () => {
+  const xml = '<IsTruncated>false</IsTruncated><Contents><Key>p/db/a%7e1%2Fx</Key></Contents>'
+  const answer = (query: URLSearchParams): Response =>
+    page(query.has('start-after') || query.has('marker') ? '<IsTruncated>false</IsTruncated>' : xml)
+  const store = openStore('s3://bucket/p?endpoint=http://store.test', answering(answer), signal)
+  expect(await collect(store.list('db/'))).toEqual(['a~1/'])
+})

@@ -8,11 +8,14 @@ import { inspect } from 'node:util'
 import { checkArchive, checkArchiveOptions, parseRestorePoint } from '@quorumlite/archive'
 import { createVirtualClock } from '@quorumlite/testing'
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { defaultCredentials } from '../../../packages/archive/src/stores/aws-environment.ts'
 import { readBytes } from '../../../packages/archive/src/stores/object-store.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
 import { collect } from '../../../packages/archive/src/waiting.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
+import { failSystemCall } from '../../support/fail-system-call.ts'
 import { FakeS3, S3_FAULTS } from '../../support/fake-s3.ts'
+import { unusedPort } from '../transport/harnesses.ts'
 
 const { signal } = new AbortController()
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-stores-'))
@@ -26,6 +29,31 @@ describe('a directory', () => {
     const check = checkArchive(join(directory, 'file', 'archive'))
     await expect(check).rejects.toMatchObject({ code: 'ARCHIVE_REFUSED' })
   })
+  test('reports a file that it cannot delete', async () => {
+    const store = openStore(join(directory, 'read-only'), {}, signal)
+    await store.create('a/x', Buffer.from('x'))
+    failSystemCall('unlink', 'EROFS')
+    await expect(store.delete(['a/x'])).rejects.toMatchObject({
+      code: 'ARCHIVE_REFUSED',
+      message: expect.stringMatching(/cannot delete .*a\/x/),
+    })
+  })
+
+  test.skipIf(process.platform === 'win32').each([
+    ['EIO', 'ARCHIVE_UNAVAILABLE'],
+    ['ENOTSUP', 'deleted'],
+  ])('whose folder fails to sync with %s after a deletion: %s', async (code, expected) => {
+    const store = openStore(join(directory, code), {}, signal)
+    await store.create('a/x', Buffer.from('x'))
+    const open = failSystemCall('open', code)
+    const outcome = await store.delete(['a/x']).then(
+      () => 'deleted',
+      (error: { code: string }) => error.code,
+    )
+    expect(outcome).toBe(expected)
+    expect(open).toHaveBeenCalled()
+  })
+
   test('lists a link to a folder as a folder', async () => {
     const store = openStore(join(directory, 'linked'), {}, signal)
     await store.create('a/x', Buffer.from('x'))
@@ -163,4 +191,22 @@ test('a restore point is read from a text', () => {
   expect(parseRestorePoint('latest')).toBeUndefined()
   for (const text of ['47', 'yesterday', '2026-02-30 10:00', '2026-11-02', 'forever ago', '5 ago'])
     expect(() => parseRestorePoint(text), text).toThrow(/neither a time nor a log position/)
+})
+
+test('an unreachable service for credentials is named', async () => {
+  const origin = `http://127.0.0.1:${await unusedPort()}`
+  const tokenFile = join(directory, 'web-identity')
+  writeFileSync(tokenFile, 'token')
+  for (const name of Object.keys(process.env))
+    if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined)
+  vi.stubEnv('HOME', directory)
+  vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', tokenFile)
+  vi.stubEnv('AWS_ROLE_ARN', 'arn:aws:iam::123456789012:role/archive')
+  vi.stubEnv('AWS_ENDPOINT_URL', origin)
+  vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true')
+  await expect(defaultCredentials('us-east-1')).rejects.toMatchObject({
+    code: 'ARCHIVE_REFUSED',
+    message: expect.stringContaining(`${origin} cannot be reached: connect ECONNREFUSED`),
+  })
 })

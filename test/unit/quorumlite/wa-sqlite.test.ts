@@ -43,6 +43,13 @@ describe.each([
     },
   )
 
+  test("an error of a binding has SQLite's message", async () => {
+    for await (const statement of local.sqlite3.statements(local.db, 'SELECT ?')) {
+      const api = local.sqlite3 as unknown as Record<string, (...values: number[]) => number>
+      expect(() => api['bind_int']!(statement, 2, 0)).toThrow('column index out of range')
+    }
+  })
+
   test('reports changes and limits', () => {
     const api = local.sqlite3 as unknown as Record<string, (...values: number[]) => number>
     const SQLITE_LIMIT_COLUMN = 2

@@ -205,3 +205,13 @@ describe('a port between threads', () => {
     expect(pages).toHaveLength(100_000)
   })
 })
+
+test('a message that cannot be read closes the port, since later ones would follow a gap', () => {
+  const { port1 } = new MessageChannel()
+  const causes: Error[] = []
+  createThreadPort(port1, systemClock).onClosed((cause) => causes.push(cause))
+  const cause = new Error('Unable to deserialize cloned data')
+  port1.emit('messageerror', cause)
+  port1.close()
+  expect(causes).toEqual([cause])
+})

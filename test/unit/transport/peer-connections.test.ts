@@ -497,3 +497,14 @@ describe('a simulated run', () => {
     expect(await history(6)).not.toEqual(first)
   })
 })
+
+it('a node that is not among the peers is forgotten when its connection ends', async () => {
+  const [one, two] = await startPair()
+  setPeers(one, [1])
+  send(one, 2, 'still connected')
+  await harness.until(() => two.frames.length === 1)
+  expect(one.connections.sentBytes(2)).toBeGreaterThan(0)
+  void two.connections.close()
+  await harness.until(() => one.events.includes('down 2'))
+  expect(one.connections.sentBytes(2)).toBe(0)
+})

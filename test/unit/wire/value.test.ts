@@ -235,6 +235,7 @@ describe('a single cell', () => {
   test('is decoded to its value, and an absent cell to undefined', () => {
     expect(decodeCell(encodeCells([5]))).toBe(5)
     expect(decodeCell(encodeCells([INT64_MAX]), 'mixed')).toBe(INT64_MAX)
+    expect(() => decodeCell(encodeCells([INT64_MAX]))).toThrow('the value')
     expect(decodeCell(new Uint8Array(0))).toBeUndefined()
     expect(failure(() => decodeCell(encodeCells([1, 2]))).code).toBe('MALFORMED')
   })

@@ -108,7 +108,7 @@ class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer 
   }
 }
 
-class NegotiatedStream extends AbstractStream {
+export class NegotiatedStream extends AbstractStream {
   readonly guard: ConnectionGuard | undefined
   readonly #stream: YamuxStream
   #answers = 0

@@ -328,3 +328,10 @@ test('it ends by close, by its signal and with its client, and leaves no stream 
   expect(await endOf(last)).toBe('CLOSED')
   expect(() => liveQuery(client, COUNTER, [], { maxStalenessMs: 1 })).toThrow('maxStalenessMs')
 })
+
+test('results have the declared types of their columns, if asked for', async () => {
+  const { client, execute, observe } = await setUp(1)
+  await execute('create table typed (n INTEGER)')
+  const { last } = await observe({ columnTypes: true }, client, 'select n, n + 1 from typed')
+  expect(last!.columnTypes).toEqual(['INTEGER', null])
+})

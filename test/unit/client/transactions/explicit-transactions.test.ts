@@ -1,4 +1,5 @@
 import type { Client } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from '../support/fake-cluster.ts'
 
@@ -127,3 +128,36 @@ describe('an explicit transaction', () => {
     await cluster.until(() => cluster.node(3).received('rollback').length === 1)
   })
 })
+
+describe('the rollback of a read-only transaction', () => {
+  it('succeeds if the connection breaks meanwhile, since the node then rolls back', async () => {
+    const tx = await settle(client.begin({ readOnly: true, readFrom: 1 }))
+    cluster.node(1).script = ({ body }, stream) => body.kind === 'rollback' && (stream.drop(), true)
+    await settle(tx.rollback())
+    expect(rollbacks()).toBe(1)
+  })
+
+  it('rejects with any other error', async () => {
+    const tx = await settle(client.begin({ readOnly: true, readFrom: 1 }))
+    failEvery('rollback', new QuorumliteError('NODE_FAILED', 'the disk has failed'))
+    expect(await cluster.failure(tx.rollback())).toMatchObject({ code: 'NODE_FAILED' })
+  })
+})
+
+it('a statement for which the node has no room is sent again until its timeout', async () => {
+  const tx = await settle(client.begin({ timeoutMs: 1_000 }))
+  failEvery('step', new QuorumliteError('TOO_MANY_REQUESTS', 'there is no room'))
+  expect(await cluster.failure(tx.execute('one'))).toMatchObject({
+    message: expect.stringContaining('there is no room'),
+  })
+  expect(cluster.node(1).received('step').length).toBeGreaterThan(1)
+  await settle(tx.rollback())
+  expect(executed()).toEqual([])
+})
+
+function failEvery(kind: 'rollback' | 'step', error: QuorumliteError): void {
+  cluster.node(1).script = ({ id, body }, stream) => {
+    if (body.kind === kind) stream.fail(id, error)
+    return body.kind === kind
+  }
+}

@@ -7,7 +7,7 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { untilTrue, unusedPort } from '../harnesses.ts'
 
 const PROTOCOL = '/quorumlite/test/1'
@@ -174,4 +174,18 @@ describe('a libp2p transport', () => {
     expect(await opening).toMatchObject({ code: 'CLOSED' })
     server.close()
   })
+})
+
+it('an error of a handler is thrown outside of libp2p, which would swallow it', async () => {
+  const [target, dialer] = [await start({ listen: [LOOPBACK] }), await start()]
+  const bug = new Error('a bug in the handler')
+  const uncaught: unknown[] = []
+  process.setUncaughtExceptionCaptureCallback((error) => uncaught.push(error))
+  onTestFinished(() => process.setUncaughtExceptionCaptureCallback(null))
+  await target.handle(PROTOCOL, () => {
+    throw bug
+  })
+  await dialer.open(target.addresses[0]!, PROTOCOL)
+  await untilTrue(() => uncaught.length > 0)
+  expect(uncaught).toEqual([bug])
 })

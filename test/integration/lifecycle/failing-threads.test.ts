@@ -1,0 +1,103 @@
+// Threads that fail, or that do not end when they are told to. Small scripts take their place.
+
+import { once } from 'node:events'
+import { MessagePort } from 'node:worker_threads'
+import { systemClock, workerEntry } from '@quorumlite/runtime'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { startNodeArchiver } from '../../../packages/quorumlite/src/archive/start-node-archiver.ts'
+import { GatewayThread } from '../../../packages/quorumlite/src/gateway/gateway-thread.ts'
+import { startThread } from '../../../packages/sql/src/reader/start-reader-thread.ts'
+import { send, startGateway } from '../http/gateway-fixture.ts'
+
+vi.mock('@quorumlite/runtime', async (importOriginal) => {
+  const runtime = await importOriginal<typeof import('@quorumlite/runtime')>()
+  return { ...runtime, workerEntry: vi.fn<typeof workerEntry>(runtime.workerEntry) }
+})
+
+afterEach(() => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+})
+
+const THROWS = "throw new Error('a file is missing')"
+const IGNORES_COMMANDS = "parentPort.on('message', () => {})"
+
+function toEntry(script: string): URL {
+  const module = `import { parentPort } from 'node:worker_threads'; ${script}`
+  return new URL(`data:text/javascript,${encodeURIComponent(module)}`)
+}
+
+function replaceNextThread(script: string): void {
+  vi.mocked(workerEntry).mockReturnValueOnce(toEntry(script))
+}
+
+function startGatewayThread(script: string): Promise<GatewayThread> {
+  replaceNextThread(script)
+  const unused = { ownArchive: undefined, nodeArchive: undefined, logger: undefined }
+  return GatewayThread.start({ options: { listen: '127.0.0.1:0' }, budgetBytes: 0, ...unused })
+}
+
+test('a thread for SQLite that throws ends with that error', async () => {
+  expect((await startThread(toEntry(THROWS), {}).ended).message).toBe('a file is missing')
+})
+
+test('a thread of the gateway that cannot be loaded fails the start, with the cause', async () => {
+  await expect(startGatewayThread(THROWS)).rejects.toMatchObject({
+    code: 'LISTEN_FAILED',
+    message: 'the thread of the gateway has not started: a file is missing',
+    hint: expect.stringContaining('bundle'),
+  })
+})
+
+test('a thread of the gateway that does not close is terminated', async () => {
+  const gateway = await startGatewayThread(
+    `${IGNORES_COMMANDS}.postMessage({ kind: 'listening', url: 'http://127.0.0.1:1' })`,
+  )
+  const setTimer = vi.spyOn(systemClock, 'setTimer')
+  const closed = gateway[Symbol.asyncDispose]()
+  const [, expire] = setTimer.mock.lastCall!
+  expire()
+  await expect(closed).resolves.toBeUndefined()
+})
+
+test('a thread of the archiver that does not end is terminated, and the archive is incomplete', async () => {
+  replaceNextThread(IGNORES_COMMANDS)
+  const node = { connectPort() {}, emit() {}, failed: new Promise(() => undefined) }
+  const archiver = startNodeArchiver(node as never, { url: 'archive' }, { dataDir: 'data' })
+  await once(process, 'worker')
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  const aborted = archiver.abort()
+  vi.runOnlyPendingTimers()
+  vi.useRealTimers()
+  await aborted
+  expect(await archiver.close(0)).toMatchObject({
+    code: 'ARCHIVE_INCOMPLETE',
+    message: expect.stringContaining('its thread did not finish in time'),
+  })
+})
+
+test(
+  'an uncaught error in the replica worker fails the node and its gateway, not the process',
+  { tags: ['nightly'] },
+  async () => {
+    const fixture = await startGateway({}, { threads: 'workers' })
+    onTestFinished(() => fixture.close())
+    const token = await fixture.tokenFor('read', 'main')
+    const query = async (): Promise<number> =>
+      (await send(`${fixture.url}/db/query`, token, ['select 1'])).status
+    expect(await query()).toBe(200)
+
+    // The worker gets `null` in place of the command that collects the metrics.
+    const post = Reflect.get(MessagePort.prototype, 'postMessage') as (...values: unknown[]) => void
+    vi.spyOn(MessagePort.prototype, 'postMessage').mockImplementation(function (
+      this: MessagePort,
+      batch,
+      ...rest
+    ) {
+      post.call(this, batch?.[0]?.kind === 'collectMetrics' ? [null] : batch, ...rest)
+    })
+    await expect(fixture.ql.metrics()).rejects.toThrow("reading 'kind'")
+    expect((await fixture.ql.failed).message).toContain("reading 'kind'")
+    await expect.poll(query).toBe(503)
+  },
+)
