@@ -12,7 +12,8 @@ import { compareProcessorTime } from './processor-time.ts'
 import { rowOf } from './rounds.ts'
 
 const TENANTS = Number(process.env['QUORUMLITE_BENCH_TENANTS'] ?? 1_000)
-const TENANTS_FOR_MEMORY = 10 * TENANTS
+/** A cluster has at most 10,000 databases, and the template is one of them. */
+const TENANTS_FOR_MEMORY = Math.min(10 * TENANTS, 9_999)
 const CALLERS = 16
 const MIB = 1024 * 1024
 const { connectionMemoryBytes } = DEFAULT_NODE_LIMITS
