@@ -29,10 +29,10 @@ function declaredBy(name: string): string[] {
 
 const isOurs = (name: string): boolean => name === 'quorumlite' || name.startsWith('@quorumlite/')
 
-/** Reads the table in docs/architecture.md: the packages, and those that each may import. */
+/** Reads the table in docs/explanations/architecture.md: the packages, and those that each may import. */
 function readTable(): Map<string, string[]> {
   const table = new Map<string, string[]>()
-  for (const line of read('docs/architecture.md').split('\n')) {
+  for (const line of read('docs/explanations/architecture.md').split('\n')) {
     const row =
       /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/packages\/[a-z]+\) \|.*\| (.*) \|$/.exec(line)
     if (!row) continue
@@ -51,7 +51,7 @@ function readTable(): Map<string, string[]> {
 
 const table = readTable()
 
-describe('the table of packages in docs/architecture.md', () => {
+describe('the table of packages in docs/explanations/architecture.md', () => {
   test('has every package of the repository', () => {
     const folders = filesBelow('packages', '.json').filter((path) =>
       /^packages\/[^/]+\/package\.json$/.test(path),

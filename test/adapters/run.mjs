@@ -119,7 +119,7 @@ function installQuorumlite() {
 /** It uses the migrations that the tests of the client have generated. */
 function runPrismaExample() {
   const [, example] = /```js prisma\n([^]*?)```/.exec(
-    readFileSync(join(root, 'docs/prisma.md'), 'utf8'),
+    readFileSync(join(root, 'docs/guides/prisma.md'), 'utf8'),
   )
   writeFileSync(join(project, 'example.js'), example)
   run(process.execPath, 'example.js')

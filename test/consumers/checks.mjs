@@ -21,7 +21,7 @@ const TOOLS = {
   yarnClassic: 'yarn@1.22.22',
 }
 
-const RECIPES = 'docs/recipes.md'
+const RECIPES = 'docs/guides/recipes.md'
 const NOT_BUNDLED = /quorumlite cannot be bundled/
 
 /** Each check gets a new `Project`, and the result of `pack`. */
@@ -193,7 +193,7 @@ export const CHECKS = {
     for (const pool of ['threads', 'forks', 'vmThreads']) {
       project.run(`npx vitest run --pool ${pool} vitest.test.js`)
     }
-    project.follow('docs/testing.md', 'A database for each test')
+    project.follow('docs/guides/testing.md', 'A database for each test')
   },
 
   jest(project) {

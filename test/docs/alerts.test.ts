@@ -137,7 +137,9 @@ function toRuleTest([name, { series, firing }]: [string, Case]): object {
 
 test('each rule has a case, with the severity that the page names', () => {
   const rules = [...read('docs/monitoring/alerts.yml').matchAll(/alert: Quorumlite(\w+)/g)]
-  const rows = [...read('docs/monitoring.md').matchAll(/^\| `Quorumlite(\w+)` \| (\w+)/gm)]
+  const rows = [
+    ...read('docs/reference/monitoring.md').matchAll(/^\| `Quorumlite(\w+)` \| (\w+)/gm),
+  ]
   const fired = new Set(Object.values(CASES).flatMap(({ firing }) => firing))
   expect(fired).toEqual(new Set(rows.map(([, name, severity]) => `${name} ${severity}`)))
   expect(fired.size).toBe(rules.length)

@@ -6,7 +6,7 @@ import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-proces
 import { read } from '../architecture/sources.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-const page = read('docs/deployment.md')
+const page = read('docs/guides/deployment.md')
 const find = (pattern: RegExp): string => pattern.exec(page)![1]!
 const toList = (yaml: string): string[] => yaml.replaceAll("'", '').split(', ')
 

@@ -7,7 +7,9 @@ import { Scratch } from '../support/node-directory.ts'
 import { run, toExample } from './examples.ts'
 import { fencesOf } from './markdown.ts'
 
-const [rows, duckdb] = fencesOf('docs/erase-data.md').filter(({ language }) => language === 'ts')
+const [rows, duckdb] = fencesOf('docs/guides/erase-data.md').filter(
+  ({ language }) => language === 'ts',
+)
 
 /** The files with one of these texts after the program has run without the lines that match `omitted`. */
 async function search(fence: typeof rows, texts: string[], omitted = /^$/): Promise<string[]> {

@@ -14,11 +14,11 @@ error may be more specific. [guarantees.md](guarantees.md#exactly-once) explains
 |---|---|---|
 `
 
-test('docs/errors.md lists every error code', async () => {
+test('docs/reference/errors.md lists every error code', async () => {
   const rows = Object.entries(ERROR_CODES)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(
       ([code, { retryable, hint }]) => `| \`${code}\` | ${retryable ? 'yes' : 'no'} | ${hint} |\n`,
     )
-  await expect(INTRODUCTION + rows.join('')).toMatchFileSnapshot('../../docs/errors.md')
+  await expect(INTRODUCTION + rows.join('')).toMatchFileSnapshot('../../docs/reference/errors.md')
 })

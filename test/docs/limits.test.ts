@@ -1,4 +1,4 @@
-// Writes the figures of docs/limits.md from the table of limits:
+// Writes the figures of docs/reference/limits.md from the table of limits:
 // npx vitest run test/docs/limits.test.ts -u
 
 import { DEFAULT_NODE_LIMITS, type NodeLimits } from '@quorumlite/node'
@@ -10,7 +10,7 @@ const SOURCE = read('packages/wire/src/options/node-limits.ts')
 const BYTES = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 }
 const TIMES = { h: 3_600_000, s: 1000, ms: 1 }
 
-test('docs/limits.md has the defaults, ranges and ratios of the code', async () => {
+test('docs/reference/limits.md has the defaults, ranges and ratios of the code', async () => {
   const ratios = Object.entries(FIXED_LIMITS).flatMap(([name, value]) =>
     typeof value === 'number' ? [] : [`| \`${name}\` | ${defaultOf(name, value)} |\n`],
   )
@@ -19,7 +19,7 @@ test('docs/limits.md has the defaults, ranges and ratios of the code', async () 
     experimental: settings(EXPERIMENTAL_LIMITS),
     derived: ratios,
   }
-  let page = read('docs/limits.md')
+  let page = read('docs/reference/limits.md')
   for (const [kind, lines] of Object.entries(rows)) {
     const table = new RegExp(`(\\| ${kind} limit \\|.*\\n.*\\n)(\\|.*\\n)*`)
     expect(page).toMatch(table)
@@ -31,7 +31,7 @@ test('docs/limits.md has the defaults, ranges and ratios of the code', async () 
     (row, start: string, name: string) =>
       name in DEFAULT_NODE_LIMITS ? start + amount(name) : row,
   )
-  await expect(page).toMatchFileSnapshot('../../docs/limits.md')
+  await expect(page).toMatchFileSnapshot('../../docs/reference/limits.md')
 })
 
 function settings(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS): string[] {

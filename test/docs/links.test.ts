@@ -42,8 +42,10 @@ test('docs/README.md lists every page of its folder', () => {
   expect(unlisted).toEqual(['docs/README.md'])
 })
 
-test('every guarantee of docs/guarantees.md has a test', () => {
-  const tables = read('docs/guarantees.md').split('| guarantee | tests |\n|---|---|\n').slice(1)
+test('every guarantee of docs/explanations/guarantees.md has a test', () => {
+  const tables = read('docs/explanations/guarantees.md')
+    .split('| guarantee | tests |\n|---|---|\n')
+    .slice(1)
   const guarantees = tables.flatMap((table) => table.split('\n\n')[0]!.split('\n'))
   expect(guarantees.length).toBeGreaterThan(50)
   const untested = guarantees.filter((row) => !/\]\(\.\.\/test\/[^)]+\.test\.ts\)/.test(row))

@@ -1,4 +1,4 @@
-// Compares docs/monitoring.md, its alarms and its dashboard with the metrics of a running leader.
+// Compares docs/reference/monitoring.md, its alarms and its dashboard with the metrics of a running leader.
 
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
@@ -9,7 +9,7 @@ const { metrics } = await cluster.run(cluster.node(0).collectMetrics())
 await cluster.close()
 
 const namesIn = (cell = ''): string[] => cell.match(/\w+/g) ?? []
-const tables = read('docs/monitoring.md')
+const tables = read('docs/reference/monitoring.md')
   .split('\n')
   .map((line) => line.split('|').slice(1).map(namesIn))
 const rows = tables.flatMap(([[name = ''] = [], [type = ''] = [], labels, , alarms = []]) =>

@@ -145,14 +145,14 @@ async function through(url, check) {
   await check().finally(() => (env.GATEWAY = direct))
 }
 
-/** Runs clients behind nginx with the configuration of docs/http.md, which replaces the Host header. */
+/** Runs clients behind nginx with the configuration of docs/guides/http.md, which replaces the Host header. */
 async function runBehindNginx(_, client) {
   const probe = createServer().listen(0, '127.0.0.1')
   await once(probe, 'listening')
   const url = `http://127.0.0.1:${probe.address().port}`
   const addresses = client.members.flatMap((member) => member.addresses)
   const gateway = await serveGateway({ addresses, listen: '127.0.0.1:0', url, trustProxy: true })
-  const page = readFileSync(join(import.meta.dirname, '../../docs/http.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../docs/guides/http.md'), 'utf8')
   const site = /```nginx\n([^]*?)```/
     .exec(page)[1]
     .replace('127.0.0.1:4180', new URL(gateway.url).host)
@@ -190,9 +190,9 @@ async function runBehindNginx(_, client) {
   }
 }
 
-/** The examples with which docs/http.md begins. Each has to print what its last comment says. */
+/** The examples with which docs/guides/http.md begins. Each has to print what its last comment says. */
 async function runExamples() {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/http.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../docs/guides/http.md'), 'utf8')
   mkdirSync(join(project, 'go/example'), { recursive: true })
   for (const [language, file, ...command] of [
     ['sh', 'example.sh', 'bash', '-e', 'example.sh'],

@@ -1,4 +1,4 @@
-// Changes single rows and blocks in the directory of a stopped node. docs/formats.md describes keys and
+// Changes single rows and blocks in the directory of a stopped node. docs/reference/formats.md describes keys and
 // values.
 
 import { cp, mkdtemp, rm } from 'node:fs/promises'

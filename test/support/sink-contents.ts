@@ -58,7 +58,7 @@ async function readSqlite(query: Query, isExact: boolean): Promise<Contents> {
   return contents
 }
 
-/** Reads the tables as docs/duckdb.md describes them. */
+/** Reads the tables as docs/guides/duckdb.md describes them. */
 export async function duckDBContents(
   connection: DuckDBConnection,
   { schema = 'main', tenant }: { schema?: string; tenant?: string } = {},

@@ -174,7 +174,7 @@ export interface Cluster {
 
   /**
    * Erases from the files of every member the databases that were dropped before the call, and all
-   * former versions of pages. Deleted rows need a VACUUM first: see docs/erase-data.md. Resolves with
+   * former versions of pages. Deleted rows need a VACUUM first: see docs/guides/erase-data.md. Resolves with
    * the members when each has checked that its old files are gone. Writes continue meanwhile. It needs
    * the role `admin` for all databases.
    *

@@ -46,7 +46,7 @@ export interface ClusterStatus {
   readonly term: number
   /**
    * The version of the formats that the cluster uses. It rises when all members run a release that
-   * supports a higher one. See docs/upgrades.md.
+   * supports a higher one. See docs/guides/upgrades.md.
    */
   readonly clusterVersion: number
   /** All members, in the order of their ids. */

@@ -18,7 +18,7 @@ export const SQL_TYPES: Readonly<Record<FieldType, string>> = {
 export function declaredType(declared: string): FieldType | null {
   if (/INT/i.test(declared)) return 'integer'
   if (/CHAR|CLOB|TEXT/i.test(declared)) return 'text'
-  // FLOAT32(n) is a vector of n elements: docs/vector-search.md.
+  // FLOAT32(n) is a vector of n elements: docs/guides/vector-search.md.
   if (/BLOB|^FLOAT32\s*\(/i.test(declared)) return 'blob'
   if (/REAL|FLOA|DOUB|NUM|DEC/i.test(declared)) return 'real'
   // Other types, such as DATETIME, stay open: some tools store text in them, and others numbers.

@@ -1,5 +1,5 @@
 /**
- * Keeps a copy of quorumlite databases in DuckDB, for reports. See docs/duckdb.md.
+ * Keeps a copy of quorumlite databases in DuckDB, for reports. See docs/guides/duckdb.md.
  *
  * @module @quorumlite/duckdb
  */

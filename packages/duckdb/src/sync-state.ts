@@ -1,4 +1,4 @@
-// What a sync stores in DuckDB beside the rows, in the same transactions: see docs/duckdb.md.
+// What a sync stores in DuckDB beside the rows, in the same transactions: see docs/guides/duckdb.md.
 
 import { randomUUID } from 'node:crypto'
 import type { Cursor } from '@quorumlite/feed'

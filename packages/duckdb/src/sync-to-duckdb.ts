@@ -20,7 +20,7 @@ import { KEY_COLUMN } from './table-layout.ts'
 
 /**
  * Keeps a copy of one database in DuckDB, or of many in tables with a tenant column. It resolves
- * when DuckDB has caught up, and then follows the commits until it is closed. See docs/duckdb.md.
+ * when DuckDB has caught up, and then follows the commits until it is closed. See docs/guides/duckdb.md.
  *
  * @param duckdb the sync opens its own connection, so that queries do not run in its transactions
  * @throws QuorumliteError as without `follow`
@@ -39,7 +39,7 @@ export function syncToDuckDB(
 /**
  * Brings a copy in DuckDB up to date with all writes that were acknowledged before the call: of one
  * database, or of many in tables with a tenant column. The first call takes a snapshot, and later
- * ones read only the changes. Each is applied exactly once, also after a crash. See docs/duckdb.md.
+ * ones read only the changes. Each is applied exactly once, also after a crash. See docs/guides/duckdb.md.
  *
  * @param db with the option `databases`, any database of the client
  * @param duckdb of `@duckdb/node-api` 1.4 or later. A connection must run nothing else until the

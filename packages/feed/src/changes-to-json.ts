@@ -1,4 +1,4 @@
-// Batches as JSON, for the command line, server-sent events and webhooks: see docs/changes.md.
+// Batches as JSON, for the command line, server-sent events and webhooks: see docs/guides/changes.md.
 
 import type { Row } from '@quorumlite/client'
 import type { Change, ChangeBatch, RowChange, TableChange } from './change-types.ts'

@@ -23,7 +23,7 @@ const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
 /**
  * Deletes changes from the feed now, instead of after `keep`: they have the values of deleted rows.
  * Consumers that have read them continue; the others fail with CURSOR_TOO_OLD. It does nothing if
- * the feed is off. It needs the role `admin`. See docs/erase-data.md.
+ * the feed is off. It needs the role `admin`. See docs/guides/erase-data.md.
  *
  * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
  * UPGRADE_REQUIRED if the leader runs release 0.3; the errors of a write

@@ -3,7 +3,7 @@ import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@qu
 import type { GatewayArchive } from './api/archive-types.ts'
 
 /**
- * The limits of a gateway. Sizes are in bytes, times in milliseconds. docs/http.md says what
+ * The limits of a gateway. Sizes are in bytes, times in milliseconds. docs/guides/http.md says what
  * happens when each is exceeded.
  */
 export interface GatewayLimits {

@@ -1,7 +1,7 @@
 /**
  * What operators and their tools need: members and access, the rotation of secrets, metrics,
  * imports and exports, dry runs of migrations, and the recovery of a cluster.
- * See docs/operations.md.
+ * See docs/guides/operations.md.
  *
  * @module quorumlite/admin
  */

@@ -1,5 +1,5 @@
 /**
- * Backups, the continuous archive, its keys, and restores from it. See docs/archive.md. To let the
+ * Backups, the continuous archive, its keys, and restores from it. See docs/guides/archive.md. To let the
  * nodes write an archive, the option `archive` of `open` is enough.
  *
  * @module quorumlite/archive

@@ -1,6 +1,6 @@
 /**
  * Everything that follows the commits of a database: the change feed, webhooks, changesets and live
- * queries. See docs/changes.md and docs/live-queries.md.
+ * queries. See docs/guides/changes.md and docs/guides/live-queries.md.
  *
  * @module quorumlite/changes
  */

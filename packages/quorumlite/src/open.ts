@@ -43,7 +43,7 @@ export interface OpenOptions extends NodeOptions {
   readonly local?: LocalDatabasesOptions
   /**
    * Serves the protocols of libSQL and rqlite, and the console, to clients with a token: see
-   * docs/http.md. The gateway runs in a thread of its own. Default: no gateway, and its code is not
+   * docs/guides/http.md. The gateway runs in a thread of its own. Default: no gateway, and its code is not
    * loaded.
    *
    * @example
@@ -55,7 +55,7 @@ export interface OpenOptions extends NodeOptions {
   readonly http?: HttpOptions | undefined
   /**
    * A continuous archive of all databases, from which any second can be restored: see
-   * docs/archive.md. Give all nodes the same settings; a thread of the leader writes the archive. A
+   * docs/guides/archive.md. Give all nodes the same settings; a thread of the leader writes the archive. A
    * store that cannot be used is reported in the log and the status, and does not keep the node
    * from serving. Nodes with empty directories do not found a new cluster if the archive has an
    * earlier one: see `ifExists`. Default: no archive, and its code is not loaded.

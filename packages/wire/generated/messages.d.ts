@@ -1211,7 +1211,7 @@ export interface SnapshotProgress {
 export declare const SnapshotProgress: MessageCodec<SnapshotProgress>
 
 export interface LimitUsage {
-  /** The name of the limit, as in docs/limits.md. */
+  /** The name of the limit, as in docs/reference/limits.md. */
   readonly name: string
   /**
    * The usage, in the unit of the limit. For a limit per client or per stream, it is the usage of

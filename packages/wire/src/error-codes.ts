@@ -1,4 +1,4 @@
-// The table of all error codes, with their hints. docs/errors.md is generated from it.
+// The table of all error codes, with their hints. docs/reference/errors.md is generated from it.
 
 /**
  * All error codes. They are part of the protocol: never change the meaning of one.

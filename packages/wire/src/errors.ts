@@ -40,7 +40,7 @@ export interface QuorumliteErrorOptions {
 
 /**
  * The error of every refused or failed operation. `code` says what has happened (see
- * docs/errors.md), `retryable` whether the same call may succeed later, and `hint` what a person
+ * docs/reference/errors.md), `retryable` whether the same call may succeed later, and `hint` what a person
  * can do. Bugs in quorumlite throw AssertionErrors instead.
  *
  * @example

@@ -88,7 +88,7 @@ export function clusterVersionOfState(format: number): number {
 /** Creates the error for data that release 0.3 has to upgrade before this release can read it. */
 export function formatTooOld(message: string): QuorumliteError {
   return new QuorumliteError('FORMAT_VERSION', message, {
-    hint: `Start the nodes once with release 0.3, and let the cluster version rise to ${CLUSTER_VERSION_MIN}. Then stop each gracefully, which writes a checkpoint, and start it with this release. Nothing is corrupt. See docs/upgrades.md.`,
+    hint: `Start the nodes once with release 0.3, and let the cluster version rise to ${CLUSTER_VERSION_MIN}. Then stop each gracefully, which writes a checkpoint, and start it with this release. Nothing is corrupt. See docs/guides/upgrades.md.`,
   })
 }
 

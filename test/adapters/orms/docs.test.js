@@ -14,7 +14,7 @@ const directory = mkdtempSync('docs-')
 
 await test('the programs compile', () => {
   for (const page of PAGES) {
-    const text = readFileSync(join(root, `docs/${page}.md`), 'utf8')
+    const text = readFileSync(join(root, `docs/guides/${page}.md`), 'utf8')
     writeFileSync(join(directory, `${page}.ts`), /```ts orms\n([^]*?)```/.exec(text)[1])
   }
   const ts = createRequire(join(root, 'package.json'))('typescript')

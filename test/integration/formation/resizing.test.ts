@@ -1,4 +1,4 @@
-// The steps of docs/deployment.md for Kubernetes, where one name stands for all nodes.
+// The steps of docs/guides/deployment.md for Kubernetes, where one name stands for all nodes.
 
 import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'

@@ -2,7 +2,7 @@ import type { Client } from '@quorumlite/client'
 import type { InlineCluster, InlineClusterOptions } from '../../support/inline-cluster.ts'
 import type { RawClient } from '../../support/raw-client.ts'
 
-/** Drives one entry of docs/limits.md past its limit. */
+/** Drives one entry of docs/reference/limits.md past its limit. */
 export interface LimitCase {
   /** The default in the code, in bytes, milliseconds or as a count. The page has to state the same. */
   readonly value: number

@@ -1,4 +1,4 @@
-// Reads the tables of docs/limits.md, and drives each entry past its limit while another client writes.
+// Reads the tables of docs/reference/limits.md, and drives each entry past its limit while another client writes.
 
 import type { Client } from '@quorumlite/client'
 import { describeLimit } from '@quorumlite/wire'
@@ -39,11 +39,13 @@ const UNITS: Readonly<Record<string, number>> = {
 }
 
 const ROW = /^\| `(\w+)` \|[^|\n]+\| ([\d,.]+) ?(\w*)[^|]*\| (?:`([A-Z_]+)`)?/gm
-const ENTRIES = [...read('docs/limits.md').matchAll(ROW)].map(([, name, number, unit, code]) => ({
-  name: name!,
-  value: Number(number!.replaceAll(',', '')) * (UNITS[unit!] ?? 1),
-  code,
-}))
+const ENTRIES = [...read('docs/reference/limits.md').matchAll(ROW)].map(
+  ([, name, number, unit, code]) => ({
+    name: name!,
+    value: Number(number!.replaceAll(',', '')) * (UNITS[unit!] ?? 1),
+    code,
+  }),
+)
 
 test('the page has the names and values of the code', () => {
   expect(new Map(ENTRIES.map(({ name, value }) => [name, value]))).toEqual(

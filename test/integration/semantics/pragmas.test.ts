@@ -1,4 +1,4 @@
-// Runs the table of docs/pragmas.md.
+// Runs the table of docs/reference/pragmas.md.
 import { readFileSync } from 'node:fs'
 import type { Database } from '@quorumlite/client'
 import { drizzle } from '@quorumlite/drizzle'
@@ -9,7 +9,7 @@ import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 34, nodes: 1 })
 
-const page = readFileSync(new URL('../../../docs/pragmas.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../docs/reference/pragmas.md', import.meta.url), 'utf8')
 const TABLE = [...page.matchAll(/^\| (`[^|]*`) \| ([a-z -]+) \| (.*) \|$/gm)].flatMap(
   ([, names, rule, notes]) =>
     names!.match(/\w+/g)!.map((name) => ({ name, rule: rule!, notes: notes! })),

@@ -1,6 +1,6 @@
 // The same scripts run in stock SQLite (the build of the package wa-sqlite), in the shell and
 // through the gateway. Each statement has the same outcome in all three, except for the differences
-// that docs/pragmas.md lists under "SQL sessions".
+// that docs/reference/pragmas.md lists under "SQL sessions".
 
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

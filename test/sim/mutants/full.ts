@@ -1,4 +1,4 @@
-// Planted bugs in node, SQL worker, storage and client. Each one breaks a rule of docs/architecture.md.
+// Planted bugs in node, SQL worker, storage and client. Each one breaks a rule of docs/explanations/architecture.md.
 
 import { type Mutant, mutantsOf } from './mutant.ts'
 

@@ -1,5 +1,5 @@
-/* The SQL functions that this build adds to those of SQLite: docs/vector-search.md and
-** docs/functions.md describe them for users.
+/* The SQL functions that this build adds to those of SQLite: docs/guides/vector-search.md and
+** docs/guides/functions.md describe them for users.
 **
 ** The watchdog meters only SQLite's own loops. So each of these functions reports its work to
 ** ql_work_is_overdue, and takes all its memory from SQLite, which frees it with an abandoned

@@ -1,7 +1,7 @@
 /* Restricts SQL text by an allow-list: everything else is refused, including features of later
 ** SQLite versions. Connections are shared by the requests of many clients. SQL may change the
 ** database, which is replicated, but not the connection, which would affect later requests.
-** docs/pragmas.md lists the rules for users. */
+** docs/reference/pragmas.md lists the rules for users. */
 #include <stddef.h>
 
 #include "sql/connection.h"

@@ -32,7 +32,7 @@ export type ArchiveKeys = { readonly file: string } | string | Uint8Array
 
 export interface StoreOptions {
   /**
-   * The keys that encrypt and authenticate the archive: see docs/archive-encryption.md. An archive
+   * The keys that encrypt and authenticate the archive: see docs/guides/archive-encryption.md. An archive
    * is either encrypted from its start or never, and an encrypted one cannot be read without its
    * keys. Default: the archive is not encrypted.
    */

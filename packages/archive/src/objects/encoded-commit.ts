@@ -1,4 +1,4 @@
-// The layout of a commit as the nodes encode it. See "Commits" in docs/formats.md.
+// The layout of a commit as the nodes encode it. See "Commits" in docs/reference/formats.md.
 
 import { COMMIT_HEADER, DATABASE_PAGES_MAX, PAGE_BYTES, readCommitHeader } from '@quorumlite/wire'
 

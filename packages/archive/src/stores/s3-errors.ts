@@ -48,7 +48,7 @@ const EXPLANATIONS: readonly Explanation[] = [
   {
     codes: ['NotImplemented', 'MethodNotAllowed', 405],
     cause: 'the store does not implement this request, or one of its headers',
-    hint: 'Use a store or gateway that supports it. docs/archive-stores.md lists the requests that the archive sends.',
+    hint: 'Use a store or gateway that supports it. docs/guides/archive-stores.md lists the requests that the archive sends.',
   },
   {
     codes: ['RequestTimeTooSkewed', 'RequestExpired'],

@@ -21,7 +21,7 @@ import type { AdapterOptions } from './run-statement.ts'
 
 /**
  * Executes the statements of one run of Kysely's Migrator or of `inMigration` under the foreign key
- * rules of docs/migrations.md:
+ * rules of docs/guides/migrations.md:
  * foreign keys are off at first, DROP TABLE never changes child rows, and new
  * violations are an error. A run that writes nothing checks nothing. The statements run in an SQL
  * session, so a migration may send BEGIN, COMMIT, ROLLBACK and savepoints, and also VACUUM.

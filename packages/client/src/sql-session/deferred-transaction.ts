@@ -1,7 +1,7 @@
 // A plain BEGIN does not say whether its transaction will write. If it began on a snapshot, all but
 // one of several transactions that read and then change a row would fail. If it kept the writer, a
 // reader that pauses would block all writes. So it takes the writer, and exchanges that for a
-// snapshot of the same state if it has only read for a while (docs/pragmas.md#a-plain-begin).
+// snapshot of the same state if it has only read for a while (docs/reference/pragmas.md#a-plain-begin).
 
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'

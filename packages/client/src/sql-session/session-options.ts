@@ -25,7 +25,7 @@ export interface SqlSessionOptions {
   /** The initial settings, for example the `settings` of an earlier session. */
   readonly settings?: readonly SettingChange[]
   /**
-   * What `PRAGMA foreign_keys` does (docs/pragmas.md#foreign-keys).
+   * What `PRAGMA foreign_keys` does (docs/reference/pragmas.md#foreign-keys).
    * - `connection`, the default: it is ignored within a transaction, as in SQLite.
    * - `script`: it also applies within a transaction, until the end of that. Once it has been off,
    *   DROP TABLE leaves the rows of child tables alone, even after an ON.

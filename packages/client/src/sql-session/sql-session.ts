@@ -1,6 +1,6 @@
 // The driver has methods for transactions, but the shell, the HTTP gateway and migrations get BEGIN,
 // COMMIT, savepoints and pragmas as text. This file is the one place that turns such text into
-// calls of the driver. docs/pragmas.md#sql-sessions lists how the result differs from SQLite.
+// calls of the driver. docs/reference/pragmas.md#sql-sessions lists how the result differs from SQLite.
 
 import { onAbort, systemClock } from '@quorumlite/runtime'
 import { parsePragma, QuorumliteError, type SqlParameters } from '@quorumlite/wire'

@@ -1,6 +1,6 @@
 // A plain BEGIN holds the writer while it is not known whether it will write. If the plain BEGINs of
 // a client all waited on the node, a write would wait for each of them. So they wait in the client,
-// and ask for the writer one at a time (docs/pragmas.md#a-plain-begin).
+// and ask for the writer one at a time (docs/reference/pragmas.md#a-plain-begin).
 
 import { type Clock, settlesWithin } from '@quorumlite/runtime'
 import type { Database } from '../api/database.ts'

@@ -1,4 +1,4 @@
-// Makes PRAGMA settings last as they do on an ordinary SQLite connection (docs/pragmas.md). Nodes
+// Makes PRAGMA settings last as they do on an ordinary SQLite connection (docs/reference/pragmas.md). Nodes
 // share their connections among all clients, so on a node a setting ends with its request. The
 // driver therefore remembers the settings of each handle (a `Database` object or an adapter), and
 // sends them along with its requests.

@@ -62,7 +62,7 @@ export function statementsOf(sql: string, limit?: number): readonly SplitStateme
   return knownTexts.get(sql)?.split ?? splitStatements(sql, limit)
 }
 
-/** The settings of docs/pragmas.md, with their initial values. */
+/** The settings of docs/reference/pragmas.md, with their initial values. */
 export const INITIAL_SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['foreign_keys', true],
   ['defer_foreign_keys', false],

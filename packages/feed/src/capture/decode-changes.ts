@@ -1,4 +1,4 @@
-// Decodes a row of the table of changes: see "Change feed" in docs/formats.md.
+// Decodes a row of the table of changes: see "Change feed" in docs/reference/formats.md.
 
 import { toRow } from '@quorumlite/client/internal'
 import {

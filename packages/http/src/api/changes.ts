@@ -16,7 +16,7 @@ const Batch = v.object({
       v.looseObject({
         op: v.picklist(['insert', 'update', 'delete', 'schema', 'reload', 'reset']),
       }),
-      'docs/changes.md has the fields of each kind.',
+      'docs/guides/changes.md has the fields of each kind.',
     ),
   ),
 })

@@ -4,7 +4,7 @@ import { type Description, FILE } from './define-endpoint.ts'
 import { EVENTS } from './server-sent-events.ts'
 
 const Failure = v.object({
-  code: v.pipe(v.string(), v.description('Stable. docs/errors.md lists the codes.')),
+  code: v.pipe(v.string(), v.description('Stable. docs/reference/errors.md lists the codes.')),
   message: v.string(),
   hint: v.pipe(v.string(), v.description('What a person can do.')),
 })

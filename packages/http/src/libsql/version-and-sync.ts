@@ -28,7 +28,10 @@ export function refuseSync(c: RequestContext): Response {
   const type = c.req.header('content-type')
   // The status is not 501, because the clients repeat a request after any status from 500.
   if (!type?.startsWith('application/grpc'))
-    return respondError(c, new HttpError(400, 'SYNC_NOT_SUPPORTED', NO_SYNC, 'See docs/http.md.'))
+    return respondError(
+      c,
+      new HttpError(400, 'SYNC_NOT_SUPPORTED', NO_SYNC, 'See docs/guides/http.md.'),
+    )
   // A client of gRPC shows only the error in these headers.
   return c.body(null, 200, {
     'content-type': 'application/grpc-web+proto',

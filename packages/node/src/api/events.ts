@@ -106,7 +106,7 @@ export type StalledPart = 'disk' | 'SQL worker' | 'apply loop'
 
 /**
  * A part of this node has had work but made no progress for five election timeouts (`stalled`), or
- * that part works again (`stallEnded`). See docs/operations.md.
+ * that part works again (`stallEnded`). See docs/guides/operations.md.
  */
 export interface StallEvent {
   readonly kind: 'stalled' | 'stallEnded'
@@ -150,7 +150,7 @@ export interface ClusterVersionRaisedEvent {
 
 /**
  * Records an administrative action, or a refused request or login. The node that answered the
- * request reports the event. See docs/security.md.
+ * request reports the event. See docs/guides/security.md.
  */
 export interface AuditEvent {
   readonly kind: 'audit'
@@ -229,7 +229,7 @@ export interface AddressProblemEvent {
 
 /**
  * A node of another timeline may have writes that this node lacks. This node keeps running. See
- * docs/disaster-recovery.md.
+ * docs/guides/disaster-recovery.md.
  */
 export interface TimelineConflictEvent {
   readonly kind: 'timelineConflict'
@@ -256,7 +256,7 @@ export interface RoleChangedEvent extends RoleChange {
 /**
  * The archive cannot be written (`archiveFailed`), or can be written again (`archiveRecovered`);
  * the node serves requests in both cases. `archiveRestored` means that this node has restored the
- * cluster from the archive, because all data directories were empty. See docs/archive.md.
+ * cluster from the archive, because all data directories were empty. See docs/guides/archive.md.
  */
 export interface ArchiveEvent {
   readonly kind: 'archiveFailed' | 'archiveRecovered' | 'archiveRestored'

@@ -94,7 +94,7 @@ export interface MonitoredNode extends Node {
 
 /**
  * Returns what this node has measured, as an object or in the text format of Prometheus. It works
- * without a leader. docs/monitoring.md lists the metrics.
+ * without a leader. docs/reference/monitoring.md lists the metrics.
  *
  * @throws the cause if the node has failed; QuorumliteError CLOSED, INVALID_ARGUMENT
  */

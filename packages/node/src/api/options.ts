@@ -107,12 +107,12 @@ export interface NodeOptions extends AddressOptions {
   /**
    * Whether this node gets a read lease while it has linearizable reads. It then answers them
    * without asking the leader, most of them in the calling thread. That assumes that the machine's
-   * clocks do not both stand still, and makes writes wait for this node: see docs/guarantees.md.
+   * clocks do not both stand still, and makes writes wait for this node: see docs/explanations/guarantees.md.
    * With false, the node still honours the leases of others. Default: true.
    */
   readonly readLeases?: boolean
   readonly timing?: Partial<RaftTiming>
-  /** Overrides the default limits, which docs/limits.md lists. Use the same values on all nodes. */
+  /** Overrides the default limits, which docs/reference/limits.md lists. Use the same values on all nodes. */
   readonly limits?: LimitOptions
   /**
    * The `host:port` on which the node answers health checks over HTTP. `/live`, `/ready` and

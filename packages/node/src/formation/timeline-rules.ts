@@ -100,7 +100,7 @@ export function describeRival(own: Contender, other: Contender): string {
     leadOf(own, other) <= 0
       ? 'was recovered separately, and may have other writes'
       : `may have acknowledged writes of timeline ${timelineNumber(other.timeline)} that this one lacks`
-  return `${nameOf(other)} ${what}. To keep this timeline, run ${REJOIN} there, which deletes nothing, and start that node. Otherwise see docs/disaster-recovery.md`
+  return `${nameOf(other)} ${what}. To keep this timeline, run ${REJOIN} there, which deletes nothing, and start that node. Otherwise see docs/guides/disaster-recovery.md`
 }
 
 export function nameOf({ self }: Pick<Contender, 'self'>): string {

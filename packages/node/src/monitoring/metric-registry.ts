@@ -16,7 +16,7 @@ const BOUNDS_MS = [
 
 /**
  * The metrics of one node. Each component registers its metrics when it is built, and
- * docs/monitoring.md has a row for each metric. Names follow the conventions of Prometheus, and get
+ * docs/reference/monitoring.md has a row for each metric. Names follow the conventions of Prometheus, and get
  * the prefix `quorumlite_`.
  *
  * `/metrics` needs no login. So labels have values from fixed sets, and never contain SQL or the

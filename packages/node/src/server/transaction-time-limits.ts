@@ -13,7 +13,7 @@ const WEEK_MS = 7 * 24 * 3_600_000
 
 /**
  * Decides how long a transaction may stay open, and how long its client may be silent. See "Write
- * transactions" in docs/limits.md.
+ * transactions" in docs/reference/limits.md.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if its caller asks for more than the maximum
  */

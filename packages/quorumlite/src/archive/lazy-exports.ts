@@ -7,7 +7,7 @@ import type { Client } from '@quorumlite/client'
 import type { Archive } from './archive-types.ts'
 
 /**
- * Opens an archive: `s3://BUCKET/PATH`, `file:///PATH` or a path. See docs/archive.md.
+ * Opens an archive: `s3://BUCKET/PATH`, `file:///PATH` or a path. See docs/guides/archive.md.
  *
  * @throws QuorumliteError INVALID_ARGUMENT; ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or
  * ARCHIVE_NOT_ENCRYPTED if the option `keys` does not fit the archive

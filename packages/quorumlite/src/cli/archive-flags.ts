@@ -9,7 +9,7 @@ import { describeProgress } from './parse-size.ts'
 export const URL_HELP = `URL is s3://BUCKET/PATH, file:///PATH or a path. For another store than AWS,
 add ?endpoint=https://HOST. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from
 AWS_PROFILE, or from the role of the pod, container or instance. HTTPS_PROXY is honoured. See
-docs/archive-stores.md.`
+docs/guides/archive-stores.md.`
 
 export const EVERY_HELP = 'how often new commits are uploaded (default: 1s)'
 export const LTX_EVERY_HELP = 'how often changed databases get a file for Litestream (default: 1m)'

@@ -69,7 +69,7 @@ export async function scriptToFile(
 /**
  * Runs the statements of a script on an unrestricted connection, which dumps of virtual tables
  * need. A pragma is honoured or refused, and `foreign_keys` follows the rules of requests
- * (docs/pragmas.md).
+ * (docs/reference/pragmas.md).
  */
 class LocalScript {
   readonly #connection: Connection

@@ -25,7 +25,7 @@ const OPTIONS_RULE = rule.object<ReadReplicaOptions>({
 
 /**
  * Copies a database into the memory of this process, and keeps it current: see
- * docs/read-replicas.md. Resolves when it has all writes that were acknowledged before the call.
+ * docs/guides/read-replicas.md. Resolves when it has all writes that were acknowledged before the call.
  * The process needs no node and no disk. Writes go through the client.
  *
  * It needs the role `admin` for the database, because its pages contain deleted rows. All replicas

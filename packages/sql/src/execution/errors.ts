@@ -69,11 +69,11 @@ const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer lar
 const ROW_SIZE_HINT = `One row takes at most ${ROW_BYTES_MAX} bytes (${describeLimit('rowBytesMax')}).`
 export const UNSAFE_FUNCTION: RegExp = /unsafe use of \S+\(\)/
 const UNSAFE_FUNCTION_HINT =
-  'A schema cannot use this function. Call it in the statements that read or write the table. If the module of the option `functions` replaces a built-in one with it, remove that export: see docs/functions.md.'
+  'A schema cannot use this function. Call it in the statements that read or write the table. If the module of the option `functions` replaces a built-in one with it, remove that export: see docs/guides/functions.md.'
 const FAILED_FUNCTION = /^function \S+\(\) /
 const FAILED_FUNCTION_HINT = 'The function is from the module of the option `functions`.'
 const UNKNOWN_FUNCTION_HINT =
-  'Correct its name, or define it on every node, with the option `functions`: see docs/functions.md.'
+  'Correct its name, or define it on every node, with the option `functions`: see docs/guides/functions.md.'
 const DAMAGED_MESSAGE = 'a page on the disk of this node is corrupt or cannot be read'
 const DAMAGED_HINT =
   'The node replaces the page by that of a peer. If none has it, restore the database from a backup.'

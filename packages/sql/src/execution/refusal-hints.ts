@@ -1,4 +1,4 @@
-// What to do instead of a statement that is refused. docs/pragmas.md has the same advice.
+// What to do instead of a statement that is refused. docs/reference/pragmas.md has the same advice.
 import { SETTINGS } from '@quorumlite/sqlite'
 
 export const TRANSACTION_HINT =
@@ -21,7 +21,7 @@ export function refusalHint(reason: string): string | undefined {
   if (verb === 'temp') return TEMPORARY_HINT
   if (verb !== 'pragma') return undefined
   const hint = PRAGMA_HINTS.find(([names]) => names.includes(name))?.[1]
-  return hint ?? 'docs/pragmas.md lists the pragmas that can be used, and how.'
+  return hint ?? 'docs/reference/pragmas.md lists the pragmas that can be used, and how.'
 }
 
 const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])[] = [

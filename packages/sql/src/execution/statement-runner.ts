@@ -48,7 +48,7 @@ export function needsRunner(sql: string, clusterVersion: number): boolean {
 
 /**
  * Runs the SQL texts of one transaction, which the caller begins and ends. Gives settings and
- * transaction control their meaning within it (docs/pragmas.md):
+ * transaction control their meaning within it (docs/reference/pragmas.md):
  * - A setting holds from its PRAGMA to the end of the transaction.
  * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so
  *   it commits nothing.

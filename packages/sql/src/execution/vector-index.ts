@@ -37,7 +37,7 @@ const PARAMETER =
   /^'(metric=(cos|cosine|l2)|(type|compress_neighbors|alpha|search_l|insert_l|max_neighbors)=[\w.]+)'$/i
 const COLUMN_TYPE = /^(?:F32_BLOB|FLOAT32)\s*\(\s*(\d+)\s*\)$/i
 const HINT =
-  'Declare the column as F32_BLOB(768), with the dimensions of its vectors, and index it with (libsql_vector_idx(column)): see docs/vector-search.md.'
+  'Declare the column as F32_BLOB(768), with the dimensions of its vectors, and index it with (libsql_vector_idx(column)): see docs/guides/vector-search.md.'
 
 /**
  * Parses a statement that SQLite has compiled. Returns undefined unless it creates a vector index.

@@ -70,7 +70,7 @@ function blamingIndex<T>(name: string, work: () => T): T {
       `index ${quoteName(name)} does not work here (${cause.message})`,
     )
     const hint =
-      'Drop the index with libSQL, or convert its column with vector32(), and import the file again: see docs/vector-search.md.'
+      'Drop the index with libSQL, or convert its column with vector32(), and import the file again: see docs/guides/vector-search.md.'
     throw new QuorumliteError(code, message, { cause, hint })
   }
 }

@@ -1,6 +1,6 @@
 // The tables of a node's limits. The types and checks of the option `limits`, the flag `--limit`,
-// the names in errors and the tables of docs/limits.md are all derived from them. The docstring of
-// each settable limit is copied into docs/limits.md, and has to stay on one line.
+// the names in errors and the tables of docs/reference/limits.md are all derived from them. The docstring of
+// each settable limit is copied into docs/reference/limits.md, and has to stay on one line.
 // `isolatedDeclarations` needs the `as` in each row.
 
 import { COMMIT_HEADER } from '../commit-header.ts'
@@ -267,7 +267,7 @@ export const CONSTANT_LIMITS = [
 
 type Numbers<Table> = { readonly [Name in keyof Table]: number }
 
-/** The limits that can be set. docs/limits.md has their defaults and ranges. */
+/** The limits that can be set. docs/reference/limits.md has their defaults and ranges. */
 export interface LimitOptions extends Partial<Numbers<typeof STABLE_LIMITS>> {
   /** Experimental limits, which any release may change or remove. */
   readonly experimental?: Partial<Numbers<typeof EXPERIMENTAL_LIMITS>>

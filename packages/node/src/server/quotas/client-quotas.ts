@@ -6,7 +6,7 @@ import { SessionOpener } from './session-opener.ts'
 import type { UploadDisk } from './upload-disk.ts'
 import { UploadMemory } from './uploads.ts'
 
-/** The resources that all clients of this node share. See docs/limits.md. */
+/** The resources that all clients of this node share. See docs/reference/limits.md. */
 export class ClientQuotas {
   readonly requestBytes: Quota
   readonly unreadBytes: Quota

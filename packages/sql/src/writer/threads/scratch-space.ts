@@ -1,6 +1,6 @@
 // Counts the scratch files of the write that runs in a write thread: its changed pages, journals,
 // sorts and temporary tables. A database has one such write at a time, so this bounds what one
-// tenant can take of the leader's disk (docs/limits.md#scratch-space).
+// tenant can take of the leader's disk (docs/reference/limits.md#scratch-space).
 
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { limitExceeded, PAGE_BYTES, sizeOf, type NodeLimits } from '@quorumlite/wire'

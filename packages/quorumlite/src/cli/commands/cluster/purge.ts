@@ -8,7 +8,7 @@ export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
     .description(`Erases dropped databases and former versions of pages from the files of every
 member, while writes continue. The exit code is 1 if a member has not purged; it is then safe to run
-the command again. Deleted rows, the archive and copies need further steps: see docs/erase-data.md.`)
+the command again. Deleted rows, the archive and copies need further steps: see docs/guides/erase-data.md.`)
     .option('--wait <DURATION>', 'the time for the whole purge (default: 10m)', durationMs)
     .action(async (options) => {
       await using client = await connectBy(options)

@@ -35,7 +35,7 @@ export const define: DefineCommand = (command, io) => {
     .usage('[ACTION] --connect ADDRESS [--db NAME] [--after CURSOR] [--follow]')
     .description(`Prints the change feed of a database: one line of JSON for each batch of changes,
 with the cursor after which a later call continues. Its actions manage the feed and its webhooks. See
-docs/changes.md.`)
+docs/guides/changes.md.`)
     .option('--db <NAME>', 'the database', databaseName, 'main')
     .option('-a, --after <CURSOR>', `where to begin: ${AFTER_HELP} (default: now)`)
     .option('-f, --follow', 'waits for further commits, through outages, until it is interrupted')

@@ -15,7 +15,7 @@ export const define: DefineCommand = (command, io) => {
     .description(`Runs an HTTP gateway without a node: for curl, the clients of libSQL and rqlite,
 and the console. It has no data, and needs no secret or token, because each request carries one.
 When it listens, it prints one line of JSON: {"started":true,"url":..,"pid":..}. SIGINT and SIGTERM
-stop it, after the requests in progress. See docs/http.md.`)
+stop it, after the requests in progress. See docs/guides/http.md.`)
     .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable', commaSeparated)
     .option('-l, --listen <ADDRESS>', 'host:port, or :port for all interfaces', '127.0.0.1:4180')
     .option('--archive <URL>', 'lets administrators of all databases restore from this archive')

@@ -214,10 +214,10 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--limit <NAME=VALUE>',
-      'a limit of docs/limits.md, as in transactionTotalMs=60000 or experimental.sessionsMax=1000; repeatable',
+      'a limit of docs/reference/limits.md, as in transactionTotalMs=60000 or experimental.sessionsMax=1000; repeatable',
       repeatable,
     )
-    .optionsGroup('Archive (docs/archive.md; the same on all nodes):')
+    .optionsGroup('Archive (docs/guides/archive.md; the same on all nodes):')
     .option(
       '--archive <URL>',
       'the leader archives every commit to s3://BUCKET/PATH, or to a directory that all nodes share',
@@ -239,7 +239,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
-    .optionsGroup('HTTP gateway (docs/http.md):')
+    .optionsGroup('HTTP gateway (docs/guides/http.md):')
     .option(
       '--http <ADDRESS>',
       'serves the protocols of libSQL and rqlite, and the console, at host:port or :port',

@@ -20,7 +20,7 @@ newest one encrypts. Use one file for each archive, and keep a copy away from th
 nothing can be restored.
 
 To rotate: add a key, copy FILE to all nodes and archivers, retire the old key, and copy FILE again.
-Nothing has to be restarted. See docs/archive-encryption.md.`)
+Nothing has to be restarted. See docs/guides/archive-encryption.md.`)
   command
     .command('add')
     .description(
