@@ -3,8 +3,8 @@ import { DATABASE_NAME_RULE, type OptionRule, type OptionRules, rule } from '@qu
 import type { GatewayArchive } from './api/archive-types.ts'
 
 /**
- * The limits of a gateway. Sizes are in bytes, times in milliseconds. docs/guides/http.md says what
- * happens when each is exceeded.
+ * The limits of a gateway. Sizes are in bytes, times in milliseconds.
+ * docs/reference/http-api.md says what happens when each is exceeded.
  */
 export interface GatewayLimits {
   /** The largest request body. An uploaded database file is exempt. Default: 16 MiB. */

@@ -1,5 +1,5 @@
 // Runs random calls through @libsql/client, against the gateway and against libSQL in this process.
-// docs/guides/http.md lists the differences that `outcomeOf` removes.
+// docs/reference/http-api.md lists the differences that `outcomeOf` removes.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -37,7 +37,7 @@ export function withHttpFlags<Flags extends OptionValues>(
     .option('--no-console', 'does not serve the console')
     .option(
       '--http-limit <NAME=VALUE>',
-      'a limit of docs/guides/http.md, as in bodyBytesMax=1048576; repeatable',
+      'a limit of docs/reference/http-api.md, as in bodyBytesMax=1048576; repeatable',
       repeatable,
     )
   return command as Command<[], Flags & HttpFlags>
