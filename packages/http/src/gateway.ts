@@ -168,7 +168,7 @@ function createApp(context: GatewayContext): Hono<GatewayEnv> {
     // `@libsql/client` drops the last part of a URL that does not end with a slash.
     const hint = /^\/d\/v\d\//.test(c.req.path)
       ? 'The URL of a database has to end with a slash: /d/NAME/.'
-      : 'See docs/guides/http.md.'
+      : 'See docs/reference/http-api.md.'
     return respondError(c, new HttpError(404, 'NOT_FOUND', `${message}. ${hint}`, hint))
   })
   app.onError((err, c) => {

@@ -30,7 +30,7 @@ export function refuseSync(c: RequestContext): Response {
   if (!type?.startsWith('application/grpc'))
     return respondError(
       c,
-      new HttpError(400, 'SYNC_NOT_SUPPORTED', NO_SYNC, 'See docs/guides/http.md.'),
+      new HttpError(400, 'SYNC_NOT_SUPPORTED', NO_SYNC, 'See docs/reference/http-api.md.'),
     )
   // A client of gRPC shows only the error in these headers.
   return c.body(null, 200, {
