@@ -1,4 +1,4 @@
-# Alerting rules for Prometheus; see ../monitoring.md. Each cluster is one job, whose name begins with quorumlite.
+# Alerting rules for Prometheus; see ../guides/monitoring.md. Each cluster is one job, whose name begins with quorumlite.
 groups:
   - name: quorumlite
     rules:
