@@ -34,7 +34,9 @@ function readTable(): Map<string, string[]> {
   const table = new Map<string, string[]>()
   for (const line of read('docs/explanations/architecture.md').split('\n')) {
     const row =
-      /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/packages\/[a-z]+\) \|.*\| (.*) \|$/.exec(line)
+      /^\| \[`((?:@quorumlite\/)?[a-z]+)`\]\(\.\.\/\.\.\/packages\/[a-z]+\) \|.*\| (.*) \|$/.exec(
+        line,
+      )
     if (!row) continue
     const [, name = '', allowed = ''] = row
     const above = [...table.keys()]

@@ -8,7 +8,7 @@ const INTRODUCTION = `<!-- Generated from packages/wire/src/error-codes.ts: npx 
 An operation that is refused or fails throws a \`QuorumliteError\`. Its \`code\` never changes its meaning; its \`message\` may change.
 
 \`retryable\` says that the same call may succeed later, or at another node. \`hint\` says what a person can do. The table has the defaults of both: a single
-error may be more specific. [guarantees.md](guarantees.md#exactly-once) explains how to find out whether a failed write took effect.
+error may be more specific. [guarantees.md](../explanations/guarantees.md#exactly-once) explains how to find out whether a failed write took effect.
 
 | code | retryable | hint |
 |---|---|---|

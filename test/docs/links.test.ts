@@ -36,10 +36,11 @@ test.each(pages().filter((page) => /^(docs|[A-Z]+\.md)/.test(page)))(
   },
 )
 
+// The sidebar of the site is made from this list. docs/index.md is the home page of the site.
 test('docs/README.md lists every page of its folder', () => {
   const listed = new Set(linksOf('docs/README.md').map(({ path }) => path))
   const unlisted = pages().filter((page) => page.startsWith('docs/') && !listed.has(page))
-  expect(unlisted).toEqual(['docs/README.md'])
+  expect(unlisted).toEqual(['docs/README.md', 'docs/index.md'])
 })
 
 test('every guarantee of docs/explanations/guarantees.md has a test', () => {
@@ -48,6 +49,6 @@ test('every guarantee of docs/explanations/guarantees.md has a test', () => {
     .slice(1)
   const guarantees = tables.flatMap((table) => table.split('\n\n')[0]!.split('\n'))
   expect(guarantees.length).toBeGreaterThan(50)
-  const untested = guarantees.filter((row) => !/\]\(\.\.\/test\/[^)]+\.test\.ts\)/.test(row))
+  const untested = guarantees.filter((row) => !/\]\(\.\.\/\.\.\/test\/[^)]+\.test\.ts\)/.test(row))
   expect(untested).toEqual([])
 })
