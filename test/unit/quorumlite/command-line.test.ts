@@ -113,6 +113,15 @@ test('--json also applies to a refusal', async () => {
   expect(JSON.parse(out)).toMatchObject({ error: { code: 'INVALID_ARGUMENT', retryable: false } })
 })
 
+test('the help lists the commands under their tasks', async () => {
+  const { out } = await quorumlite('--help')
+  const paragraphs = out.split('\n\n')
+  for (const [name, , , task] of COMMANDS) {
+    expect(paragraphs.find((each) => each.startsWith(`${task}:\n`))).toContain(`\n  ${name} `)
+  }
+  expect(out).not.toContain('Commands:')
+})
+
 test('without a command, it prints the version or the help', async () => {
   expect(await quorumlite('-v')).toEqual({ code: 0, out: PRODUCT_VERSION, err: '' })
   expect(await quorumlite()).toEqual({ ...(await quorumlite('help')), code: 2 })

@@ -18,8 +18,9 @@ export async function runCommand(args: readonly string[], io: CommandIo): Promis
   let exitCode = 0
   let called = 'quorumlite'
   const program = createProgram(io)
-  for (const [name, summary, load] of COMMANDS) {
+  for (const [name, summary, load, task] of COMMANDS) {
     const command = new Subcommand(name).copyInheritedSettings(program).summary(summary)
+    command.helpGroup(`${task}:`)
     program.addCommand(command).hook('preSubcommand', async (_, chosen) => {
       if (chosen !== command) return
       called += ` ${name}`
