@@ -1,0 +1,106 @@
+// Follows docs/tutorial.md like a reader: it saves each file, runs each command in a shell, and
+// compares what the command prints with the block of text that follows it.
+
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { freeAddresses } from 'quorumlite'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ROOT } from '../architecture/sources.ts'
+import { fencesOf } from './markdown.ts'
+
+/** The ports of the three nodes and of their HTTP servers. They are replaced by free ones. */
+const PORTS = ['4101', '4102', '4103', '3001', '3002', '3003']
+const CLI = join(ROOT, 'packages/quorumlite/dist/cli/main.js')
+const WAIT = { timeout: 120_000, interval: 250 }
+const START = /^MACHINE=(\d) PORT=\d+ node server\.mjs$/
+/** These commands only read. The page tells the reader to repeat them until they print its text. */
+const REPEATED = /^npx quorumlite (status|sql --archive) /
+/** The blocks that install packages are left out. test/consumers checks how to install. */
+const INSTALLS = /^npm (ci|install)\b/m
+
+interface Service {
+  readonly child: ChildProcess
+  readonly exited: Promise<unknown>
+  output: string
+}
+
+/** The project of the reader, with a terminal for each machine and one for all other commands. */
+class Project {
+  readonly #directory: string
+  readonly #services = new Map<string, Service>()
+  readonly #env = { ...process.env, no_proxy: '*' }
+
+  constructor() {
+    // The project lies within the repository, so that it finds the built packages.
+    const cache = join(ROOT, 'node_modules/.cache')
+    mkdirSync(cache, { recursive: true })
+    this.#directory = mkdtempSync(join(cache, 'tutorial-'))
+  }
+
+  save(code: string): void {
+    const [, name] = /^\/\/ (\w+\.mjs)\n/.exec(code)!
+    writeFileSync(join(this.#directory, name!), code)
+  }
+
+  async run(commands: string): Promise<string> {
+    const script = commands.replaceAll('npx quorumlite', `node '${CLI}'`)
+    const options = { cwd: this.#directory, env: this.#env }
+    return (await promisify(execFile)('bash', ['-ec', script], options)).stdout
+  }
+
+  /** Presses Ctrl-C in the terminal of the machine if its service runs, and starts it again. */
+  async start(machine: string, command: string): Promise<void> {
+    const previous = this.#services.get(machine)
+    if (previous?.child.kill('SIGINT')) await previous.exited
+    const options = { cwd: this.#directory, env: this.#env }
+    const child = spawn('bash', ['-c', `exec env ${command}`], options)
+    const service: Service = { child, exited: once(child, 'exit'), output: '' }
+    this.#services.set(machine, service)
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (data) => (service.output += String(data)))
+    await vi.waitFor(() => expect(service.output).toContain(`machine ${machine} is ready`), WAIT)
+  }
+
+  async close(): Promise<void> {
+    for (const { child, exited } of this.#services.values()) {
+      child.kill('SIGKILL')
+      await exited
+    }
+    rmSync(this.#directory, { recursive: true })
+  }
+}
+
+test.skipIf(spawnSync('curl', ['--version']).error)('the tutorial works step by step', async () => {
+  const free = (await freeAddresses(PORTS.length)).map((address) => address.split(':')[1]!)
+  const withFreePorts = (text: string): string =>
+    text.replaceAll(/\b\d{4}\b/g, (number) => free[PORTS.indexOf(number)] ?? number)
+  const fences = fencesOf('docs/tutorial.md').filter(({ code }) => !INSTALLS.test(code))
+  const project = new Project()
+  onTestFinished(() => project.close(), WAIT.timeout)
+
+  async function runAndCompare(commands: string, shown: string, line: number): Promise<void> {
+    const printed = await project.run(commands)
+    // A line of three dots stands for output that the page leaves out.
+    for (const part of shown.split(/\n?^\.\.\.$\n?/m))
+      expect(printed, `docs/tutorial.md:${line}`).toContain(part)
+  }
+
+  let comparisons = 0
+  for (const [i, { language, line, code: written }] of fences.entries()) {
+    expect(['mjs', 'sh', 'text', 'mermaid']).toContain(language)
+    const code = withFreePorts(written)
+    if (language === 'mjs') project.save(code)
+    if (language !== 'sh') continue
+    const shown = fences[i + 1]?.language === 'text' ? fences[i + 1]!.code : ''
+    if (shown) comparisons++
+    const machine = START.exec(code)?.[1]
+    if (machine) await project.start(machine, code)
+    else if (REPEATED.test(code)) await vi.waitFor(() => runAndCompare(code, shown, line), WAIT)
+    else await runAndCompare(code, shown, line)
+  }
+  expect(comparisons).toBe(fences.filter(({ language }) => language === 'text').length)
+  expect(comparisons).toBeGreaterThan(5)
+})
