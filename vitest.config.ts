@@ -48,7 +48,9 @@ const QUICK_OTHER_TESTS = [
  */
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
+  'test/browser/site.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
+  'test/docs/tutorial.test.ts',
   'test/examples/{fastify-kysely,tenants}.test.ts',
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/page-memory.test.ts',

@@ -18,6 +18,13 @@ updates:
       # The types are those of the oldest supported Node.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
+  - package-ecosystem: npm
+    directory: /docs
+    schedule:
+      interval: monthly
+    groups:
+      site:
+        patterns: ['*']
   - package-ecosystem: github-actions
     directory: /
     schedule:

@@ -15,7 +15,7 @@ export function launchChromium(): Promise<Browser> {
   return chromium.launch({ executablePath: CHROMIUM!, args: ['--disable-gpu', '--disable-quic'] })
 }
 
-/** The console in a tab of its own. Closing it fails the test if the browser has reported any error. */
+/** The console, or the documentation site, in a tab of its own. Closing it fails the test if the browser has reported any error. */
 export class ConsoleTab implements AsyncDisposable {
   readonly page: Page
   /** Errors of scripts, requests and the content security policy; alerts; requests to other hosts. */
@@ -80,8 +80,12 @@ export class ConsoleTab implements AsyncDisposable {
     return readFile(await download.path())
   }
 
-  /** Runs axe-core in both themes, and checks that no text has become an element. */
-  async audit(): Promise<void> {
+  /**
+   * Runs axe-core in both themes, and checks that no text has become an element.
+   *
+   * @param waitForTheme for a page whose scripts apply the theme, which takes some time
+   */
+  async audit(waitForTheme?: (colorScheme: 'dark' | 'light') => Promise<void>): Promise<void> {
     if (!(await this.page.evaluate('window.axe !== undefined')))
       await this.page.evaluate(axe.source)
     // Only the contrast depends on the theme.
@@ -90,6 +94,7 @@ export class ConsoleTab implements AsyncDisposable {
       ['light', undefined],
     ] as const) {
       await this.page.emulateMedia({ colorScheme })
+      await waitForTheme?.(colorScheme)
       const options = JSON.stringify({ runOnly, resultTypes: ['violations'], preload: false })
       const violations = await this.page.evaluate<axe.Result[]>(
         `axe.run(${options}).then((it) => it.violations)`,

@@ -1,0 +1,128 @@
+// The documentation site in Chromium. `npm run docs:build` has to write it first.
+
+import { existsSync, readFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { extname, join } from 'node:path'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { filesBelow, read, ROOT } from '../architecture/sources.ts'
+import { fencesOf, pages } from '../docs/markdown.ts'
+import { CHROMIUM, ConsoleTab, launchChromium } from './console-tab.ts'
+
+const SITE = 'build/site'
+const PHONE = { width: 375, height: 740 }
+const CONTENT_TYPES: Record<string, string> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+}
+
+/** Questions of a new user, each with the pages that answer it. */
+const QUESTIONS: [question: string, answer: RegExp][] = [
+  ['how do I get started', /^\/tutorial/],
+  ['how do I back up to S3', /^\/guides\/archive/],
+  ['I deleted rows by mistake', /^\/(guides\/undo-a-mistake|tutorial)/],
+  ['deploy on Kubernetes', /^\/guides\/deployment/],
+  ['what happens when the leader dies', /^\/(explanations\/failover|tutorial)/],
+  ['can I use Prisma', /^\/guides\/prisma/],
+  ['connect from Python', /^\/guides\/http/],
+  ['how do I change the schema', /^\/guides\/migrations/],
+  ['how much memory do I need', /^\/guides\/sizing/],
+  ['can a read be stale', /^\/explanations\/what-a-read-sees/],
+]
+
+/** The pages that people wrote, and one generated page of each kind. */
+const SOURCES = [
+  ...pages().filter((page) => page.startsWith('docs/')),
+  'docs/reference/api/index.md',
+  'docs/reference/api/quorumlite/functions/open.md',
+  'docs/reference/api/quorumlite/interfaces/Database.md',
+]
+
+describe.skipIf(!CHROMIUM || !existsSync(join(ROOT, SITE)))('the site in Chromium', () => {
+  let browser: Browser
+  let server: Server
+  let origin: string
+
+  beforeAll(async () => {
+    server = createServer((request, response) => {
+      const file = join(ROOT, fileOf(new URL(request.url!, origin)))
+      if (!existsSync(file)) return void response.writeHead(404).end()
+      response.setHeader('content-type', CONTENT_TYPES[extname(file)] ?? 'application/octet-stream')
+      response.end(readFileSync(file))
+    }).listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    browser = await launchChromium()
+  })
+
+  afterAll(async () => {
+    await browser.close()
+    server.close()
+  })
+
+  /** Opens a page, and waits until Vue has taken it over. */
+  async function visit(path: string): Promise<ConsoleTab> {
+    const tab = await ConsoleTab.open(browser, origin + path)
+    await tab.page.waitForFunction("document.querySelector('#app').__vue_app__ !== undefined")
+    return tab
+  }
+
+  test('has no link to a missing page or anchor', () => {
+    const html = new Map(filesBelow(SITE, '.html').map((file) => [file, read(file)]))
+    expect(html.size).toBeGreaterThan(SOURCES.length)
+    const dead = new Set<string>()
+    for (const [file, text] of html) {
+      for (const [, href = ''] of text.matchAll(/<a [^>]*?href="([^"]+)"/g)) {
+        const url = new URL(href, origin + file.slice(SITE.length))
+        if (url.origin !== origin) continue
+        const expected = url.hash === '' ? '' : ` id="${decodeURIComponent(url.hash.slice(1))}"`
+        if (!html.get(fileOf(url))?.includes(expected)) dead.add(`${file}: ${href}`)
+      }
+    }
+    expect([...dead]).toEqual([])
+  })
+
+  test.each(SOURCES)('shows %s without errors, also on a phone', async (source) => {
+    await using tab = await visit(source.replace(/^docs(.*)\.md$/, '$1.html'))
+    const { page } = tab
+    const diagrams = fencesOf(source).filter(({ language }) => language === 'mermaid')
+    await expect.poll(() => page.locator('.diagram > svg').count()).toBe(diagrams.length)
+    await tab.audit(async (colorScheme) => {
+      const isDark = "document.documentElement.classList.contains('dark')"
+      await page.waitForFunction(`${isDark} === ${colorScheme === 'dark'}`)
+      await page.waitForFunction("document.querySelector('.diagram[aria-busy=true]') === null")
+    })
+    await page.setViewportSize(PHONE)
+    await expect
+      .poll(() => page.evaluate<number>('document.documentElement.scrollWidth'))
+      .toBeLessThanOrEqual(PHONE.width)
+  })
+
+  test('leads through its menu on a phone', async () => {
+    await using tab = await visit('/tutorial.html')
+    await tab.page.setViewportSize(PHONE)
+    await tab.page.locator('.VPLocalNav .menu').click()
+    await tab.page.locator('.VPSidebar').getByRole('link', { name: 'Error codes' }).click()
+    await tab.page.getByRole('heading', { level: 1, name: 'Error codes' }).waitFor()
+  })
+
+  test.each(QUESTIONS)('answers "%s" among its first three results', async (question, answer) => {
+    await using tab = await visit('/')
+    await tab.page.locator('#local-search button').click()
+    await tab.page.locator('#localsearch-input').fill(question)
+    const results = tab.page.locator('#localsearch-list a.result')
+    await results.first().waitFor()
+    const firstThree = (await results.all()).slice(0, 3)
+    const links = await Promise.all(firstThree.map((result) => result.getAttribute('href')))
+    expect(links).toContainEqual(expect.stringMatching(answer))
+  })
+})
+
+/** Returns the file that a static web server sends for a URL, from the root of the repository. */
+function fileOf({ pathname }: URL): string {
+  return SITE + decodeURIComponent(pathname).replace(/\/$/, '/index.html')
+}
