@@ -1,0 +1,29 @@
+{{- if .Values.serviceMonitor.enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ .Release.Name }}
+  labels:
+    {{- include "quorumlite.labels" . | nindent 4 }}
+    {{- with .Values.serviceMonitor.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "quorumlite.selectorLabels" . | nindent 6 }}
+      app.kubernetes.io/component: nodes
+  endpoints:
+    - port: health
+      path: /metrics
+      interval: {{ .Values.serviceMonitor.interval }}
+      relabelings:
+        # The alerting rules expect one job for each cluster, whose name begins with quorumlite.
+        - action: replace
+          targetLabel: job
+          replacement: quorumlite-{{ .Release.Namespace }}-{{ .Release.Name }}
+        # A pod gets a new address at each restart, but keeps its name.
+        - action: replace
+          sourceLabels: [__meta_kubernetes_pod_name]
+          targetLabel: instance
+{{- end }}

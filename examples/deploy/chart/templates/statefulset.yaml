@@ -1,0 +1,183 @@
+{{- include "quorumlite.validate" . }}
+{{- $embedded := .Values.embedded }}
+{{- $secrets := include "quorumlite.secrets" . | fromYaml }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels:
+    {{- include "quorumlite.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ .Release.Name }}
+  replicas: {{ .Values.replicas }}
+  # The first pod is not ready before the others run, so they have to start together.
+  podManagementPolicy: Parallel
+  # Services need a moment to route requests to a new pod, before the next one stops.
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      {{- include "quorumlite.selectorLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "quorumlite.selectorLabels" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ . }}
+      {{- else }}
+      automountServiceAccountToken: false
+      {{- end }}
+      enableServiceLinks: false
+      # A stop waits for open calls, for the next leader, and for the last upload to the archive.
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "quorumlite.selectorLabels" . | nindent 18 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "quorumlite.selectorLabels" . | nindent 20 }}
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              {{- include "quorumlite.selectorLabels" . | nindent 14 }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . }}
+        {{- end }}
+      {{- end }}
+      containers:
+        - name: {{ ternary "service" "node" $embedded.enabled }}
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if not $embedded.enabled }}
+          args:
+            {{- include "quorumlite.args" . | nindent 12 }}
+          {{- else if $embedded.command }}
+          command:
+            {{- toYaml $embedded.command | nindent 12 }}
+          {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Commands such as `kubectl exec POD -- quorumlite status` find the secret by this.
+            - name: QUORUMLITE_SECRET_FILE
+              value: /secrets/cluster/cluster.secret
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+            {{- if $embedded.enabled }}
+            - name: HOST
+              value: {{ .Values.listenHost | quote }}
+            - name: PORT
+              value: {{ $embedded.port | quote }}
+            - name: OPEN_OPTIONS
+              value: {{ mergeOverwrite (include "quorumlite.options" . | fromYaml) $embedded.options | toJson | quote }}
+            {{- end }}
+          {{- with .Values.archive.credentialsSecret }}
+          envFrom:
+            - secretRef: { name: {{ . | quote }} }
+          {{- end }}
+          ports:
+            - { name: quorumlite, containerPort: 4100 }
+            - { name: health, containerPort: 4180 }
+            {{- if .Values.gateway.enabled }}
+            - { name: gateway, containerPort: {{ .Values.gateway.port }} }
+            {{- end }}
+            {{- if $embedded.enabled }}
+            - { name: http, containerPort: {{ $embedded.port }} }
+            {{- end }}
+          # /live also answers 200 while a node waits for others or loads its data.
+          startupProbe:
+            httpGet: { path: /live, port: health }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: { path: /live, port: health }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            {{- if $embedded.enabled }}
+            httpGet: { path: {{ $embedded.readinessPath | quote }}, port: http }
+            {{- else }}
+            httpGet: { path: /ready, port: health }
+            {{- end }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          {{- if or $embedded.enabled .Values.gateway.enabled }}
+          # A Service still sends new connections to a pod for a moment after its deletion.
+          lifecycle:
+            preStop: { sleep: { seconds: 5 } }
+          {{- end }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+            {{- range $folder, $_ := $secrets }}
+            - { name: {{ $folder }}-secret, mountPath: /secrets/{{ $folder }}, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        {{- range $folder, $name := $secrets }}
+        # 288 is the mode 0440. A node refuses the default, 0644, with which all users can read.
+        - name: {{ $folder }}-secret
+          secret: { secretName: {{ $name | quote }}, defaultMode: 288 }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size | quote }} }

@@ -1,0 +1,15 @@
+# Values of the chart for plain nodes with an encrypted archive, a gateway and metrics.
+image:
+  repository: registry.example.com/quorumlite
+  tag: '1'
+clusterSecret: db
+archive:
+  url: s3://backups/shop
+  ifExists: restore
+  credentialsSecret: db-s3
+  keysSecret: db-archive-keys
+gateway:
+  enabled: true
+  tlsSecret: db-tls
+serviceMonitor:
+  enabled: true

@@ -1,0 +1,13 @@
+# The image of a service that embeds a node. Build it in the folder of the service:
+#   docker build --tag my-service .
+FROM node:24-slim
+ENV NODE_ENV=production
+WORKDIR /app
+COPY package.json package-lock.json ./
+COPY vendor vendor
+RUN npm ci && npm cache clean --force && install -d -o node -g node /data
+COPY server.js ./
+USER 1000:1000
+EXPOSE 3000 4100 4180
+# Node is started without npm or a shell, so that SIGTERM reaches the service.
+CMD ["node", "server.js"]

@@ -1,0 +1,9 @@
+# Values of the chart for a service that embeds its node.
+image:
+  repository: registry.example.com/my-service
+  tag: '1.0.0'
+clusterSecret: db
+embedded:
+  enabled: true
+  port: 3000
+  readinessPath: /ready
