@@ -49,6 +49,7 @@ const QUICK_OTHER_TESTS = [
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
   'test/browser/site.test.ts',
+  'test/deploy/*.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
   'test/docs/tutorial.test.ts',
   'test/examples/{fastify-kysely,tenants}.test.ts',

@@ -38,34 +38,55 @@ simulate() { # simulate NAME OPTION...
   check "$1" npm run --silent sim -- --seed "$QUORUMLITE_SEED" "${@:2}"
 }
 
+APT=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
+[ "$(id -u)" -eq 0 ] || APT=(sudo "${APT[@]}")
+
 # Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, strace, which counts
 # syncs, Prometheus, whose promtool tests the alarms, Chromium for the console, and nginx as a proxy.
 install_tools() {
   local packages=(clang-19 lld-19 libclang-rt-19-dev libclang-rt-19-dev-wasm32 wasi-libc sqlite3 strace)
-  local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
-  [ "$(id -u)" -eq 0 ] || apt=(sudo "${apt[@]}")
   dpkg -s "${packages[@]}" prometheus chromium nginx >/dev/null 2>&1 && return
-  check "apt-get update" "${apt[@]}" update &&
-    check "apt-get install" "${apt[@]}" install "${packages[@]}" &&
-    check "apt-get install prometheus chromium nginx" "${apt[@]}" install --no-install-recommends prometheus chromium nginx
+  check "apt-get update" "${APT[@]}" update &&
+    check "apt-get install" "${APT[@]}" install "${packages[@]}" &&
+    check "apt-get install prometheus chromium nginx" "${APT[@]}" install --no-install-recommends prometheus chromium nginx
 }
 
-# The S3 servers and Litestream, for the tests of the archive. Debian lacks most of them.
-install_counterparts() {
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/archive-counterparts
+# install_from_conda NAME FOLDER PROGRAMS PACKAGE...: puts the programs on the PATH, and installs
+# the packages into a cached folder if one of the programs is missing.
+install_from_conda() {
+  local name=$1 prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/$2 programs=$3
   local program missing=
+  shift 3
   PATH=$PATH:$prefix/bin
-  for program in minio weed rclone litestream; do
+  for program in $programs; do
     command -v "$program" >/dev/null || missing=yes
   done
   [ -n "$missing" ] || return 0
   if ! command -v micromamba >/dev/null; then
-    record "not run: install MinIO, SeaweedFS, rclone and Litestream (needs micromamba)"
+    record "not run: install $name (needs micromamba)"
     return
   fi
   rm -rf "$prefix"
-  check "install MinIO, SeaweedFS, rclone and Litestream" \
-    micromamba create -y -q -p "$prefix" -c conda-forge litestream=0.5 minio-server seaweedfs=4.18 rclone=1.73
+  check "install $name" micromamba create -y -q -p "$prefix" -c conda-forge "$@"
+}
+
+# The S3 servers and Litestream, for the tests of the archive. Debian lacks most of them.
+install_counterparts() {
+  install_from_conda "MinIO, SeaweedFS, rclone and Litestream" archive-counterparts \
+    "minio weed rclone litestream" litestream=0.5 minio-server seaweedfs=4.18 rclone=1.73
+}
+
+# The programs that read the files in examples/deploy and the workflows, for test/deploy.
+install_deployment_tools() {
+  install_from_conda "Helm, Compose and actionlint" deployment-tools \
+    "helm docker-compose actionlint" kubernetes-helm=4 docker-compose actionlint
+  install_from_conda "Kubernetes and etcd" kubernetes \
+    "kube-apiserver kube-controller-manager kubectl etcd" \
+    kubernetes-server=1.34 kubernetes-client=1.34 etcd
+  command -v systemd-analyze >/dev/null || {
+    check "apt-get update" "${APT[@]}" update &&
+      check "apt-get install systemd" "${APT[@]}" install --no-install-recommends systemd
+  }
 }
 
 # Installs what the checks need, or ends the run.

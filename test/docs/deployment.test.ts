@@ -2,25 +2,29 @@ import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { read } from '../architecture/sources.ts'
+import { quorumlite } from '../support/command-line.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-const page = read('docs/guides/deployment.md')
-const find = (pattern: RegExp): string => pattern.exec(page)![1]!
-const toList = (yaml: string): string[] => yaml.replaceAll("'", '').split(', ')
+const unit = read('examples/deploy/quorumlite.service').replaceAll('\\\n', ' ')
+const { services } = parse(read('examples/deploy/compose.yaml'), { merge: true }) as {
+  services: Record<string, { command: string[]; healthcheck: { test: string[] } }>
+}
 
+/** The arguments after `quorumlite`. test/deploy/pods.test.ts runs those of the Helm chart. */
 const COMMANDS = [
-  find(/^ExecStart=quorumlite start (.*)/m).split(' '),
-  toList(find(/command: \[start, (.*)\]/)),
-  toList(find(/args: \[start, (.*)\]/)),
+  /^ExecStart=\S+\/quorumlite (.*)/m.exec(unit)![1]!.split(/ +/),
+  services['db-1']!.command,
+  services['db-2']!.command,
 ]
-const LIVE = find(/livenessProbe: .*path: ([^,]+)/)
-const READY = find(/readinessProbe: .*path: ([^,]+)/)
+const [LIVE, READY] = ['/live', '/ready']
 
-test('one node of each recipe: all are live while they wait, and ready when they have formed a cluster', async () => {
+test('the nodes of systemd and Compose are live while they wait, and ready when they have formed a cluster', async () => {
   await using cluster = await ProcessCluster.prepare(COMMANDS.length)
-  chmodSync(cluster.secretFile, find(/defaultMode: (\d+)/))
+  // This is the mode of a credential of systemd.
+  chmodSync(cluster.secretFile, 0o440)
   const addresses = await freeAddresses(2 * COMMANDS.length)
   const [peers, health] = [addresses.slice(0, 3), addresses.slice(3)]
   const start = async (i: number): Promise<void> => {
@@ -28,10 +32,21 @@ test('one node of each recipe: all are live while they wait, and ready when they
       '--data': join(cluster.directory, `${i}`),
       '--secret': cluster.secretFile,
       '--peers': peers.join(),
+      '--listen': peers[i]!,
       '--health': health[i]!,
     }
-    const args = COMMANDS[i]!.map((value, at, all) => local[all[at - 1] ?? ''] ?? value)
-    cluster.nodes[i] = await NodeProcess.start([...args, '--listen', peers[i]!])
+    const [command, ...flags] = COMMANDS[i]!
+    expect(command).toBe('start')
+    const args = flags.map((flag) => {
+      const [name = ''] = flag.split('=')
+      return name in local ? `${name}=${local[name]}` : flag
+    })
+    cluster.nodes[i] = await NodeProcess.start(args)
+  }
+  const runHealthCheck = async (i: number): Promise<number> => {
+    const [form, program, ...args] = services['db-0']!.healthcheck.test
+    expect([form, program]).toEqual(['CMD', 'quorumlite'])
+    return (await quorumlite(...args.map((arg) => arg.replace('127.0.0.1:4180', health[i]!)))).code
   }
   const get = (i: number, path: string): Promise<Response | undefined> =>
     fetch(`http://${health[i]}${path}`).catch(() => undefined)
@@ -48,11 +63,13 @@ test('one node of each recipe: all are live while they wait, and ready when they
   )
   expect(await get(0, LIVE)).toMatchObject({ status: 200 })
   expect(await get(0, READY)).toMatchObject({ status: 503 })
+  expect(await runHealthCheck(0)).toBe(1)
   expect(await get(0, '/other')).toMatchObject({ status: 404 })
 
   await Promise.all([first, start(1), start(2)])
   await cluster.until(async () => (await statuses(READY)) === '200,200,200', 'ready nodes')
   await cluster.until(async () => (await statuses('/leader')) === '200,503,503', 'single leader')
+  await cluster.until(async () => (await runHealthCheck(0)) === 0, 'passing health check')
 
   await Promise.all([1, 2].map((i) => cluster.nodes[i]!.kill()))
   await cluster.until(async () => (await get(0, READY))?.status === 503, 'loss of readiness')

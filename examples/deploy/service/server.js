@@ -3,6 +3,11 @@
 import { createServer } from 'node:http'
 import { open } from 'quorumlite'
 
+// As the first process of a container, Node ignores SIGTERM unless it has a handler. The handler
+// is installed before open(), which may wait for the other nodes.
+let stop = () => process.exit(0)
+process.once('SIGTERM', () => stop())
+
 // The deployment provides the options of open() as JSON: the directory, the peers, the secret.
 const { OPEN_OPTIONS, HOST = '0.0.0.0', PORT = '3000' } = process.env
 if (!OPEN_OPTIONS) throw new Error('OPEN_OPTIONS has to contain the options of open() as JSON')
@@ -32,6 +37,8 @@ const server = createServer((request, response) => {
       return [503, { error: error.code }]
     })
     .then(([status, body]) => {
+      // A client that keeps its connection busy would otherwise delay the stop.
+      if (!server.listening) response.setHeader('connection', 'close')
       response.writeHead(status, { 'content-type': 'application/json' })
       response.end(JSON.stringify(body))
     })
@@ -39,4 +46,4 @@ const server = createServer((request, response) => {
 server.listen(Number(PORT), HOST)
 
 // The server finishes its requests first. Then the node hands its leadership over, and stops.
-process.once('SIGTERM', () => server.close(() => void ql.close()))
+stop = () => server.close(() => void ql.close())

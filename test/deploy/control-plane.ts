@@ -1,0 +1,115 @@
+// The control plane of Kubernetes on loopback: etcd, the API server and the controller manager.
+// It has no scheduler and no kubelet, so pods are created but never run.
+
+import { spawn, type ChildProcess } from 'node:child_process'
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freeAddresses } from 'quorumlite'
+import { vi } from 'vitest'
+import { endWithUs, makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
+import { run } from './tools.ts'
+
+export const CONTROL_PLANE_PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager']
+
+/** The options of `expect.poll` and `vi.waitFor`. Each attempt starts a process. */
+export const PATIENTLY = { timeout: 180_000, interval: 500 }
+
+const LOG_CHARACTERS_SHOWN = 4_000
+
+export interface ControlPlane extends AsyncDisposable {
+  /** Runs kubectl or Helm as an administrator of this cluster. */
+  run(program: 'kubectl' | 'helm', ...args: string[]): ReturnType<typeof run>
+}
+
+export async function startControlPlane(): Promise<ControlPlane> {
+  const directory = makeDirectory('kubernetes')
+  const [etcd, etcdPeer, api] = (await freeAddresses(3)) as [string, string, string]
+  writeCredentials(directory, api)
+  // The programs get no other variables, so that they find neither a proxy nor a real cluster.
+  const env = { PATH: process.env['PATH'], HOME: directory, KUBECONFIG: join(directory, 'config') }
+  const children = new Map<string, ChildProcess>()
+  const logOf = (program: string): string => join(directory, `${program}.log`)
+
+  const start = (program: string, args: readonly string[]): void => {
+    const log = openSync(logOf(program), 'w')
+    const child = spawn(program, args, { cwd: directory, env, stdio: ['ignore', log, log] })
+    closeSync(log)
+    endWithUs(child)
+    children.set(program, child)
+  }
+  const plane: ControlPlane = {
+    run: (program, ...args) => run(program, args, { env }),
+    async [Symbol.asyncDispose]() {
+      for (const child of [...children.values()].toReversed()) {
+        if (child.kill('SIGKILL')) await once(child, 'exit')
+      }
+      removeDirectory(directory)
+    },
+  }
+
+  try {
+    start('etcd', [
+      '--data-dir=etcd',
+      `--listen-client-urls=http://${etcd}`,
+      `--advertise-client-urls=http://${etcd}`,
+      `--listen-peer-urls=http://${etcdPeer}`,
+      `--initial-advertise-peer-urls=http://${etcdPeer}`,
+      `--initial-cluster=default=http://${etcdPeer}`,
+    ])
+    await vi.waitFor(async () => (await fetch(`http://${etcd}/health`)).text(), PATIENTLY)
+    start('kube-apiserver', [
+      `--etcd-servers=http://${etcd}`,
+      '--bind-address=127.0.0.1',
+      `--secure-port=${api.split(':')[1]}`,
+      // Kubernetes refuses a loopback address as the endpoint of a Service, so none is published.
+      '--advertise-address=127.0.0.1',
+      '--endpoint-reconciler-type=none',
+      '--cert-dir=certificates',
+      '--token-auth-file=tokens.csv',
+      '--authorization-mode=RBAC',
+      '--service-account-issuer=https://kubernetes.default.svc',
+      '--service-account-key-file=accounts.key',
+      '--service-account-signing-key-file=accounts.key',
+      '--service-cluster-ip-range=10.96.0.0/24',
+    ])
+    await vi.waitFor(() => plane.run('kubectl', 'get', '--raw=/readyz'), PATIENTLY)
+    start('kube-controller-manager', [
+      '--kubeconfig=config',
+      '--secure-port=0',
+      '--leader-elect=false',
+      '--controllers=serviceaccount-controller,statefulset-controller,disruption-controller',
+    ])
+    // This account shows that the controllers run.
+    await vi.waitFor(() => plane.run('kubectl', 'get', 'serviceaccount', 'default'), PATIENTLY)
+    return plane
+  } catch (cause) {
+    const logs = [...children.keys()].map(
+      (program) =>
+        `${program}:\n${readFileSync(logOf(program), 'utf8').slice(-LOG_CHARACTERS_SHOWN)}`,
+    )
+    await plane[Symbol.asyncDispose]()
+    throw new Error(`the control plane did not start\n${logs.join('\n')}`, { cause })
+  }
+}
+
+/** Writes the key for service accounts, an administrator's token, and a kubeconfig with it. */
+function writeCredentials(directory: string, api: string): void {
+  const write = (name: string, content: string | Buffer): void =>
+    writeFileSync(join(directory, name), content, { mode: 0o600 })
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  write('accounts.key', privateKey.export({ type: 'pkcs1', format: 'pem' }))
+  const token = randomUUID()
+  write('tokens.csv', `${token},admin,admin,system:masters\n`)
+  const cluster = { server: `https://${api}`, 'insecure-skip-tls-verify': true }
+  const config = {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name: 'test', cluster }],
+    users: [{ name: 'admin', user: { token } }],
+    contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+    'current-context': 'test',
+  }
+  write('config', JSON.stringify(config))
+}

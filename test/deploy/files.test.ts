@@ -1,0 +1,52 @@
+// Gives each deployment file to the program that checks such files.
+
+import { copyFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { read, ROOT } from '../architecture/sources.ts'
+import { areInstalled, CHART, DEPLOY, directoryOfTest, run, VARIANTS } from './tools.ts'
+
+const SILENT = { stdout: '', stderr: '' }
+
+describe.skipIf(!areInstalled('helm'))('the chart', () => {
+  test.each(VARIANTS)('passes helm lint for $kind', async ({ values }) => {
+    await run('helm', ['lint', '--strict', CHART, ...values])
+    // `helm lint` reports a value that the chart refuses only as information.
+    await run('helm', ['template', 'db', CHART, ...values])
+  })
+
+  test.each([
+    ['image.tag=', 'Set image.repository and image.tag'],
+    ['clusterSecret=', 'Set clusterSecret'],
+    ['size=2', 'could found a second cluster'],
+    ['gateway.tlsSecret=', 'The gateway needs either'],
+    ['gateway.insecure=true', 'The gateway needs either'],
+    ['archive.url=', 'nothing would be archived'],
+    ['archive.ifExists=ignore', 'refuse, restore or start-anew'],
+    ['antiAffinity=none', 'required or preferred'],
+    ['embedded.enabled=true,extraArgs={--no-metrics}', 'extraArgs is for plain nodes'],
+  ])('refuses %s', async (setting, message) => {
+    const args = ['template', 'db', CHART, ...VARIANTS[0].values, '--set', setting]
+    await expect(run('helm', args)).rejects.toThrow(message)
+  })
+})
+
+test.skipIf(!areInstalled('docker-compose'))('Compose has no complaint', async () => {
+  const directory = directoryOfTest()
+  copyFileSync(join(DEPLOY, 'compose.yaml'), join(directory, 'compose.yaml'))
+  writeFileSync(join(directory, 'cluster.secret'), '')
+  expect(await run('docker-compose', ['config', '--quiet'], { cwd: directory })).toEqual(SILENT)
+})
+
+test.skipIf(!areInstalled('systemd-analyze'))('systemd has no complaint', async () => {
+  // systemd checks that the program exists, so the unit gets the one of this repository.
+  const unit = join(directoryOfTest(), 'quorumlite.service')
+  const text = read('examples/deploy/quorumlite.service')
+  writeFileSync(unit, text.replace('/opt/quorumlite/node_modules', join(ROOT, 'node_modules')))
+  // An unknown setting is only a warning, and does not change the exit code.
+  expect(await run('systemd-analyze', ['verify', unit])).toEqual(SILENT)
+})
+
+test.skipIf(!areInstalled('actionlint'))('actionlint has no complaint', async () => {
+  expect(await run('actionlint', [])).toEqual(SILENT)
+})

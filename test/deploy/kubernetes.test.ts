@@ -1,0 +1,98 @@
+// Installs and upgrades the chart in a real control plane. pods.test.ts runs what the pods run.
+
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import {
+  CONTROL_PLANE_PROGRAMS,
+  PATIENTLY,
+  startControlPlane,
+  type ControlPlane,
+} from './control-plane.ts'
+import { areInstalled, CHART, VARIANTS } from './tools.ts'
+
+interface Pod {
+  readonly metadata: { readonly name: string }
+  readonly spec: { readonly containers: readonly [{ readonly image: string }] }
+  readonly status: { readonly phase: string }
+}
+
+/** The time is in the past, so that the StatefulSet does not wait for `minReadySeconds`. */
+const READY_STATUS = JSON.stringify({
+  status: {
+    phase: 'Running',
+    conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: '2020-01-01T00:00:00Z' }],
+  },
+})
+
+const podsWithTag = (count: number, tag: string): string[] =>
+  Array.from({ length: count }, (_, i) => `db-${i} ${tag}`)
+
+describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Kubernetes', () => {
+  let plane: ControlPlane
+
+  beforeAll(async () => {
+    plane = await startControlPlane()
+    const definition = join(import.meta.dirname, 'service-monitor-definition.yaml')
+    await plane.run('kubectl', 'apply', '--filename', definition)
+    await vi.waitFor(() => plane.run('kubectl', 'get', 'servicemonitors'), PATIENTLY)
+  }, 900_000)
+
+  afterAll(() => plane?.[Symbol.asyncDispose]())
+
+  test.each(VARIANTS)(
+    'accepts $kind at the level restricted, and replaces and adds pods at upgrades',
+    async ({ values, isEmbedded }) => {
+      const namespace = isEmbedded ? 'embedded' : 'plain'
+      const kubectl = async (...args: string[]): Promise<string> =>
+        (await plane.run('kubectl', `--namespace=${namespace}`, ...args)).stdout.trim()
+      const helm = async (command: string, settings: string): Promise<void> => {
+        const args = [`--namespace=${namespace}`, 'db', CHART, ...values, '--set', settings]
+        const { stdout, stderr } = await plane.run('helm', command, ...args)
+        expect(stdout).toContain('STATUS: deployed')
+        expect(stderr).not.toMatch(/PodSecurity|unknown field/)
+      }
+      const getPods = async (): Promise<Pod[]> =>
+        (JSON.parse(await kubectl('get', 'pods', '--output=json')) as { items: Pod[] }).items
+      const listPods = async (): Promise<string[]> =>
+        (await getPods()).map(
+          ({ metadata, spec }) => `${metadata.name} ${spec.containers[0].image.split(':')[1]}`,
+        )
+      /** Reports new pods as ready, as a kubelet would, and then lists all pods. */
+      const startPods = async (): Promise<string[]> => {
+        const patch = ['--subresource=status', '--type=merge', '--patch', READY_STATUS]
+        for (const { metadata, status } of await getPods()) {
+          if (status.phase === 'Pending') await kubectl('patch', 'pod', metadata.name, ...patch)
+        }
+        return listPods()
+      }
+
+      await kubectl('create', 'namespace', namespace)
+      const levels = ['enforce', 'warn'].map(
+        (mode) => `pod-security.kubernetes.io/${mode}=restricted`,
+      )
+      await kubectl('label', 'namespace', namespace, ...levels)
+      // A pod without a security context is refused, which shows that the level is enforced.
+      await vi.waitFor(async () => {
+        const attempt = kubectl('run', 'unrestricted', '--image=none', '--dry-run=server')
+        await expect(attempt).rejects.toThrow('violates PodSecurity')
+      }, PATIENTLY)
+
+      await helm('install', 'image.tag=first')
+      // No pod is ready yet, and all three have to exist nevertheless.
+      await expect.poll(listPods, PATIENTLY).toEqual(podsWithTag(3, 'first'))
+      expect((await kubectl('get', 'pvc', '--output=name')).split('\n')).toHaveLength(3)
+      await kubectl('get', 'servicemonitor', 'db')
+
+      await startPods()
+      const budget = '--output=jsonpath={.status.disruptionsAllowed} of {.status.expectedPods}'
+      await expect.poll(() => kubectl('get', 'pdb', 'db', budget), PATIENTLY).toBe('1 of 3')
+
+      await helm('upgrade', 'image.tag=second')
+      await expect.poll(startPods, PATIENTLY).toEqual(podsWithTag(3, 'second'))
+
+      await helm('upgrade', 'image.tag=third,replicas=5')
+      await expect.poll(startPods, PATIENTLY).toEqual(podsWithTag(5, 'third'))
+    },
+    900_000,
+  )
+})

@@ -1,0 +1,190 @@
+// Runs the pods of a rendered StatefulSet as local processes, in place of a kubelet. The command,
+// the environment, the volumes and the probes are those of the manifest, with three substitutions:
+//
+// - A volume is a folder, so paths below a mount point get the folder of the pod as their prefix.
+// - The network of a pod is one loopback address, which replaces 0.0.0.0. Only Linux has many.
+// - cluster-dns.cjs answers for the name of the headless Service.
+
+import { spawn, type ChildProcess } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { chmodSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
+import { endWithUs } from '../../bench/src/leftovers.ts'
+import { read, ROOT } from '../architecture/sources.ts'
+
+type Probe = 'startupProbe' | 'livenessProbe' | 'readinessProbe'
+
+interface Container extends Record<Probe, { httpGet: { path: string; port: string } }> {
+  command?: string[]
+  args?: string[]
+  env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[]
+  envFrom?: { secretRef: { name: string } }[]
+  ports: { name: string; containerPort: number }[]
+  volumeMounts: { name: string; mountPath: string }[]
+}
+
+export interface StatefulSet {
+  metadata: { name: string }
+  spec: {
+    serviceName: string
+    replicas: number
+    template: {
+      spec: {
+        containers: [Container]
+        volumes: { name: string; secret?: { secretName: string; defaultMode?: number } }[]
+      }
+    }
+  }
+}
+
+export interface LocalPodsOptions {
+  readonly directory: string
+  readonly statefulSet: StatefulSet
+  /** The keys and values of each Secret, by its name. */
+  readonly secrets: Record<string, Record<string, string>>
+  /** The path of the image's Dockerfile in the repository. Its folder is the working directory. */
+  readonly dockerfile: string
+}
+
+export interface Pod {
+  readonly name: string
+  readonly ip: string
+  readonly env: NodeJS.ProcessEnv
+  readonly process: ChildProcess
+  /** Resolves with the exit code, or with the signal that has ended the process. */
+  readonly exited: Promise<number | string | null>
+}
+
+/** Kubernetes gives the files of a Secret this mode, unless the volume has another. */
+const SECRET_MODE_DEFAULT = 0o644
+
+export class LocalPods implements AsyncDisposable {
+  /** The pods that run, by their ordinal. */
+  readonly running = new Map<number, Pod>()
+  /** What the pods have printed, with the name of the pod before each piece. */
+  readonly log: string[] = []
+  readonly #options: LocalPodsOptions
+  readonly #container: Container
+  /** The ports are fixed, so the addresses are random: two runs on one machine must not collide. */
+  readonly #subnet = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`
+  #starts = 0
+
+  constructor(options: LocalPodsOptions) {
+    this.#options = options
+    this.#container = options.statefulSet.spec.template.spec.containers[0]
+  }
+
+  /** Starts a pod with the volumes that it had before. As in Kubernetes, its address is new. */
+  start(ordinal: number): Pod {
+    const { statefulSet, dockerfile, directory } = this.#options
+    const name = `${statefulSet.metadata.name}-${ordinal}`
+    const ip = `${this.#subnet}.${++this.#starts}`
+    const root = join(directory, name)
+    this.#mountVolumes(root)
+
+    const env = this.#baseEnvironment()
+    const mounts = this.#container.volumeMounts.map(({ mountPath }) => mountPath).join('|')
+    const localize = (text: string): string =>
+      text
+        .replaceAll(new RegExp(`(?<=^|[="])(?:${mounts})(?=/|$)`, 'g'), (path) => root + path)
+        .replaceAll('0.0.0.0', ip)
+        .replaceAll(/\$\((\w+)\)/g, (reference, variable: string) => env[variable] ?? reference)
+    for (const { name: variable, value = '', valueFrom } of this.#container.env) {
+      if (valueFrom && valueFrom.fieldRef.fieldPath !== 'metadata.name')
+        throw new Error(`a local pod has no ${valueFrom.fieldRef.fieldPath}`)
+      env[variable] = valueFrom ? name : localize(value)
+    }
+
+    const [program, ...args] = commandOf(this.#container, read(dockerfile)).map(localize)
+    this.#publishAddresses(ip)
+    const child = spawn(program!, args, { cwd: join(ROOT, dirname(dockerfile)), env })
+    endWithUs(child)
+    for (const output of [child.stdout, child.stderr])
+      output.on('data', (text: Buffer) => this.log.push(`${name}: ${text.toString()}`))
+    const exited = new Promise<number | string | null>((resolve) =>
+      child.once('exit', (code, signal) => resolve(code ?? signal)),
+    )
+    const pod = { name, ip, env, process: child, exited }
+    this.running.set(ordinal, pod)
+    return pod
+  }
+
+  /** Stops a pod as a kubelet does, and returns its exit code. */
+  async stop(ordinal: number): Pod['exited'] {
+    const pod = this.running.get(ordinal)!
+    pod.process.kill('SIGTERM')
+    const code = await pod.exited
+    this.running.delete(ordinal)
+    this.#publishAddresses()
+    return code
+  }
+
+  /** Returns `host:port` for a named port of the container. */
+  addressOf(pod: Pod, port: string): string {
+    return `${pod.ip}:${this.#container.ports.find(({ name }) => name === port)!.containerPort}`
+  }
+
+  async passes(pod: Pod, probe: Probe): Promise<boolean> {
+    const { path, port } = this.#container[probe].httpGet
+    const url = `http://${this.addressOf(pod, port)}${path}`
+    const response = await fetch(url).catch(() => undefined)
+    await response?.arrayBuffer()
+    return response?.ok === true
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const pod of this.running.values()) {
+      pod.process.kill('SIGKILL')
+      await pod.exited
+    }
+  }
+
+  #baseEnvironment(): NodeJS.ProcessEnv {
+    const { directory, secrets } = this.#options
+    const env: NodeJS.ProcessEnv = {
+      PATH: [join(ROOT, 'node_modules/.bin'), dirname(process.execPath)].join(delimiter),
+      HOME: directory,
+      NODE_OPTIONS: `--require "${join(import.meta.dirname, 'cluster-dns.cjs')}"`,
+      CLUSTER_DNS: join(directory, 'dns.json'),
+      AWS_EC2_METADATA_DISABLED: 'true',
+    }
+    for (const { secretRef } of this.#container.envFrom ?? [])
+      Object.assign(env, secrets[secretRef.name])
+    return env
+  }
+
+  #mountVolumes(root: string): void {
+    const { statefulSet, secrets } = this.#options
+    for (const { name, mountPath } of this.#container.volumeMounts) {
+      mkdirSync(root + mountPath, { recursive: true })
+      const secret = statefulSet.spec.template.spec.volumes.find((v) => v.name === name)?.secret
+      if (!secret) continue
+      for (const [key, content] of Object.entries(secrets[secret.secretName]!)) {
+        const file = join(root + mountPath, key)
+        replaceFile(file, content)
+        chmodSync(file, secret.defaultMode ?? SECRET_MODE_DEFAULT)
+      }
+    }
+  }
+
+  #publishAddresses(...starting: string[]): void {
+    const { directory, statefulSet } = this.#options
+    const addresses = [...this.running.values()].map(({ ip }) => ip).concat(starting)
+    const names = { [statefulSet.spec.serviceName]: addresses }
+    replaceFile(join(directory, 'dns.json'), JSON.stringify(names))
+  }
+}
+
+/** Combines the command of a container with that of its image, by the rules of Kubernetes. */
+function commandOf({ command, args }: Container, dockerfile: string): string[] {
+  const instruction = (name: string): string[] =>
+    JSON.parse(new RegExp(`^${name} (.*)$`, 'm').exec(dockerfile)?.[1] ?? '[]') as string[]
+  if (command) return [...command, ...(args ?? [])]
+  return [...instruction('ENTRYPOINT'), ...(args ?? instruction('CMD'))]
+}
+
+/** Replaces a file in one step, so that a process never reads a part of it. */
+function replaceFile(file: string, content: string): void {
+  writeFileSync(`${file}.new`, content)
+  renameSync(`${file}.new`, file)
+}

@@ -1,0 +1,51 @@
+// Runs the programs that read the deployment files. They are taken from PATH, where
+// `install_deployment_tools` of .ci/checks.sh puts them.
+
+import { execFile, type ExecFileOptions } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import { promisify } from 'node:util'
+import { onTestFinished } from 'vitest'
+import { makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
+import { ROOT } from '../architecture/sources.ts'
+
+export const DEPLOY = join(ROOT, 'examples/deploy')
+export const CHART = join(DEPLOY, 'chart')
+
+/** Arguments of Helm for the two kinds of pods, each with the archive, the gateway and metrics. */
+const PLAIN_VALUES = ['--values', join(DEPLOY, 'production-values.yaml')]
+export const VARIANTS = [
+  { kind: 'plain nodes', values: PLAIN_VALUES, isEmbedded: false },
+  {
+    kind: 'a service with an embedded node',
+    values: [...PLAIN_VALUES, '--values', join(DEPLOY, 'service/values.yaml')],
+    isEmbedded: true,
+  },
+] as const
+
+export function areInstalled(...programs: string[]): boolean {
+  const folders = (process.env['PATH'] ?? '').split(delimiter)
+  return programs.every((program) => folders.some((folder) => existsSync(join(folder, program))))
+}
+
+/** Runs a program to its end. It rejects with the output if the exit code is not 0. */
+export async function run(
+  program: string,
+  args: readonly string[],
+  options: Pick<ExecFileOptions, 'cwd' | 'env'> = {},
+): Promise<{ stdout: string; stderr: string }> {
+  try {
+    return await promisify(execFile)(program, args, { cwd: ROOT, ...options, encoding: 'utf8' })
+  } catch (cause) {
+    // The message has the command and its standard error, but linters report on standard output.
+    const { message, stdout = '' } = cause as Error & { stdout?: string }
+    throw new Error(`${message}\n${stdout}`, { cause })
+  }
+}
+
+/** Creates a directory that is deleted when the running test ends. */
+export function directoryOfTest(): string {
+  const directory = makeDirectory('deploy')
+  onTestFinished(() => removeDirectory(directory))
+  return directory
+}
