@@ -118,9 +118,9 @@ describe.skipIf(process.platform !== 'linux' || !areInstalled('helm', 'openssl')
       expect(await count("call where path = 'driver'")).toContain(counted(driver))
       expect(await count("call where path = 'gateway'")).toContain(counted(gateway))
       if (service) expect(await count('visit')).toContain(counted(service))
-      // `status` fails unless the cluster is healthy, which includes its archive.
+      // `status` exits with 1 unless the cluster is healthy.
       await expect.poll(() => exec('status'), { interval: 500 }).toContain('db-2')
-      expect(s3.keys(/^shop\//)).not.toEqual([])
+      await expect.poll(() => s3.keys(/^shop\//)).not.toEqual([])
 
       const [{ port, path }] = manifests.ServiceMonitor.spec.endpoints
       for (const pod of pods.running.values()) {
