@@ -9,7 +9,7 @@ process.stdin.resume()
 for (let writes = 1; !process.stdin.readableEnded; writes++) {
   await client.execute("insert into call values ('driver')")
   const [{ seen }] = await client.query("select count(*) as seen from call where path = 'driver'")
-  if (seen !== writes) throw new Error(`a read has seen ${seen} of ${writes} writes`)
+  if (seen !== writes) throw new Error(`a read has seen ${Number(seen)} of ${writes} writes`)
   console.log(writes)
 }
 await client.close()

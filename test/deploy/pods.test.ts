@@ -53,8 +53,9 @@ describe.skipIf(process.platform !== 'linux' || !areInstalled('helm', 'openssl')
         dockerfile: `examples/deploy/${isEmbedded ? 'service/' : ''}Dockerfile`,
       })
       onTestFailed(() => console.error(pods.log.join('')))
-      const untilReady = (pod: Pod) =>
-        expect.poll(() => pods.passes(pod, 'readinessProbe')).toBe(true)
+      const untilReady = async (pod: Pod): Promise<void> => {
+        await expect.poll(() => pods.passes(pod, 'readinessProbe')).toBe(true)
+      }
       /** Runs a command as `kubectl exec db-0 -- quorumlite` does. */
       const exec = async (command: string, ...args: string[]): Promise<string> => {
         const { env } = pods.running.get(0)!
