@@ -116,6 +116,7 @@ export const CHECKS = {
     // Missing peer dependencies, and packages that have to be built.
     assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
     works(project, `${yarn} node server.js`)
+    works(project, `${yarn} node services.js`)
   },
 
   esbuild(project) {

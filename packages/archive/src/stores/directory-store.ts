@@ -76,7 +76,8 @@ export class DirectoryStore implements ObjectStore {
         await fs.writeFile(file, body, { signal: this.#signal })
         // Only Litestream reads this time.
         if (timeMs !== undefined)
-          await file.utimes(new Date(timeMs), new Date(timeMs)).catch(unlessUnsupported)
+          await fs.utimes(partial, new Date(timeMs), new Date(timeMs)).catch(unlessUnsupported)
+        // The file handles of Yarn's Plug'n'Play have neither `utimes` nor `sync`.
         await promisify(fsync)(file.fd)
       } finally {
         await file.close()
