@@ -46,7 +46,7 @@ export interface Sqlite3Database extends EventEmitter {
   readonly all: Sqlite3Method<Record<string, unknown>[]>
   /** Reads all rows, and calls back for each. A second callback then gets their number. */
   readonly each: Sqlite3Method<Record<string, unknown>>
-  /** Its callback gets the error of a statement that does not compile. */
+  /** Compiles a statement. If that fails, the callback gets the error. */
   readonly prepare: Sqlite3Method<void, Sqlite3Statement>
   /** Runs a script. */
   exec(sql: string, callback?: Sqlite3Callback): Sqlite3Database
