@@ -596,7 +596,7 @@ void QL_EXPORT(ql_conn_trust)(sqlite3 *conn, int level);
 **   72 dirty pages                    80 pages read from disk        88 pages evicted */
 void QL_EXPORT(ql_memory)(uint8_t *out);
 
-/* Returns the bytes that SQLite has allocated: the schemas, statements, page caches and sorts of all connections. */
+/* Returns the bytes of all connections: their schemas, statements, page caches, sorts and wal-indexes. */
 double QL_EXPORT(ql_connection_memory)(void);
 
 /* Limits the size to which allocations may grow the module's memory. The default is 4 GiB less one WebAssembly page

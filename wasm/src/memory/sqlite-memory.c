@@ -15,6 +15,8 @@ static QL_PER_INSTANCE size_t bytes_used;
 
 double ql_connection_memory(void) { return (double)bytes_used; }
 
+void ql_connection_memory_add(int bytes) { bytes_used += (size_t)bytes; }
+
 static void release(ql_allocations *links) {
   bytes_used -= malloc_usable_size(links);
   ql_allocations_detach(links);

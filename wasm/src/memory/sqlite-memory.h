@@ -16,4 +16,8 @@ void ql_allocations_move(ql_allocations *from, ql_allocations *to);
 void ql_allocations_detach(ql_allocations *list);
 void ql_allocations_free(ql_allocations *list);
 
+/* Adds memory that the VFS has allocated for a connection to ql_connection_memory, or subtracts it
+** if `bytes` is negative. */
+void ql_connection_memory_add(int bytes);
+
 #endif

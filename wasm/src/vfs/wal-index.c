@@ -26,6 +26,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "memory/heap.h"
+#include "memory/sqlite-memory.h"
 #include "vfs/vfs.h"
 
 #define HEADER_BYTES 48
@@ -87,6 +88,7 @@ int ql_shm_map(sqlite3_file *base, int region, int bytes, int extend, void volat
       uint8_t *memory = ql_alloc_zeroed(QL_SHM_REGION_BYTES);
       if (!memory) return SQLITE_IOERR_NOMEM;
       regions[file->region_count++] = memory;
+      ql_connection_memory_add((int)QL_SHM_REGION_BYTES);
       if (file->region_count == 1) {
         const ql_mark *newest = file->speculative ? &file->store->speculative : &file->store->committed;
         write_header(file, file->pin ? &file->pin->mark : newest);
@@ -102,6 +104,7 @@ int ql_shm_unmap(sqlite3_file *base, int delete_flag) {
   ql_file *file = (ql_file *)base;
   (void)delete_flag;
   for (uint32_t i = 0; i < file->region_count; i++) ql_free(file->regions[i]);
+  ql_connection_memory_add(-(int)(file->region_count * QL_SHM_REGION_BYTES));
   ql_free(file->regions);
   file->regions = 0;
   file->region_count = 0;

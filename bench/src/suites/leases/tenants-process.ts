@@ -28,6 +28,8 @@ const SCHEMA = Array.from(
     INSERT INTO t${i}(id) VALUES(1);`,
 ).join('')
 
+/** The bytes in use, without the pages of the databases. */
+type Memory = Record<'SQL worker' | 'process', number>
 type Call = (service: Quorumlite, tenant: number) => Promise<unknown>
 
 const create: Call = ({ client }, tenant) => client.copyDatabase('main', `tenant-${tenant}`)
@@ -51,8 +53,8 @@ await serveFork<EmbeddedSettings>(async (settings) => {
     limits: { experimental: { connectionMemoryBytes } },
   })
   await service.db.execute(SCHEMA)
-  const emptyBytes = await bytesBesidePages(service)
   await forTenants(service, 0, TENANTS, create)
+  const unused = await memoryOf(service)
   const results: Result[] = []
   for (const { name, call, bar } of COSTS.filter((cost) => names.includes(cost.name))) {
     // The first call of a tenant opens its connection, which is not what is measured.
@@ -65,30 +67,39 @@ await serveFork<EmbeddedSettings>(async (settings) => {
     const label = `${name} of ${TENANTS.toLocaleString('en')} (CPU µs)`
     results.push(rowOf(label, rounds, 'one tenant', { of: 'ratio', is: 'at most', value: bar }))
   }
-  if (names.includes('tenants: memory')) results.push(...(await measureMemory(service, emptyBytes)))
+  if (names.includes('tenants: memory')) results.push(...(await measureMemory(service, unused)))
   return results
 })
 
-/** This is measured only once, because a node does not give memory back. */
-async function measureMemory(service: Quorumlite, emptyBytes: number): Promise<Result[]> {
+/**
+ * Measures what connections add to the memory. That is done only once, because a node does not give
+ * memory back. `unused` is the memory with the first tenants, before any of them was read or written.
+ */
+async function measureMemory(service: Quorumlite, unused: Memory): Promise<Result[]> {
+  const before = await memoryOf(service)
   await forTenants(service, TENANTS, TENANTS_FOR_MEMORY, create)
+  const created = await memoryOf(service)
   for (const call of [read, write]) await forTenants(service, 0, TENANTS_FOR_MEMORY, call)
-  const workerBytes = metricOf((await service.metrics()).metrics, 'memory_bytes', 'sqlite')
-  const growthBytes = (await bytesBesidePages(service)) - emptyBytes
-  const row = (what: string, bytes: number, budgets: number): Result =>
-    rowOf(
-      `tenants: memory of ${TENANTS_FOR_MEMORY.toLocaleString('en')}, ${what} (MiB)`,
+  const used = await memoryOf(service)
+  const row = (what: keyof Memory, budgets: number): Result => {
+    const bytes = before[what] - unused[what] + used[what] - created[what]
+    return rowOf(
+      `tenants: connections of ${TENANTS_FOR_MEMORY.toLocaleString('en')}, ${what} (MiB)`,
       [[bytes / MIB, connectionMemoryBytes / MIB]],
       'connectionMemoryBytes',
       { of: 'ratio', is: 'at most', value: budgets },
     )
+  }
   // The SQL worker, the replica worker and the calling thread each have the budget.
-  return [row('SQL worker', workerBytes, 1), row('process', growthBytes, 3)]
+  return [row('SQL worker', 1), row('process', 3)]
 }
 
-async function bytesBesidePages(service: Quorumlite): Promise<number> {
+async function memoryOf(service: Quorumlite): Promise<Memory> {
   const { metrics } = await service.metrics()
-  return anonymousBytes(process.pid) - metricOf(metrics, 'memory_bytes', 'pages')
+  return {
+    'SQL worker': metricOf(metrics, 'memory_bytes', 'sqlite'),
+    process: anonymousBytes(process.pid) - metricOf(metrics, 'memory_bytes', 'pages'),
+  }
 }
 
 async function forTenants(

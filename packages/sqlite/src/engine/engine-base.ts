@@ -82,8 +82,8 @@ export interface EngineBase extends Disposable {
    */
   readonly steps: number
   /**
-   * The memory of all connections: their schemas, statements, page caches and sorts. It is cheap to
-   * read, and 0 once the engine is closed.
+   * The memory of all connections: their schemas, statements, page caches, sorts and wal-indexes.
+   * It is cheap to read, and 0 once the engine is closed.
    */
   readonly connectionBytes: number
   /** True while a function of `defineFunctions` runs. Such a function must not use the engine. */

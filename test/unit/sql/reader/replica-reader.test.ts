@@ -288,7 +288,7 @@ describe('a database', () => {
     for (const database of [...databases, ...databases]) {
       expect(read('SELECT 1', [], database)).toEqual([[1]])
     }
-    expect(engine.memoryUsage().connections).toBeGreaterThan(40)
+    expect(engine.memoryUsage().connections).toBeGreaterThan(30)
     expect(engine.connectionBytes).toBeLessThan(CONNECTION_MEMORY_BYTES + 100_000)
   })
 })
