@@ -53,6 +53,15 @@ const seen = {
   writing: await twice("insert into item values (9, 'nine')", []),
 }
 
+// What a caller does to a result must not change later results.
+const PAIR = 'select value, id from item where id = 1'
+for (let i = 0; i < 12; i++) {
+  const { columns, position } = await db.query(PAIR)
+  columns.sort()
+  Reflect.set(position, 'index', position.index + 1000)
+}
+seen.afterChanges = (await db.query(PAIR, [], { consistency: 'session' }))[0]
+
 // A database is dropped, and created again with the same name.
 const other = ql.database('other')
 const lives = []

@@ -94,6 +94,7 @@ test('short reads are answered in the host thread, with the same results as from
     wrong: same('SQL_ERROR', false),
     unbound: same('PARAMETER_COUNT', false),
     writing: same('STATEMENT_REFUSED', false),
+    afterChanges: { value: 'one', id: 1 },
     lives: [[['first']], 'DATABASE_NOT_FOUND', [['second']], 'DATABASE_NOT_FOUND'],
     measured: { usage: 100, durations: 100, hasLocalQueries: true },
     closed: 'CLOSED',

@@ -84,7 +84,8 @@ export class EmbeddedReads {
     if (!rows || rows.cells.length > format.bytesMax) return undefined
     const { columns, columnTypes } = rows
     return toRows(formatRows(rows, columns, format) as Row[], {
-      columns,
+      // The caller may change this array, and the compiled statement keeps its own.
+      columns: [...columns],
       columnTypes,
       position: this.#positions.observe({ group: GROUP, timelineId, index }),
       nodeId: this.#node.nodeId,
