@@ -195,6 +195,38 @@ test.each(KINDS)(
   },
 )
 
+test('with a shared name that is slow to get new addresses, a ready machine has the vote of its old id', async () => {
+  const servers = await start('shared name')
+  const { inline } = cluster
+  const restart = async (server: Server, host: string): Promise<void> => {
+    server.host = host
+    await cluster.start(server)
+    await inline.until(() => cluster.healthOf(server)?.ready === true, 'readiness', 20_000)
+  }
+  // The name keeps the first addresses throughout, as in the cache of CoreDNS.
+  const [, moved, wiped] = servers
+  cluster.kill(moved)
+  await restart(moved, 'moved')
+  await inline.clock.advance(2_000)
+  for (const server of [wiped, moved]) {
+    cluster.wipe(server)
+    await restart(server, `new-${server.name}`)
+    expect(cluster.voters).toContain(cluster.nodeIdOf(server))
+  }
+  await inline.clock.advance(3_000)
+  expect(memberIds()).toEqual([1, 4, 5])
+})
+
+test('a node on another port does not succeed the member whose name it has', async () => {
+  const [, silent] = await start('shared name')
+  const { inline, peers } = cluster
+  const options = { peers, size: 3, name: silent.name, listen: ['0.0.0.0:4101'] }
+  await inline.startNode(inline.addMachine(), options)
+  cluster.kill(silent)
+  await inline.clock.advance(15_000)
+  expect(memberIds()).toEqual([1, 2, 3, 4])
+})
+
 test('a machine whose own name has several addresses is known by the name', async () => {
   const [, b] = await start()
   const { inline } = cluster

@@ -2,6 +2,8 @@ import type { NodeStorage } from '@quorumlite/storage'
 import {
   DISCOVERY_PROTOCOL,
   SelfDialError,
+  hasHostName,
+  toHostPort,
   withoutPeer,
   withPeer,
   type Channel,
@@ -110,7 +112,7 @@ export class Discovery {
       chosen.length > 0
         ? chosen.map((each) => withPeer(withoutPeer(each), peerId))
         : preferExternal(transport.addresses)
-    const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
+    const entry = own?.entry ?? toEntry(name, sharedNameOf(this.#options) ?? addresses)
     const { storageId } = this.#storage
     const placement = { ...toPlacement(fixedRole), ...(failureDomain && { failureDomain }) }
     return { peerId, storageId, addresses, name, entry, ...placement }
@@ -203,13 +205,12 @@ export class Discovery {
   async #endpointsOf(listed: string): Promise<Endpoint[]> {
     const { peers, size, name } = this.#options
     const all = await this.#resolve(listed)
-    const entry = withoutPeer(listed)
     // `size` also tells that a name stands for several machines, because such a name may have only
     // one address while they start.
     const isShared = all.length > 1 || size !== peers.length
     return all.map((resolved) =>
       isShared && resolved !== listed
-        ? { resolved, address: resolved, entry: `${name} at ${entry}` }
+        ? { resolved, address: resolved, entry: toEntry(name, [listed]) }
         : toSoleEndpoint(listed, resolved),
     )
   }
@@ -269,6 +270,22 @@ export class Discovery {
       state: identity && describeTimeline(this.#storage, this.replica),
     }
   }
+}
+
+/** Returns `Member.entry` for a node that its addresses alone do not identify. */
+function toEntry(name: string, addresses: readonly string[]): string {
+  return `${name} at ${addresses.map(withoutPeer).join()}`
+}
+
+/**
+ * Returns `peers` if it is one host name for all nodes, at a port on which this node listens. The
+ * node then knows its entry before the name leads to it, which can take 30 s in Kubernetes. With
+ * another entry, a node on a new disk would be ready without the vote of the member it replaces.
+ */
+function sharedNameOf({ peers, size, listen }: ResolvedNodeOptions): readonly string[] | undefined {
+  if (peers.length !== 1 || size <= 1 || !hasHostName(peers[0]!)) return undefined
+  const port = toHostPort(peers[0]!)?.port
+  return listen.some((address) => (toHostPort(address)?.port ?? port) === port) ? peers : undefined
 }
 
 /** Returns the endpoint for an entry of `peers` that stands for one machine. */
