@@ -73,9 +73,21 @@ antiAffinity: required
 # Lets a drain of machines evict only one pod at a time.
 disruptionBudget: true
 
+# A node reads its volume and its secrets through fsGroup. On OpenShift, which assigns the ids
+# itself, set the three numbers to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+
 # The interfaces on which a pod listens. Use '::' in a cluster that has only IPv6.
 listenHost: 0.0.0.0
 serviceAccountName: ''
+priorityClassName: ''
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

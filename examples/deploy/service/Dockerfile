@@ -7,6 +7,8 @@ COPY package.json package-lock.json ./
 COPY vendor vendor
 RUN npm ci && npm cache clean --force && install -d -o node -g node /data
 COPY server.js ./
+# This lets an operator run `kubectl exec POD -- quorumlite status`.
+ENV PATH=/app/node_modules/.bin:$PATH
 USER 1000:1000
 EXPOSE 3000 4100 4180
 # Node is started without npm or a shell, so that SIGTERM reaches the service.

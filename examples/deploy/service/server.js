@@ -11,7 +11,8 @@ process.once('SIGTERM', () => stop())
 // The deployment provides the options of open() as JSON: the directory, the peers, the secret.
 const { OPEN_OPTIONS, HOST = '0.0.0.0', PORT = '3000' } = process.env
 if (!OPEN_OPTIONS) throw new Error('OPEN_OPTIONS has to contain the options of open() as JSON')
-const ql = await open({ ...JSON.parse(OPEN_OPTIONS), logger: console })
+const logger = { ...console, debug: () => {} }
+const ql = await open({ ...JSON.parse(OPEN_OPTIONS), logger })
 
 // A failed node serves nothing. The process exits, so that its supervisor starts it again.
 void ql.failed.then((cause) => {
