@@ -51,10 +51,12 @@ install_tools() {
     check "apt-get install prometheus chromium nginx" "${APT[@]}" install --no-install-recommends prometheus chromium nginx
 }
 
+CONDA_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite
+
 # install_from_conda NAME FOLDER PROGRAMS PACKAGE...: puts the programs on the PATH, and installs
 # the packages into a cached folder if one of the programs is missing.
 install_from_conda() {
-  local name=$1 prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorumlite/$2 programs=$3
+  local name=$1 prefix=$CONDA_CACHE/$2 programs=$3
   local program missing=
   shift 3
   PATH=$PATH:$prefix/bin
@@ -81,8 +83,10 @@ install_deployment_tools() {
   install_from_conda "Helm, Compose and actionlint" deployment-tools \
     "helm docker-compose actionlint" kubernetes-helm=4 docker-compose actionlint
   install_from_conda "Kubernetes and etcd" kubernetes \
-    "kube-apiserver kube-controller-manager kubectl etcd" \
+    "kube-apiserver kube-controller-manager kube-scheduler kubectl etcd" \
     kubernetes-server=1.34 kubernetes-client=1.34 etcd
+  # These come first, because a machine often has an older Helm or kubectl of its own.
+  PATH=$CONDA_CACHE/deployment-tools/bin:$CONDA_CACHE/kubernetes/bin:$PATH
   command -v systemd-analyze >/dev/null || {
     check "apt-get update" "${APT[@]}" update &&
       check "apt-get install systemd" "${APT[@]}" install --no-install-recommends systemd

@@ -25,4 +25,8 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      # The script installs Helm, Kubernetes and the S3 servers with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/nightly

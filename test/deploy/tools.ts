@@ -23,9 +23,17 @@ export const VARIANTS = [
   },
 ] as const
 
+/**
+ * Says whether the programs are on the PATH, so that a test can be skipped without them.
+ *
+ * @throws if one is missing and QUORUMLITE_REQUIRE_DEPLOYMENT_TOOLS is set, as in .ci/nightly
+ */
 export function areInstalled(...programs: string[]): boolean {
   const folders = (process.env['PATH'] ?? '').split(delimiter)
-  return programs.every((program) => folders.some((folder) => existsSync(join(folder, program))))
+  const missing = programs.filter((name) => !folders.some((each) => existsSync(join(each, name))))
+  if (missing.length > 0 && process.env['QUORUMLITE_REQUIRE_DEPLOYMENT_TOOLS'])
+    throw new Error(`The PATH lacks ${missing.join(', ')}. See install_deployment_tools in .ci.`)
+  return missing.length === 0
 }
 
 /** Runs a program to its end. It rejects with the output if the exit code is not 0. */
