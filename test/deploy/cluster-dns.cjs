@@ -3,8 +3,11 @@
 const dns = require('node:dns/promises')
 const { readFileSync } = require('node:fs')
 const { syncBuiltinESMExports } = require('node:module')
+const { isIP } = require('node:net')
 
-dns.lookup = async (name) => {
+const { lookup } = dns
+dns.lookup = async (name, options) => {
+  if (isIP(name)) return lookup(name, options)
   const addresses = JSON.parse(readFileSync(process.env.CLUSTER_DNS, 'utf8'))[name] ?? []
   if (addresses.length === 0) throw Object.assign(new Error(name), { code: 'ENOTFOUND' })
   return addresses.map((address) => ({ address, family: 4 }))

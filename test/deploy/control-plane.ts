@@ -1,5 +1,5 @@
-// The control plane of Kubernetes on loopback: etcd, the API server and the controller manager.
-// It has no scheduler and no kubelet, so pods are created but never run.
+// The control plane of Kubernetes on loopback: etcd, the API server, the controller manager and the
+// scheduler. It has no kubelet, so pods are created and placed but never run.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
@@ -11,16 +11,29 @@ import { vi } from 'vitest'
 import { endWithUs, makeDirectory, removeDirectory } from '../../bench/src/leftovers.ts'
 import { run } from './tools.ts'
 
-export const CONTROL_PLANE_PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager']
+export const CONTROL_PLANE_PROGRAMS = [
+  'etcd',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-scheduler',
+]
 
 /** The options of `expect.poll` and `vi.waitFor`. Each attempt starts a process. */
 export const PATIENTLY = { timeout: 180_000, interval: 500 }
 
+const CONTROLLERS = [
+  'serviceaccount-controller',
+  'statefulset-controller',
+  'disruption-controller',
+  'persistentvolume-binder-controller',
+]
 const LOG_CHARACTERS_SHOWN = 4_000
 
 export interface ControlPlane extends AsyncDisposable {
   /** Runs kubectl or Helm as an administrator of this cluster. */
   run(program: 'kubectl' | 'helm', ...args: string[]): ReturnType<typeof run>
+  /** Creates an object. With `path`, it is sent to that path of the API, as for a subresource. */
+  create(object: object, path?: string): Promise<void>
 }
 
 export async function startControlPlane(): Promise<ControlPlane> {
@@ -41,6 +54,11 @@ export async function startControlPlane(): Promise<ControlPlane> {
   }
   const plane: ControlPlane = {
     run: (program, ...args) => run(program, args, { env }),
+    async create(object, path) {
+      const file = join(directory, 'object.json')
+      writeFileSync(file, JSON.stringify(object))
+      await plane.run('kubectl', 'create', '--filename', file, ...(path ? ['--raw', path] : []))
+    },
     async [Symbol.asyncDispose]() {
       for (const child of [...children.values()].toReversed()) {
         if (child.kill('SIGKILL')) await once(child, 'exit')
@@ -66,6 +84,8 @@ export async function startControlPlane(): Promise<ControlPlane> {
       // Kubernetes refuses a loopback address as the endpoint of a Service, so none is published.
       '--advertise-address=127.0.0.1',
       '--endpoint-reconciler-type=none',
+      // No kubelet would remove the taint that a new machine gets until it is ready.
+      '--disable-admission-plugins=TaintNodesByCondition',
       '--cert-dir=certificates',
       '--token-auth-file=tokens.csv',
       '--authorization-mode=RBAC',
@@ -75,12 +95,9 @@ export async function startControlPlane(): Promise<ControlPlane> {
       '--service-cluster-ip-range=10.96.0.0/24',
     ])
     await vi.waitFor(() => plane.run('kubectl', 'get', '--raw=/readyz'), PATIENTLY)
-    start('kube-controller-manager', [
-      '--kubeconfig=config',
-      '--secure-port=0',
-      '--leader-elect=false',
-      '--controllers=serviceaccount-controller,statefulset-controller,disruption-controller',
-    ])
+    const asClient = ['--kubeconfig=config', '--secure-port=0', '--leader-elect=false']
+    start('kube-controller-manager', [...asClient, `--controllers=${CONTROLLERS.join()}`])
+    start('kube-scheduler', asClient)
     // This account shows that the controllers run.
     await vi.waitFor(() => plane.run('kubectl', 'get', 'serviceaccount', 'default'), PATIENTLY)
     return plane

@@ -23,6 +23,7 @@ const READY_STATUS = JSON.stringify({
     conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: '2020-01-01T00:00:00Z' }],
   },
 })
+const MARK_AS_READY = ['--subresource=status', '--type=merge', '--patch', READY_STATUS]
 
 const podsWithTag = (count: number, tag: string): string[] =>
   Array.from({ length: count }, (_, i) => `db-${i} ${tag}`)
@@ -59,9 +60,9 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
         )
       /** Reports new pods as ready, as a kubelet would, and then lists all pods. */
       const startPods = async (): Promise<string[]> => {
-        const patch = ['--subresource=status', '--type=merge', '--patch', READY_STATUS]
         for (const { metadata, status } of await getPods()) {
-          if (status.phase === 'Pending') await kubectl('patch', 'pod', metadata.name, ...patch)
+          if (status.phase === 'Pending')
+            await kubectl('patch', 'pod', metadata.name, ...MARK_AS_READY)
         }
         return listPods()
       }
@@ -87,7 +88,13 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
       const budget = '--output=jsonpath={.status.disruptionsAllowed} of {.status.expectedPods}'
       await expect.poll(() => kubectl('get', 'pdb', 'db', budget), PATIENTLY).toBe('1 of 3')
 
+      // The guide warns that an upgrade begins even while a pod is down.
+      const markAsDown = MARK_AS_READY.map((arg) => arg.replace('"True"', '"False"'))
+      await kubectl('patch', 'pod', 'db-0', ...markAsDown)
+      await expect.poll(() => kubectl('get', 'pdb', 'db', budget), PATIENTLY).toBe('0 of 3')
       await helm('upgrade', 'image.tag=second')
+      await expect.poll(listPods, PATIENTLY).toEqual(['db-0 first', 'db-1 first', 'db-2 second'])
+      await kubectl('patch', 'pod', 'db-0', ...MARK_AS_READY)
       await expect.poll(startPods, PATIENTLY).toEqual(podsWithTag(3, 'second'))
 
       await helm('upgrade', 'image.tag=third,replicas=5')
@@ -95,4 +102,72 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
     },
     900_000,
   )
+
+  test('puts each pod on a machine of its own, and evicts only one at a time', async () => {
+    const namespace = 'placed'
+    const kubectl = async (...args: string[]): Promise<string> =>
+      (await plane.run('kubectl', `--namespace=${namespace}`, ...args)).stdout.trim()
+    const listPlaces = async (): Promise<string[]> => {
+      const place = '{.spec.nodeName}{.status.conditions[?(@.type=="PodScheduled")].message}'
+      const lines = await kubectl(
+        'get',
+        'pods',
+        `--output=jsonpath={range .items[*]}${place}{"\\n"}{end}`,
+      )
+      return lines.split('\n').toSorted()
+    }
+    const evict = (name: string): Promise<void> =>
+      plane.create(
+        { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } },
+        `/api/v1/namespaces/${namespace}/pods/${name}/eviction`,
+      )
+    const pods = ['db-0', 'db-1', 'db-2']
+
+    await kubectl('create', 'namespace', namespace)
+    for (const pod of pods) await plane.create(volumeFor(namespace, `data-${pod}`))
+    for (const name of ['a', 'b']) await plane.create(machine(name))
+    await plane.run(
+      'helm',
+      'install',
+      `--namespace=${namespace}`,
+      'db',
+      CHART,
+      ...VARIANTS[0].values,
+    )
+    await expect
+      .poll(listPlaces, PATIENTLY)
+      .toEqual([expect.stringContaining("didn't match pod anti-affinity rules"), 'a', 'b'])
+    await plane.create(machine('c'))
+    await expect.poll(listPlaces, PATIENTLY).toEqual(['a', 'b', 'c'])
+
+    for (const pod of pods) await kubectl('patch', 'pod', pod, ...MARK_AS_READY)
+    // The eviction is refused until the controller has seen that all pods are ready.
+    await vi.waitFor(() => evict('db-0'), PATIENTLY)
+    await expect(evict('db-1')).rejects.toThrow("would violate the pod's disruption budget")
+  }, 900_000)
 })
+
+/** Describes a machine that has room for all pods. */
+function machine(name: string): object {
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name, labels: { 'kubernetes.io/hostname': name } },
+    status: { capacity: { cpu: '16', memory: '64Gi', pods: '100' } },
+  }
+}
+
+/** Describes a volume that is reserved for one claim, and that every machine can mount. */
+function volumeFor(namespace: string, claim: string): object {
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: claim },
+    spec: {
+      capacity: { storage: '10Gi' },
+      accessModes: ['ReadWriteOnce'],
+      claimRef: { namespace, name: claim },
+      hostPath: { path: `/volumes/${claim}` },
+    },
+  }
+}

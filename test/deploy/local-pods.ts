@@ -7,10 +7,13 @@
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { chmodSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { vi } from 'vitest'
 import { endWithUs } from '../../bench/src/leftovers.ts'
 import { read, ROOT } from '../architecture/sources.ts'
+import { run } from './tools.ts'
 
 type Probe = 'startupProbe' | 'livenessProbe' | 'readinessProbe'
 
@@ -57,21 +60,47 @@ export interface Pod {
 
 /** Kubernetes gives the files of a Secret this mode, unless the volume has another. */
 const SECRET_MODE_DEFAULT = 0o644
+const PROBE_WAIT_MS = 90_000
 
 export class LocalPods implements AsyncDisposable {
   /** The pods that run, by their ordinal. */
   readonly running = new Map<number, Pod>()
   /** What the pods have printed, with the name of the pod before each piece. */
   readonly log: string[] = []
-  readonly #options: LocalPodsOptions
-  readonly #container: Container
+  #options: LocalPodsOptions
   /** The ports are fixed, so the addresses are random: two runs on one machine must not collide. */
   readonly #subnet = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`
   #starts = 0
+  #isDnsFrozen = false
 
   constructor(options: LocalPodsOptions) {
     this.#options = options
-    this.#container = options.statefulSet.spec.template.spec.containers[0]
+  }
+
+  get #container(): Container {
+    return this.#options.statefulSet.spec.template.spec.containers[0]
+  }
+
+  /**
+   * Brings the pods to the state of a StatefulSet, in the order of Kubernetes: it adds and deletes
+   * pods at once, and then replaces the old ones from the highest ordinal down.
+   */
+  async apply(statefulSet: StatefulSet = this.#options.statefulSet): Promise<void> {
+    const { replicas, template } = statefulSet.spec
+    const isChanged = !isDeepStrictEqual(template, this.#options.statefulSet.spec.template)
+    this.#options = { ...this.#options, statefulSet }
+    const old = [...this.running.keys()]
+    await Promise.all(old.filter((each) => each >= replicas).map((each) => this.stop(each)))
+    for (let ordinal = 0; ordinal < replicas; ordinal++) {
+      if (!old.includes(ordinal)) this.start(ordinal)
+    }
+    for (let ordinal = replicas - 1; ordinal >= 0; ordinal--) {
+      if (isChanged && old.includes(ordinal)) {
+        await this.stop(ordinal)
+        this.start(ordinal)
+      }
+      await this.untilPasses(this.running.get(ordinal)!, 'readinessProbe')
+    }
   }
 
   /** Starts a pod with the volumes that it had before. As in Kubernetes, its address is new. */
@@ -110,13 +139,36 @@ export class LocalPods implements AsyncDisposable {
   }
 
   /** Stops a pod as a kubelet does, and returns its exit code. */
-  async stop(ordinal: number): Pod['exited'] {
+  async stop(ordinal: number, signal: NodeJS.Signals = 'SIGTERM'): Pod['exited'] {
     const pod = this.running.get(ordinal)!
-    pod.process.kill('SIGTERM')
+    pod.process.kill(signal)
     const code = await pod.exited
     this.running.delete(ordinal)
     this.#publishAddresses()
     return code
+  }
+
+  /** Makes DNS keep its present answers, as its cache does, until the result is called. */
+  freezeDns(): () => void {
+    this.#isDnsFrozen = true
+    return () => {
+      this.#isDnsFrozen = false
+      this.#publishAddresses()
+    }
+  }
+
+  /** Deletes the volumes of a pod that does not run. */
+  deleteVolumes(ordinal: number): void {
+    const { directory, statefulSet } = this.#options
+    rmSync(join(directory, `${statefulSet.metadata.name}-${ordinal}`), { recursive: true })
+  }
+
+  /** Runs a command as `kubectl exec db-0 -- quorumlite` does, and returns its output. */
+  async exec(command: string, ...args: string[]): Promise<string> {
+    const { env } = this.running.get(0)!
+    const address = `${this.#options.statefulSet.spec.serviceName}:4100`
+    const { stdout } = await run('quorumlite', [command, '--connect', address, ...args], { env })
+    return stdout.trim()
   }
 
   /** Returns `host:port` for a named port of the container. */
@@ -132,6 +184,18 @@ export class LocalPods implements AsyncDisposable {
     return response?.ok === true
   }
 
+  /** Waits until a probe passes. It throws at once if the process of the pod ends. */
+  async untilPasses(pod: Pod, probe: Probe): Promise<void> {
+    await vi.waitUntil(
+      () => {
+        const code = pod.process.exitCode ?? pod.process.signalCode
+        if (code !== null) throw new Error(`${pod.name} has exited with ${code}`)
+        return this.passes(pod, probe)
+      },
+      { timeout: PROBE_WAIT_MS },
+    )
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const pod of this.running.values()) {
       pod.process.kill('SIGKILL')
@@ -140,9 +204,12 @@ export class LocalPods implements AsyncDisposable {
   }
 
   #baseEnvironment(): NodeJS.ProcessEnv {
-    const { directory, secrets } = this.#options
+    const { directory, secrets, dockerfile } = this.#options
+    // The command `quorumlite` is on the PATH only if the image puts it there.
+    const hasCommands = /^ENV PATH=\S+\/node_modules\/\.bin:/m.test(read(dockerfile))
+    const commands = hasCommands ? [join(ROOT, 'node_modules/.bin')] : []
     const env: NodeJS.ProcessEnv = {
-      PATH: [join(ROOT, 'node_modules/.bin'), dirname(process.execPath)].join(delimiter),
+      PATH: [...commands, dirname(process.execPath)].join(delimiter),
       HOME: directory,
       NODE_OPTIONS: `--require "${join(import.meta.dirname, 'cluster-dns.cjs')}"`,
       CLUSTER_DNS: join(directory, 'dns.json'),
@@ -168,6 +235,7 @@ export class LocalPods implements AsyncDisposable {
   }
 
   #publishAddresses(...starting: string[]): void {
+    if (this.#isDnsFrozen) return
     const { directory, statefulSet } = this.#options
     const addresses = [...this.running.values()].map(({ ip }) => ip).concat(starting)
     const names = { [statefulSet.spec.serviceName]: addresses }

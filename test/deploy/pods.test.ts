@@ -2,25 +2,14 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import http from 'node:http'
 import https from 'node:https'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
-import { parseAllDocuments } from 'yaml'
-import { quorumlite } from '../support/command-line.ts'
-import { FakeS3 } from '../support/fake-s3.ts'
-import { serveS3 } from '../support/serve-s3.ts'
-import { LocalPods, type Pod, type StatefulSet } from './local-pods.ts'
-import { areInstalled, CHART, directoryOfTest, run, VARIANTS } from './tools.ts'
-
-interface Manifests {
-  readonly StatefulSet: StatefulSet
-  readonly ServiceMonitor: { spec: { endpoints: [{ port: string; path: string }] } }
-  readonly Service: { spec: { clusterIP?: string; publishNotReadyAddresses?: boolean } }
-}
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { CAN_RUN_PODS, GATEWAY_NAME, prepareRelease } from './local-release.ts'
+import { VARIANTS } from './tools.ts'
 
 /** A client that makes one call after the other. */
 interface Load {
@@ -29,52 +18,30 @@ interface Load {
   stop(): Promise<void>
 }
 
-const GATEWAY_NAME = 'db-gateway.default.svc'
 /** Each client completes this many calls between two steps of the restart. */
 const CALLS_BETWEEN_STEPS = 5
 
-describe.skipIf(process.platform !== 'linux' || !areInstalled('helm', 'openssl'))('pods', () => {
+describe.skipIf(!CAN_RUN_PODS)('pods', () => {
   test.each(VARIANTS)(
     'of $kind form a cluster, and a rolling restart fails no call',
-    async ({ values, isEmbedded }) => {
-      const directory = directoryOfTest()
-      const s3 = new FakeS3()
-      const secrets = await createSecrets(directory, await serveS3(s3.fetch))
-      const manifests = await render([...values, '--set', 'archive.url=s3://bucket/shop'])
+    async (variant) => {
+      const { pods, manifests, secrets, s3 } = await prepareRelease(variant)
       // The stand-in for DNS answers as Kubernetes does for a Service with these settings.
       expect(manifests.Service.spec).toMatchObject({
         clusterIP: 'None',
         publishNotReadyAddresses: true,
       })
-      await using pods = new LocalPods({
-        directory,
-        secrets,
-        statefulSet: manifests.StatefulSet,
-        dockerfile: `examples/deploy/${isEmbedded ? 'service/' : ''}Dockerfile`,
-      })
-      onTestFailed(() => console.error(pods.log.join('')))
-      const untilReady = async (pod: Pod): Promise<void> => {
-        await expect.poll(() => pods.passes(pod, 'readinessProbe')).toBe(true)
-      }
-      /** Runs a command as `kubectl exec db-0 -- quorumlite` does. */
-      const exec = async (command: string, ...args: string[]): Promise<string> => {
-        const { env } = pods.running.get(0)!
-        const all = [command, '--connect', 'db:4100', ...args]
-        return (await run('quorumlite', all, { env })).stdout.trim()
-      }
 
       // A pod that waits for the others must not be restarted, and must not get requests.
       const first = pods.start(0)
-      await expect.poll(() => pods.passes(first, 'startupProbe')).toBe(true)
+      await pods.untilPasses(first, 'startupProbe')
       expect(await pods.passes(first, 'livenessProbe')).toBe(true)
       expect(await pods.passes(first, 'readinessProbe')).toBe(false)
-      const { replicas } = manifests.StatefulSet.spec
-      for (let ordinal = 1; ordinal < replicas; ordinal++) pods.start(ordinal)
-      for (const pod of pods.running.values()) await untilReady(pod)
+      await pods.apply()
 
-      await exec('sql', 'create table call (path text)')
-      await exec('principals', 'grant', 'app', 'write', 'main')
-      const token = await exec('tokens', 'create', 'app')
+      await pods.exec('sql', 'create table call (path text)')
+      await pods.exec('principals', 'grant', 'app', 'write', 'main')
+      const token = await pods.exec('tokens', 'create', 'app')
 
       // These are the pods to which the Services of the gateway and of the service send requests.
       const endpoints = new Set(pods.running.values())
@@ -94,33 +61,37 @@ describe.skipIf(process.platform !== 'linux' || !areInstalled('helm', 'openssl')
         // The API of rqlite reports a failed statement with the status 200.
         if (body.includes('"error"')) throw new Error(body)
       })
-      const service = isEmbedded
+      const service = variant.isEmbedded
         ? startLoad((call) => post(`http://${anyEndpoint(call, 'http')}/visits`))
         : undefined
       const loads = [driver, gateway, ...(service ? [service] : [])]
 
+      await untilProgress(loads)
+      // CoreDNS may keep an answer for 30 s, which is enough time to replace all pods.
+      const thawDns = pods.freezeDns()
       // A StatefulSet replaces its pods from the highest ordinal down.
-      for (let ordinal = replicas - 1; ordinal >= 0; ordinal--) {
+      for (let ordinal = pods.running.size - 1; ordinal >= 0; ordinal--) {
         endpoints.delete(pods.running.get(ordinal)!)
         // This wait stands for the preStop hook, during which the Services stop using the pod.
         await untilProgress(loads)
         expect(await pods.stop(ordinal)).toBe(0)
         const pod = pods.start(ordinal)
-        await untilReady(pod)
+        await pods.untilPasses(pod, 'readinessProbe')
         endpoints.add(pod)
         await untilProgress(loads)
       }
+      thawDns()
       for (const load of loads) await load.stop()
       expect(loads.map(({ failure }) => failure)).toEqual(loads.map(() => undefined))
 
       const count = (rows: string): Promise<string> =>
-        exec('sql', `select 'counted ' || count(*) || ' rows' as result from ${rows}`)
+        pods.exec('sql', `select 'counted ' || count(*) || ' rows' as result from ${rows}`)
       const counted = ({ acknowledged }: Load): string => `counted ${acknowledged} rows`
       expect(await count("call where path = 'driver'")).toContain(counted(driver))
       expect(await count("call where path = 'gateway'")).toContain(counted(gateway))
       if (service) expect(await count('visit')).toContain(counted(service))
       // `status` exits with 1 unless the cluster is healthy.
-      await expect.poll(() => exec('status'), { interval: 500 }).toContain('db-2')
+      await expect.poll(() => pods.exec('status'), { interval: 500 }).toContain('db-2')
       await expect.poll(() => s3.keys(/^shop\//)).not.toEqual([])
 
       const [{ port, path }] = manifests.ServiceMonitor.spec.endpoints
@@ -131,41 +102,6 @@ describe.skipIf(process.platform !== 'linux' || !areInstalled('helm', 'openssl')
     },
   )
 })
-
-/** Renders the chart as the release `db`, and returns its objects with that name, by their kind. */
-async function render(values: readonly string[]): Promise<Manifests> {
-  const { stdout } = await run('helm', ['template', 'db', CHART, ...values])
-  const objects = parseAllDocuments(stdout).map(
-    (document) => document.toJS() as { kind: string; metadata: { name: string } } | null,
-  )
-  const entries = objects.flatMap((each) =>
-    each?.metadata.name === 'db' ? [[each.kind, each]] : [],
-  )
-  return Object.fromEntries(entries) as Manifests
-}
-
-/** Creates the Secrets that production-values.yaml names, with the commands of the guide. */
-async function createSecrets(directory: string, storeUrl: string) {
-  const path = (name: string): string => join(directory, name)
-  const files = (...names: string[]): Record<string, string> =>
-    Object.fromEntries(names.map((name) => [name, readFileSync(path(name), 'utf8')]))
-  expect(await quorumlite('secret', path('cluster.secret'))).toMatchObject({ code: 0 })
-  const keys = await quorumlite('archive', 'keys', 'add', path('archive.keys'))
-  expect(keys).toMatchObject({ code: 0 })
-  const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key'
-  const subject = `-subj /CN=gateway -addext subjectAltName=DNS:${GATEWAY_NAME}`
-  await run('openssl', `req -x509 ${key} ${subject} -out tls.crt`.split(' '), { cwd: directory })
-  return {
-    db: files('cluster.secret'),
-    'db-archive-keys': files('archive.keys'),
-    'db-tls': files('tls.crt', 'tls.key'),
-    'db-s3': {
-      AWS_ACCESS_KEY_ID: 'KEY',
-      AWS_SECRET_ACCESS_KEY: 'SECRET',
-      AWS_ENDPOINT_URL: new URL(storeUrl).searchParams.get('endpoint')!,
-    },
-  }
-}
 
 /** Repeats a call until it fails, or until the load is stopped. */
 function startLoad(call: (count: number) => Promise<unknown>): Load {
