@@ -31,7 +31,7 @@ export {
 export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
 export { MigrationScope } from './adapters/migration-scope.ts'
 export { MigratorRun } from './adapters/migrator-run.ts'
-export { applyMigration, type Migration } from './migrations/apply-migration.ts'
+export { applyMigration, type Migration, readAppliedNames } from './migrations/apply-migration.ts'
 export {
   type SplitStatement,
   splitStatements,

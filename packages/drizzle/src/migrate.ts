@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { applyMigration, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { applyMigration, MIGRATION_TIMEOUT_MS, readAppliedNames } from '@quorumlite/client/internal'
 import { QuorumliteError, quoteName } from '@quorumlite/wire'
 import { type MigrationConfig, readMigrationFiles } from 'drizzle-orm/migrator'
 
@@ -18,7 +18,8 @@ interface Identity {
  * Applies the migrations of `drizzle-kit generate` that the database does not have yet, each as one
  * transaction. It records them in Drizzle's own table, so an imported database continues where it
  * was. Unlike Drizzle's migrator, it does not skip a migration because of an older timestamp. All
- * processes of a service may call it at the same time.
+ * processes of a service may call it at the same time. A migration that `quorumlite migrate` has
+ * applied is only recorded.
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if a migration was never applied although a later one
  *   was; the error of a failed statement, with file and line; the errors of any write
@@ -44,6 +45,7 @@ export async function migrate(
     hash: String(row['hash']),
     folderMillis: Number(row['created_at']),
   }))
+  const done = await readAppliedNames(database, options)
   const pending = findPending(migrations, records, table).map(
     ({ name, sql, hash, folderMillis }) => {
       // The table has no unique column that would reject a second record. So if another process has
@@ -54,7 +56,7 @@ export async function migrate(
         select iif(count(*) = 0, :hash, null), :folderMillis from ${table} where created_at = :folderMillis and hash = :hash`,
         params: { hash, folderMillis },
       }
-      return { name, sql: sql.join(';'), insert }
+      return { name, sql: done.has(`${name}.sql`) ? '' : sql.join(';'), insert }
     },
   )
   while (pending.length > 0) {

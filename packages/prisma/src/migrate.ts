@@ -8,6 +8,7 @@ import {
   checkDatabase,
   type Migration,
   MIGRATION_TIMEOUT_MS,
+  readAppliedNames,
 } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
 
@@ -25,7 +26,8 @@ const CREATE_TABLE = `create table if not exists _prisma_migrations (
 /**
  * Applies the migrations in `directory` that are not in Prisma's table yet. It replaces
  * `prisma migrate deploy`, which cannot use driver adapters. Each migration is one transaction, and
- * all processes of a service may call this at the same time.
+ * all processes of a service may call this at the same time. A migration that `quorumlite migrate`
+ * has applied is only recorded.
  *
  * @returns the names of the migrations that this call has applied
  * @throws QuorumliteError INVALID_MIGRATIONS if the migrations cannot be read, or if Prisma left
@@ -44,6 +46,7 @@ export async function migrate(
     typeof directory === 'string' ? directory : fileURLToPath(directory),
   )
   const recorded = await readRecorded(database, options)
+  const done = await readAppliedNames(database, options)
   const pending = migrations
     .filter(({ name }) => !recorded.has(name))
     .map((migration) => {
@@ -55,7 +58,7 @@ export async function migrate(
       const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
       select iif(count(*) = 0, ${randomUUID()}, null), ${checksum}, ${name}, unixepoch() * 1000, unixepoch() * 1000, 1
       from _prisma_migrations where migration_name = ${name} and rolled_back_at is null`
-      return { ...migration, insert }
+      return { name, sql: done.has(name) ? '' : migration.sql, insert }
     })
   const applied: string[] = []
   while (pending.length > 0) {
@@ -63,7 +66,7 @@ export async function migrate(
     applied.push(...pending.slice(0, count).map(({ name }) => name))
     pending.splice(0, count || 1)
   }
-  return { applied }
+  return { applied: applied.filter((name) => !done.has(name)) }
 }
 
 async function readMigrations(directory: string): Promise<Migration[]> {

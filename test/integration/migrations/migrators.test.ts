@@ -211,6 +211,25 @@ describe.each(MIGRATORS.filter(([name]) => /quorumlite|Kysely/.test(name)))('%s'
 })
 
 test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>([
+  ['Prisma', migratePrisma, '/migration.sql'],
+  ['Drizzle', (db, migrationsFolder) => migrateDrizzle(drizzle(db), { migrationsFolder }), '.sql'],
+])('%s and quorumlite take turns, and repeat no migration', async (tool, run, suffix) => {
+  const db = await databaseWith('create table step (number)')
+  const files: Record<string, string> = {}
+  const entries: { when: number; tag: string }[] = []
+  for (const number of [1, 2, 3, 4, 5]) {
+    const tag = `${number}_step`
+    entries.push({ when: number, tag })
+    files[tag + suffix] = `insert into step values (${number})`
+    if (tool === 'Drizzle') files['meta/_journal.json'] = JSON.stringify({ entries })
+    if (number % 2 === 1) await run(db, folderWith(files))
+    else expect((await migrate(db, folderWith(files))).applied).toHaveLength(1)
+  }
+  const steps = await db.query('select number from step', [], { values: true })
+  expect(steps.flat()).toEqual([1, 2, 3, 4, 5])
+})
+
+test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>([
   ['quorumlite', migrate, '.sql'],
   ['Prisma', migratePrisma, '/migration.sql'],
   ['Drizzle', (db, migrationsFolder) => migrateDrizzle(drizzle(db), { migrationsFolder }), '.sql'],

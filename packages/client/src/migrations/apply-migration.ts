@@ -87,6 +87,20 @@ export async function applyMigration(
   }
 }
 
+/**
+ * Returns the names of the migrations that `migrate` of the package `quorumlite` has applied. It
+ * reads the folders of Drizzle and Prisma too, so their migrators must not run these again.
+ */
+export async function readAppliedNames(
+  db: Database,
+  options: OperationOptions,
+): Promise<Set<string>> {
+  const findTable = "select 1 from sqlite_schema where name = 'quorumlite_migrations'"
+  if ((await db.query(findTable, [], options)).length === 0) return new Set()
+  const select = 'select name from quorumlite_migrations'
+  return new Set((await db.query<{ name: string }>(select, [], options)).map(({ name }) => name))
+}
+
 async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {
   try {
     await db.execute('VACUUM', [], options)

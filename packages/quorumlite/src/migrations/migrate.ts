@@ -58,15 +58,23 @@ export async function applyMissing(
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
   const applied: string[] = []
   let records = await readRecords(db, options)
+  let done: readonly LoadedMigration[] = []
   if (records.length === 0) {
     const earlier =
       baseline === undefined
         ? await readAppliedByOtherTool(db, migrations, options)
         : upTo(baseline, migrations)
     if (earlier.length > 0) records = await recordBaseline(db, earlier, options)
+  } else if (baseline === undefined && findPending(migrations, records).length > 0) {
+    // The migrator of an adapter may have applied some since the last call. They are only recorded.
+    done = await readAppliedByOtherTool(db, migrations, options, true)
   }
+  const isDone = (name: string): boolean => done.some((it) => it.name === name)
   const readPending = (): LoadedMigration[] =>
-    findPending(migrations, records).map((it) => ({ ...it, sql: upSection(it) }))
+    findPending(migrations, records).map((it) => ({
+      ...it,
+      sql: isDone(it.name) ? '' : upSection(it),
+    }))
   let pending = readPending()
   while (pending.length > 0) {
     // The version is the primary key, so an insert fails if another process has applied any
@@ -79,6 +87,7 @@ export async function applyMissing(
     const count = await applyMigration(db, CREATE_TABLE, withInserts, options)
     for (const { name, hash } of pending.splice(0, count)) {
       records.push({ name, hash })
+      if (isDone(name)) continue
       applied.push(name)
       onApplied?.(name)
     }

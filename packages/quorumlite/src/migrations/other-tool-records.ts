@@ -80,16 +80,24 @@ const TOOL_TABLES: readonly ToolTable[] = [
   { table: 'migrations', columns: ['id', 'up', 'down'], id: 'id' },
 ]
 
+/** The tables that the migrators of our adapters write, between the runs of `migrate`. */
+const ADAPTER_TABLES = ['_prisma_migrations', '__drizzle_migrations']
+
 /**
  * The migrations that the table of another tool lists as applied. Empty if there is no such table.
+ *
+ * @param hasOwnRecords whether `migrate` has run before. Only the tables of the adapters count then,
+ *   and they may list unknown migrations, as they do after a newer release has run.
  * @throws QuorumliteError INVALID_MIGRATIONS if the table lists an incomplete or unknown migration
  */
 export async function readAppliedByOtherTool(
   db: Database,
   migrations: readonly LoadedMigration[],
   options: OperationOptions,
+  hasOwnRecords: boolean = false,
 ): Promise<LoadedMigration[]> {
-  const names = TOOL_TABLES.map(({ table }) => `'${table}'`).join()
+  const tables = hasOwnRecords ? ADAPTER_TABLES : TOOL_TABLES.map(({ table }) => table)
+  const names = tables.map((table) => `'${table}'`).join()
   const present = await db.query<{ tbl: string; col: string }>(
     `select t.name as tbl, c.name as col from sqlite_schema t, temp.pragma_table_info(t.name) c
       where t.type = 'table' and t.name in (${names})`,
@@ -112,6 +120,7 @@ export async function readAppliedByOtherTool(
     const listed = new Set<LoadedMigration>()
     let missing: string | undefined
     for (const row of rows) {
+      if (row.failed && hasOwnRecords) continue
       if (row.failed) throw refused(`${table} says that migration ${row.id} was not completed`)
       const found = migrations.filter((it) => isListed(it, row.id, id, Boolean(row.earlier)))
       // Two migrations may have the same text, and so the same hash.
@@ -124,7 +133,8 @@ export async function readAppliedByOtherTool(
       const isKnown = found.some((it) => isListed(it, row.id, id, false))
       if (!isKnown && (found.length > 0 || !row.earlier)) missing ??= row.id
     }
-    if (missing === undefined) for (const migration of listed) applied.add(migration)
+    if (missing === undefined || hasOwnRecords)
+      for (const migration of listed) applied.add(migration)
     else if (listed.size > 0) throw unlisted(table, missing)
     else unknown ??= unlisted(table, missing)
   }
