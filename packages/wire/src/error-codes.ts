@@ -186,7 +186,10 @@ export const ERROR_CODES = {
   },
 
   // Databases.
-  DATABASE_NOT_FOUND: { retryable: false, hint: 'Create the database first, or correct its name.' },
+  DATABASE_NOT_FOUND: {
+    retryable: false,
+    hint: 'Correct the name, or create the database with `createDatabase` or `quorumlite databases create`.',
+  },
   DATABASE_EXISTS: {
     retryable: false,
     hint: 'Choose another name, or create it with ifNotExists.',
@@ -329,7 +332,7 @@ export const ERROR_CODES = {
   },
   ARCHIVE_IN_USE: {
     retryable: false,
-    hint: "To continue with the archived data, start with empty directories and the archive's option `ifExists: 'restore'` (--archive-if-exists restore). To do without that data, start once with `ifExists: 'start-anew'`, which deletes nothing, or use another URL.",
+    hint: "To continue with the archived data, start with empty directories and the archive's option `ifExists: 'restore'` (--archive-if-exists restore). That ends all tokens, unless you add `keepTokens` (--archive-keep-tokens). To do without that data, start once with `ifExists: 'start-anew'`, which deletes nothing, or use another URL.",
   },
   ARCHIVE_INCOMPLETE: {
     retryable: false,

@@ -293,7 +293,9 @@ test('the commands archive, list, verify, query, restore and prune', async () =>
   ])
   onTestFinished(() => void archiver.kill())
   await expect.poll(async () => (await ql.cluster.status()).archive?.state, POLL).toBe('following')
-  expect(await run('status', ...connection)).toMatch(/archive: following, .* behind; restores \d/)
+  expect(await run('status', ...connection)).toMatch(
+    /archive: following, .* behind; .*\n.* restores \d/,
+  )
   await ql.client.createDatabase('shop')
   const { position } = await ql.database('shop').execute('create table t as select 4711 as a')
   await ql.database('shop').execute('delete from t')

@@ -62,7 +62,9 @@ const head = (path: string, more: string): string =>
 describe('limits', () => {
   test('have the defaults that docs/reference/http-api.md states', () => {
     const units: Record<string, number> = { MiB: 1 << 20, s: 1000 }
-    const rows = read('docs/reference/http-api.md').matchAll(/^\| `(\w+)` \| ([\d,]+) ?(MiB|s)? \|/gm)
+    const rows = read('docs/reference/http-api.md').matchAll(
+      /^\| `(\w+)` \| ([\d,]+) ?(MiB|s)? \|/gm,
+    )
     const stated = [...rows].map(([, name, count, unit]) => [
       name,
       Number(count!.replace(',', '')) * (units[unit!] ?? 1),

@@ -81,7 +81,10 @@ export function describeArchive({ archive }: ClusterStatus): string[] {
   const range = from && to ? `${time(from.timeMs)} to ${time(to.timeMs)}` : 'nothing yet'
   const behind = `${(lagMs / 1000).toFixed(1)} s behind`
   const verified = verifiedAtMs ? `verified ${time(verifiedAtMs)}` : 'not verified yet'
-  return [`archive: ${printable(state)}, ${behind}; restores ${range}; ${verified}`]
+  return [
+    `archive: ${printable(state)}, ${behind}; ${verified}`,
+    `  this timeline restores ${range}`,
+  ]
 }
 
 /** Problems are shown whole or not at all, because their end says what to do. */
