@@ -83,8 +83,8 @@ test.skipIf(spawnSync('curl', ['--version']).error)('the tutorial works step by 
 
   async function runAndCompare(commands: string, shown: string, line: number): Promise<void> {
     const printed = await project.run(commands)
-    // A line of three dots stands for output that the page leaves out.
-    for (const part of shown.split(/\n?^\.\.\.$\n?/m))
+    // Three dots stand for output that the page leaves out.
+    for (const part of shown.split('...'))
       expect(printed, `docs/tutorial.md:${line}`).toContain(part)
   }
 
