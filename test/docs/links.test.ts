@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { read, ROOT } from '../architecture/sources.ts'
-import { anchorsOf, linksOf, pages } from './markdown.ts'
+import { anchorsOf, fencesOf, linksOf, pages } from './markdown.ts'
 
 const exists = (path: string): boolean => existsSync(join(ROOT, path))
 
@@ -41,6 +41,12 @@ test('docs/README.md lists every page of its folder', () => {
   const listed = new Set(linksOf('docs/README.md').map(({ path }) => path))
   const unlisted = pages().filter((page) => page.startsWith('docs/') && !listed.has(page))
   expect(unlisted).toEqual(['docs/README.md', 'docs/index.md'])
+})
+
+// test/consumers runs the commands of the README.
+test('docs/guides/install.md has the same commands as the README', () => {
+  const blocks = (page: string): string[] => fencesOf(page).map(({ code }) => code)
+  expect(blocks('README.md')).toEqual(expect.arrayContaining(blocks('docs/guides/install.md')))
 })
 
 test('every guarantee of docs/explanations/guarantees.md has a test', () => {
