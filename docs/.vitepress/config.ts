@@ -1,8 +1,10 @@
 // The documentation site. `npm run docs` serves it, and `npm run docs:build` writes it to build/site.
 
 import { defineConfig } from 'vitepress'
+import { accessibleTheme } from './accessible-theme.ts'
 import { REPOSITORY, repositoryMarkdown, slugify } from './repository-markdown.ts'
-import { apiSidebar, pagesSidebar, summaryOf } from './sidebar.ts'
+import { searchOptions } from './search.ts'
+import { apiSidebar, pagesSidebar } from './sidebar.ts'
 
 /** The path below which the site is served, such as `/quorumlite/` on GitHub Pages. */
 const base = process.env['QUORUMLITE_SITE_BASE'] ?? '/'
@@ -25,8 +27,13 @@ export default defineConfig({
     attrs: { disable: true },
     config: repositoryMarkdown,
   },
-  // Mermaid and the index of the search are large, and are loaded only when they are needed.
-  vite: { build: { chunkSizeWarningLimit: 3000 } },
+  vite: {
+    plugins: [accessibleTheme],
+    // Mermaid and the index of the search are large, and are loaded only when they are needed.
+    build: { chunkSizeWarningLimit: 3000 },
+    // Mermaid imports CommonJS modules, which the development server has to convert first.
+    optimizeDeps: { include: ['mermaid'] },
+  },
   themeConfig: {
     logo: { src: '/icon.svg', alt: '' },
     nav: [
@@ -44,35 +51,6 @@ export default defineConfig({
     outline: [2, 3],
     socialLinks: [{ icon: 'github', link: REPOSITORY }],
     footer: { message: 'Released under the MIT licence.' },
-    search: {
-      provider: 'local',
-      options: {
-        detailedView: true,
-        // People search for their problem ("change the schema"), not for our title ("Migrations").
-        // So the index gets the summary of a page as a part of its title.
-        _render(source, env, md) {
-          const html = md.render(source, env)
-          const summary = summaryOf(env.relativePath)
-          return summary ? html.replace(/ (?=<a class="header-anchor")/, `: ${summary} `) : html
-        },
-        miniSearch: {
-          // VitePress sends these functions to the browser as text, so they can use no outer names.
-          options: {
-            // People type questions, whose small words would otherwise decide the order.
-            processTerm: (term) => {
-              const word = term.toLowerCase()
-              const common =
-                /^(a|an|and|are|can|do|does|for|how|i|if|in|is|it|my|of|on|the|to|what|when|with)$/
-              return common.test(word) ? null : word.replace(/(?<=\w{2}[^s])s$/, '')
-            },
-          },
-          searchOptions: {
-            // The API has far more pages than the rest, and would bury the guides.
-            boostDocument: (id: string) =>
-              /\/reference\/(api\/|formats)|\/architecture|\/README/.test(id) ? 0.3 : 1,
-          },
-        },
-      },
-    },
+    search: { provider: 'local', options: searchOptions },
   },
 })

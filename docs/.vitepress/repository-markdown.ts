@@ -1,13 +1,16 @@
 // The pages are written to be read in the repository. This plugin of markdown-it makes the same
-// text work on the site: its links to source files, its anchors, and its diagrams.
+// text work on the site: its links to source files, its anchors, tables and diagrams.
 
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { MarkdownEnv, MarkdownRenderer } from 'vitepress'
 
 export const REPOSITORY = 'https://github.com/quorumlite/quorumlite'
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+/** So many characters fit into a line on a phone, and into a narrow column of a table. */
+const SHORT_CODE = 28
+const SHORT_CELL = 50
 
 /** Returns the anchor that GitHub gives to a heading. VitePress has other rules for punctuation. */
 export function slugify(heading: string): string {
@@ -18,14 +21,55 @@ export function slugify(heading: string): string {
 }
 
 export function repositoryMarkdown(md: MarkdownRenderer): void {
+  // A docstring names a page by its path in the repository. Outside of code, that becomes a link.
+  md.core.ruler.before('block', 'docstring-links', (state) => {
+    const { path, relativePath } = state.env as Partial<MarkdownEnv>
+    if (!path || !relativePath?.startsWith('reference/api/')) return
+    const toDocs = relative(dirname(path), resolve(ROOT, 'docs')).replaceAll(sep, '/')
+    state.src = state.src.replaceAll(/```[^]*?```|(?<=\s)docs\/[\w/-]+\.md/g, (text) =>
+      text.startsWith('docs/') ? `[${text}](${text.replace('docs', toDocs)})` : text,
+    )
+  })
+
   md.core.ruler.push('repository-links', ({ tokens, env }) => {
     const { path } = env as MarkdownEnv
-    for (const token of tokens.flatMap(({ children }) => children ?? [])) {
-      if (token.type === 'link_open') token.attrSet('href', siteLink(token.attrGet('href')!, path))
-      // Vue would evaluate the {{ }} of a Helm template.
-      if (token.type === 'code_inline') token.attrSet('v-pre', '')
+    const inline = tokens.flatMap(({ children }) => children ?? [])
+    for (const [i, token] of inline.entries()) {
+      if (token.type === 'link_open') {
+        const href = siteLink(token.attrGet('href')!, path)
+        token.attrSet('href', href)
+        // The name of a file means nothing on the site, so such a link shows the title of its page.
+        const label = inline[i + 1]!
+        if (label.content.endsWith('.md') && !href.includes(':'))
+          label.content = titleOf(resolve(dirname(path), href.split('#')[0]!))
+      }
+      if (token.type === 'code_inline') {
+        // Vue would evaluate the {{ }} of a Helm template.
+        token.attrSet('v-pre', '')
+        // A browser would break the line within `--keys`.
+        if (token.content.length <= SHORT_CODE) token.attrSet('class', 'short')
+      }
     }
   })
+
+  // A phone shows each row of a table with long texts as a paragraph, whose parts need labels.
+  md.core.ruler.push('table-labels', ({ tokens }) => {
+    let table = tokens[0]
+    let headings: string[] = []
+    let column = 0
+    for (const [i, token] of tokens.entries()) {
+      const cell = tokens[i + 1]?.children?.map(({ content }) => content).join('') ?? ''
+      if (token.type === 'table_open') [table, headings] = [token, []]
+      if (token.type === 'tr_open') column = 0
+      if (token.type === 'th_open') headings.push(cell)
+      if (token.type !== 'td_open') continue
+      token.attrSet('data-label', headings[column++]!)
+      if (cell.length > SHORT_CELL) table!.attrSet('class', 'wordy')
+    }
+  })
+  // The rule of VitePress drops the class. A table that scrolls must be reachable by the keyboard.
+  md.renderer.rules['table_open'] = (tokens, index, _options, _env, self) =>
+    `<table tabindex="0"${self.renderAttrs(tokens[index]!)}>\n`
 
   const renderFence = md.renderer.rules.fence!
   md.renderer.rules.fence = (tokens, index, ...rest) => {
@@ -36,6 +80,10 @@ export function repositoryMarkdown(md: MarkdownRenderer): void {
     token.info = token.info.replace(/^mjs\b/, 'js')
     return renderFence(tokens, index, ...rest)
   }
+}
+
+function titleOf(page: string): string {
+  return /^# (.+)/m.exec(readFileSync(page, 'utf8'))![1]!
 }
 
 /** Leaves a link to a page as it is, and points a link to any other file at the repository. */

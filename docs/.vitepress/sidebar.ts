@@ -32,6 +32,21 @@ export function summaryOf(page: string): string | undefined {
 
 /** Lists the pages that `npm run docs:api` has written. */
 export function apiSidebar(): Item[] {
-  const items = JSON.parse(read('../reference/api/typedoc-sidebar.json')) as Item[]
-  return [{ text: 'API', link: '/reference/api/', items }]
+  const packages = JSON.parse(read('../reference/api/typedoc-sidebar.json')) as Item[]
+  // TypeDoc lists quorumlite/archive as "archive" among the groups of quorumlite. Only it has a link.
+  const items = packages.flatMap(({ items: children = [], ...entry }) => [
+    { ...entry, items: children.filter(({ link }) => !link) },
+    ...children
+      .filter(({ link }) => link)
+      .map((child) => ({ ...child, text: `${entry.text}/${child.text}` })),
+  ])
+  const mostUsed = [
+    { text: 'open()', link: '/reference/api/quorumlite/functions/open' },
+    { text: 'connect()', link: '/reference/api/quorumlite/functions/connect' },
+    { text: 'Database', link: '/reference/api/quorumlite/interfaces/Database' },
+  ]
+  return [
+    { text: 'Begin with', items: mostUsed },
+    { text: 'Entry points', link: '/reference/api/', items },
+  ]
 }

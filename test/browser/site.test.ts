@@ -22,13 +22,21 @@ const CONTENT_TYPES: Record<string, string> = {
 
 /** Questions of a new user, each with the pages that answer it. */
 const QUESTIONS: [question: string, answer: RegExp][] = [
+  // These ten were written by somebody who had not read the pages.
+  ['how do I back up my database', /^\/guides\/archive\.html/],
+  ['use with drizzle', /^\/guides\/drizzle/],
+  ['what happens when a node goes down', /^\/explanations\/failover/],
+  ['run on kubernetes', /^\/guides\/deployment/],
+  ['connect from python', /^\/guides\/http/],
+  ['add a column to a table', /^\/guides\/migrations/],
+  ['I deleted rows by accident', /^\/guides\/undo-a-mistake/],
+  ['add a fourth server', /^\/guides\/operations/],
+  ['writes are slow', /^\/guides\/troubleshooting/],
+  ['migrate from better-sqlite3', /^\/guides\/coming-from/],
+  // These were written with knowledge of the titles.
   ['how do I get started', /^\/tutorial/],
-  ['how do I back up to S3', /^\/guides\/archive/],
-  ['I deleted rows by mistake', /^\/(guides\/undo-a-mistake|tutorial)/],
-  ['deploy on Kubernetes', /^\/guides\/deployment/],
   ['what happens when the leader dies', /^\/(explanations\/failover|tutorial)/],
   ['can I use Prisma', /^\/guides\/prisma/],
-  ['connect from Python', /^\/guides\/http/],
   ['how do I change the schema', /^\/guides\/migrations/],
   ['how much memory do I need', /^\/guides\/sizing/],
   ['can a read be stale', /^\/explanations\/what-a-read-sees/],
@@ -91,11 +99,7 @@ describe.skipIf(!CHROMIUM || !existsSync(join(ROOT, SITE)))('the site in Chromiu
     const { page } = tab
     const diagrams = fencesOf(source).filter(({ language }) => language === 'mermaid')
     await expect.poll(() => page.locator('.diagram > svg').count()).toBe(diagrams.length)
-    await tab.audit(async (colorScheme) => {
-      const isDark = "document.documentElement.classList.contains('dark')"
-      await page.waitForFunction(`${isDark} === ${colorScheme === 'dark'}`)
-      await page.waitForFunction("document.querySelector('.diagram[aria-busy=true]') === null")
-    })
+    await audit(tab)
     await page.setViewportSize(PHONE)
     await expect
       .poll(() => page.evaluate<number>('document.documentElement.scrollWidth'))
@@ -110,6 +114,14 @@ describe.skipIf(!CHROMIUM || !existsSync(join(ROOT, SITE)))('the site in Chromiu
     await tab.page.getByRole('heading', { level: 1, name: 'Error codes' }).waitFor()
   })
 
+  test('shows the results of a search without errors', async () => {
+    await using tab = await visit('/')
+    await tab.press('/')
+    await tab.page.locator('#localsearch-input').fill('restore a backup')
+    await tab.page.locator('.excerpt mark').first().waitFor()
+    await audit(tab)
+  })
+
   test.each(QUESTIONS)('answers "%s" among its first three results', async (question, answer) => {
     await using tab = await visit('/')
     await tab.page.locator('#local-search button').click()
@@ -121,6 +133,15 @@ describe.skipIf(!CHROMIUM || !existsSync(join(ROOT, SITE)))('the site in Chromiu
     expect(links).toContainEqual(expect.stringMatching(answer))
   })
 })
+
+/** Runs axe-core in both themes, each time after the diagrams have been drawn in that theme. */
+function audit(tab: ConsoleTab): Promise<void> {
+  return tab.audit(async (colorScheme) => {
+    const isDark = "document.documentElement.classList.contains('dark')"
+    await tab.page.waitForFunction(`${isDark} === ${colorScheme === 'dark'}`)
+    await tab.page.waitForFunction("document.querySelector('.diagram[aria-busy=true]') === null")
+  })
+}
 
 /** Returns the file that a static web server sends for a URL, from the root of the repository. */
 function fileOf({ pathname }: URL): string {

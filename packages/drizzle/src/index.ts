@@ -1,4 +1,8 @@
-/** @module @quorumlite/drizzle */
+/**
+ * Runs the queries and migrations of Drizzle on quorumlite. See docs/guides/drizzle.md.
+ *
+ * @module @quorumlite/drizzle
+ */
 
 export { drizzle, type QuorumliteDrizzleConfig, QuorumliteDatabase } from './database.ts'
 export { migrate } from './migrate.ts'

@@ -1,3 +1,7 @@
-/** @module @quorumlite/kysely */
+/**
+ * A dialect that runs the queries of Kysely on quorumlite. See docs/guides/kysely.md.
+ *
+ * @module @quorumlite/kysely
+ */
 
 export { QuorumliteDialect, type QuorumliteDialectConfig } from './dialect.ts'

@@ -1,4 +1,8 @@
-/** @module @quorumlite/orms */
+/**
+ * Connects Knex, Sequelize, TypeORM and MikroORM to quorumlite.
+ *
+ * @module @quorumlite/orms
+ */
 
 export { inMigration } from './in-migration.ts'
 export { type KnexOptions, knexOptions } from './knex.ts'

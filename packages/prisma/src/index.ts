@@ -1,4 +1,8 @@
-/** @module @quorumlite/prisma */
+/**
+ * A driver adapter that runs Prisma on quorumlite. See docs/guides/prisma.md.
+ *
+ * @module @quorumlite/prisma
+ */
 
 export { PrismaQuorumlite, type PrismaQuorumliteOptions } from './adapter.ts'
 export { migrate } from './migrate.ts'
