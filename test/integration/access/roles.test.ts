@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
+import type { PageStream } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { disableChanges, enableChanges, trimChanges } from '@quorumlite/feed'
 import {
@@ -186,6 +187,22 @@ test('a grant does not pass to the next database of the same name', async () => 
   await run(root.copyDatabase('bank', 'shop'))
   expect(await codeOf(db.query('select * from t'))).toBe('PERMISSION_DENIED')
   expect(await run(access.principals())).toEqual([{ name: 'app', grants: [] }])
+})
+
+test('a new tenant gets no pages of the former database of its name from an old checkpoint', async () => {
+  const { root, run, tokenFor, connect } = await startTenants({ nodes: 1 })
+  const idsOf = async (stream: PageStream): Promise<number[]> => {
+    await using _stream = stream
+    return (await stream.catalog()).databases.map(({ id }) => id)
+  }
+  const { position } = await run(root.database('shop').execute(INSERT))
+  const former = await run(idsOf(root.pages({ database: 'shop' })))
+  await run(root.dropDatabase('shop'))
+  await run(root.createDatabase('shop'))
+  const tenant = await connect(await tokenFor('next', 'admin', 'shop'))
+  const ids = await run(idsOf(tenant.pages({ database: 'shop', consistency: 'session', position })))
+  expect(ids).toHaveLength(1)
+  expect(ids).not.toEqual(former)
 })
 
 test('a write that is held while its database is replaced does not run on the new one', async () => {

@@ -35,7 +35,9 @@ export class PageStream extends CreditStream {
       const minimum = reads.positionAt(index)
       await this.waitUntilRecent({ consistency: 'session', minimum, stalenessMaxMs: 0 }, timeoutMs)
     }
-    using pinned = await this.#pin(index)
+    // An earlier checkpoint may have a dropped database of this name, which the grant does not cover.
+    const createdIndex = state.databases.find(request.database)?.createdIndex ?? 0
+    using pinned = await this.#pin(Math.max(index, createdIndex))
     this.#stallCheck?.cancel()
     const position = reads.positionAt(pinned.checkpoint.index)
     const { tasks } = this.responder.stream
@@ -47,10 +49,7 @@ export class PageStream extends CreditStream {
     }
   }
 
-  /**
-   * Pins a checkpoint that is recent enough for the request. `index` is the highest log index in
-   * the request's `since`.
-   */
+  /** Pins a checkpoint that is recent enough for the request, and has at least this log index. */
   #pin(index: number): Promise<PinnedCheckpoint> {
     const { snapshots, state } = this.replica
     const { consistency, minimum } = this.#request
