@@ -63,7 +63,12 @@ test('writes in flight fail with a clear error when their database is dropped', 
   let end!: () => void
   const isOver = new Promise<void>((resolve) => (end = resolve))
   const hasBegun = new Promise<void>((resolve) => {
-    const held = other.transaction(() => (resolve(), isOver))
+    const held = other.transaction(async (tx) => {
+      // The driver sends BEGIN only with the first statement.
+      await tx.execute('delete from t')
+      resolve()
+      await isOver
+    })
     held.catch(() => undefined)
   })
   await cluster.run(hasBegun)
