@@ -60,12 +60,15 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-          registry-url: https://registry.npmjs.org
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
       - uses: actions/download-artifact@v5
         with:
           name: packages
           path: build/packages
+      - name: Let npm read the token for its registry from the environment
+        run: |
+          registry=$(npm config get registry)
+          echo "${registry#*:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
       - run: node scripts/publish.mjs build/packages
         env:
           # Only the first release needs a token. Later ones can use npm's trusted publishing.

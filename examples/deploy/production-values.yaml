@@ -1,6 +1,7 @@
 # Values of the chart for plain nodes with an encrypted archive, a gateway and metrics.
 image:
-  repository: registry.example.com/quorumlite
+  # The full name under which you have pushed the image.
+  repository: my-org/quorumlite
   tag: '1'
 clusterSecret: db
 archive:

@@ -1,6 +1,7 @@
 # Values of the chart for a service that embeds its node.
 image:
-  repository: registry.example.com/my-service
+  # The full name under which you have pushed the image.
+  repository: my-org/my-service
   tag: '1.0.0'
 clusterSecret: db
 embedded:
