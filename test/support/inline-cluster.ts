@@ -47,6 +47,10 @@ export interface InlineClusterOptions {
   readonly pipeline?: boolean
   /** The clock of the cluster; a new one by default. */
   readonly clock?: VirtualClock
+  /** Another cluster, whose clock, network and secret this one shares. It needs a `prefix`. */
+  readonly beside?: InlineCluster
+  /** Begins the names of its machines and clients, such as `c2-peer-0`. */
+  readonly prefix?: string
   /**
    * Creates the clock of a machine at each start of its process. By default it has the time of the
    * cluster.
@@ -121,19 +125,22 @@ export class InlineCluster {
   readonly #random: SeededRandom
   readonly #options: InlineClusterOptions
   readonly key: Uint8Array
+  readonly #prefix: string
   #clients = 0
   #isFounded = false
 
   /** Creates the machines, and starts no node. */
   constructor(options: InlineClusterOptions) {
     this.#options = options
-    this.clock = options.clock ?? createVirtualClock()
-    this.#random = createSeededRandom(options.seed)
-    this.key = new TextEncoder().encode(generateSecret(this.#random.fork('key')))
-    this.network = createSimulatedNetwork({
-      clock: this.clock,
-      random: this.#random.fork('network'),
-    })
+    const { beside, prefix = '' } = options
+    this.#prefix = prefix
+    this.clock = beside?.clock ?? options.clock ?? createVirtualClock()
+    const random = createSeededRandom(options.seed)
+    this.#random = beside ? random.fork(prefix) : random
+    this.key = beside?.key ?? new TextEncoder().encode(generateSecret(this.#random.fork('key')))
+    this.network =
+      beside?.network ??
+      createSimulatedNetwork({ clock: this.clock, random: this.#random.fork('network') })
     for (let i = 0; i < (options.nodes ?? 3); i++) this.addMachine()
   }
 
@@ -146,7 +153,7 @@ export class InlineCluster {
     const disk = createSimulatedDisk({ random: random.fork('disk'), schedule })
     this.#options.onDisk?.(i, disk)
     this.machines.push({
-      peerId: `peer-${i}`,
+      peerId: `${this.#prefix}peer-${i}`,
       disk,
       random,
       clock: undefined,
@@ -217,7 +224,7 @@ export class InlineCluster {
       {
         dataDir: `/machine-${i}`,
         bootstrap: i === 0 && !this.#isFounded,
-        ...(i > 0 && { peers: [address('peer-0')] }),
+        ...(i > 0 && { peers: [address(`${this.#prefix}peer-0`)] }),
         ...given,
         limits: Object.fromEntries(stable),
       },
@@ -343,7 +350,7 @@ export class InlineCluster {
 
   /** As `connect`, for tests that advance the clock themselves. */
   connecting(options: Partial<ConnectOptions> = {}): Promise<Client> {
-    const name = `client-${this.#clients++}`
+    const name = `${this.#prefix}client-${this.#clients++}`
     const transport = this.network.createTransport(name, { listen: false })
     return connect({
       addresses: this.machines.map(({ peerId }) => address(peerId)),

@@ -339,6 +339,7 @@ int QL_EXPORT(ql_encode_part)(ql_store *store, double version, uint32_t from, ui
 ** transactions keep their versions. Fails with SQLITE_BUSY if a write transaction is open, and with QL_MALFORMED,
 ** QL_CHECKSUM_BEFORE, QL_CHECKSUM_AFTER, QL_SPECULATIVE or SQLITE_NOMEM. */
 #define QL_APPLY_SPECULATIVE 2 /* the result is not published */
+#define QL_APPLY_UNCHECKED 4   /* the checksums of the entry are ignored */
 int QL_EXPORT(ql_apply)(ql_store *store, const uint8_t *entry, uint32_t length, uint32_t flags);
 
 /* Stages the next fragment of a commit of another store. Staged pages are not visible. They are based on the

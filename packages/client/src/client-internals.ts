@@ -51,7 +51,7 @@ export function nodeRequestsOf(
  */
 export function accessRequestsOf(
   client: Client,
-): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
+): Pick<RemoteClient, 'changeAccess' | 'listAccess' | 'clusterClients'> {
   return asRemote(client)
 }
 

@@ -4,7 +4,7 @@
 // This import comes first because it defines Symbol.dispose, which Node 20 may lack.
 import '@quorumlite/runtime'
 
-export { checkCallOptions, CLIENT_RULES } from './api/check-options.ts'
+export { checkCallOptions, CLIENT_RULES, CONNECT_RULE } from './api/check-options.ts'
 export { toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'
 export { connectEmbedded, connectWithHooks } from './connect.ts'
@@ -19,7 +19,15 @@ export {
   originOf,
   sharedClientOf,
 } from './client-internals.ts'
-export { sendCaptureRequest } from './remote-database.ts'
+export { MIRRORS } from './reads/attachments.ts'
+export { RemoteClient, type RemoteClientOptions, toDatabaseInfo } from './remote-client.ts'
+export {
+  type ClientContext,
+  type DatabaseRouter,
+  RemoteDatabase,
+  type RoutedOptions,
+  sendCaptureRequest,
+} from './remote-database.ts'
 export {
   type AdapterOptions,
   type AdapterSettings,

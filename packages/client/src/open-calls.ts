@@ -10,7 +10,7 @@ import { Deadline } from './timing/deadline.ts'
  */
 export class OpenCalls {
   readonly #operations: Deadline
-  readonly #majority: MajorityWatch
+  readonly #majority: Pick<MajorityWatch, 'calls'>
   readonly #withoutMajority: Deadline
   #scopes: Deadline
   /**
@@ -19,7 +19,7 @@ export class OpenCalls {
    */
   #refusal: Deadline | undefined
 
-  constructor(operations: Deadline, majority: MajorityWatch) {
+  constructor(operations: Deadline, majority: Pick<MajorityWatch, 'calls'>) {
     const { clock } = operations
     this.#operations = operations
     this.#majority = majority

@@ -6,6 +6,7 @@ import {
   type ClientRequestBody,
   type ClientResponseBodies,
   DATABASE_PAGES_MAX,
+  type DatabaseState,
   type Member,
   type NodeMetrics,
   type NodeStatus,
@@ -38,8 +39,14 @@ import type { Router } from './connections/request-router.ts'
 import { closedAsUnavailable } from './connections/target-errors.ts'
 import { toWriteOutcome } from './encoding/decode-result.ts'
 import { type FeedContext, openCommitStream, openPageStream } from './page-streams/open-streams.ts'
+import { OpenCalls } from './open-calls.ts'
 import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, IMPORT_TIMEOUT_MS } from './limits.ts'
-import { type ClientContext, RemoteDatabase } from './remote-database.ts'
+import {
+  type ClientContext,
+  type DatabaseRouter,
+  inBackground,
+  RemoteDatabase,
+} from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
 import type { OutcomeResolver } from './writes/outcome-resolver.ts'
@@ -91,6 +98,18 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return new RemoteClient(this.name, { ...this.#options, forwardedFor }, this)
   }
 
+  /**
+   * Returns the options for the client of a fleet, whose calls go where `fleet` sends them. It has
+   * the defaults of this client, and uses its connections for requests that name no database.
+   */
+  routedBy(fleet: DatabaseRouter): RemoteClientOptions {
+    const { clock } = this.context
+    const operations = new Deadline({ clock })
+    // The majority of one cluster must not end the calls to the others.
+    const calls = new OpenCalls(operations, { calls: new Deadline({ clock, parent: operations }) })
+    return { ...this.#options, fleet, calls, embedded: undefined }
+  }
+
   get position(): LogPosition | undefined {
     return this.#options.positions.latest
   }
@@ -116,7 +135,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
   async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
     const { ifExists = false } = options
-    await this.#write({ kind: 'dropDatabase', value: { name, ifExists } }, options)
+    await this.#write({ kind: 'dropDatabase', value: { name, ifExists } }, options, name)
   }
 
   async copyDatabase(
@@ -136,7 +155,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const { database = '', ...call } = options
     if (database !== '' || 'database' in options) checkDatabaseName(database)
     const pagesMax = bytes === null ? 0 : toPages(bytes)
-    await this.#write({ kind: 'setSizeLimit', value: { database, pagesMax } }, call)
+    await this.#write({ kind: 'setSizeLimit', value: { database, pagesMax } }, call, database)
   }
 
   async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
@@ -144,11 +163,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const body: ClientRequestBody = { kind: 'listDatabases', value: {} }
     const list = await this.#options.router.requestLeader(body, 'databases', deadline)
     this.context.reads.observe(list.position)
-    return list.databases.map(({ pagesMax, ...database }) => ({
-      ...database,
-      pagesMax: pagesMax || list.databasePagesMax,
-      hasOwnLimit: pagesMax > 0,
-    }))
+    return list.databases.map((database) => toDatabaseInfo(database, list))
   }
 
   async importDatabase(
@@ -160,7 +175,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const { timeoutMs = IMPORT_TIMEOUT_MS } = options
     const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
-    await this.context.writes.run(send, deadline, name)
+    await this.routeWrite(name, deadline, (writes) => writes.run(send, deadline, name))
   }
 
   commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
@@ -214,6 +229,21 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return await this.#options.router.requestLeader(body, answer, deadline)
   }
 
+  /** For @quorumlite/fleet: sends a request that any node can answer, and that has one answer. */
+  ask<Kind extends keyof ClientResponseBodies>(
+    body: ClientRequestBody,
+    answer: Kind,
+    deadline: Deadline,
+  ): Promise<ClientResponseBodies[Kind]> {
+    const { reads } = inBackground(this.context)
+    return reads.tryNodes(undefined, deadline, (node) => node.request(body, answer, deadline))
+  }
+
+  /** For @quorumlite/fleet: executes a write exactly once, and resolves with its position. */
+  async submit(operation: WriteOperation, deadline: Deadline): Promise<LogPosition> {
+    return (await this.context.writes.write(operation, deadline)).position
+  }
+
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
     const { router } = this.#options
     using deadline = this.createDeadline(options, false)
@@ -237,6 +267,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#write({ kind: 'changeAccess', value: change }, options)
   }
 
+  /** The clients of all clusters that accept the tokens of this one. A fleet has several. */
+  clusterClients(_options: OperationOptions): Promise<Client[]> {
+    return Promise.resolve([this])
+  }
+
   async listAccess(options: OperationOptions = {}): Promise<AccessList> {
     using deadline = this.createDeadline(options)
     return await this.#options.router.requestLeader(
@@ -257,10 +292,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   background(): BackgroundReads {
-    const reads = this.context.reads.inBackground()
-    const transactions = this.context.transactions.withReads(reads)
-    const context = { ...this.context, reads, transactions }
-    const feed = { ...this.#feedContext(), reads }
+    const context = inBackground(this.context)
+    const feed = { ...this.#feedContext(), reads: context.reads }
     return {
       database: (name) => new RemoteDatabase(name, context),
       notices: (options) =>
@@ -290,9 +323,11 @@ export class RemoteClient extends RemoteDatabase implements Client {
     }
   }
 
-  async #write(operation: WriteOperation, options: OperationOptions): Promise<void> {
+  /** `name` is the existing database that the operation changes, if there is one. */
+  async #write(operation: WriteOperation, options: OperationOptions, name = ''): Promise<void> {
     using deadline = this.createDeadline(options)
-    await this.context.writes.write(operation, deadline)
+    if (name === '') await this.context.writes.write(operation, deadline)
+    else await this.routeWrite(name, deadline, (writes) => writes.write(operation, deadline))
   }
 
   async #close(drainMs: number): Promise<void> {
@@ -300,6 +335,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
     this.closeBegun.end(reason)
     await calls.close(reason, drainMs)
+    if (this.context.fleet) return this.context.fleet.close()
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, commits.whenIdle())
@@ -336,6 +372,13 @@ export interface BackgroundReads {
   notices(options: Omit<CommitStreamOptions, 'pages'>): CommitStream<CommitNotice>
   commits(options: Omit<CommitStreamOptions, 'pages'>): CommitStream
   pages(options: PageStreamOptions): PageStream
+}
+
+export function toDatabaseInfo(
+  { pagesMax, placement: _placement, ...database }: DatabaseState,
+  { databasePagesMax }: { readonly databasePagesMax: number },
+): DatabaseInfo {
+  return { ...database, pagesMax: pagesMax || databasePagesMax, hasOwnLimit: pagesMax > 0 }
 }
 
 function toPages(bytes: number): number {

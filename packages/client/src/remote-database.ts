@@ -24,6 +24,7 @@ import type {
   ExportOptions,
   OperationOptions,
   QueryOptions,
+  ReadOptions,
   RowOptions,
   StreamOptions,
   TransactionOptions,
@@ -39,6 +40,7 @@ import type { RowSource, StatementInput } from './api/sql-template.ts'
 import type { ExportStream, RowStream } from './api/stream-types.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
+import { expectAnswer } from './connections/node-connection.ts'
 import {
   decodeInTurns,
   decodeStatementResult,
@@ -47,10 +49,12 @@ import {
   toDescription,
 } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
-import type { QueryFormat } from './encoding/row-assembler.ts'
+import { ChunkJoiner, type QueryFormat } from './encoding/row-assembler.ts'
 import type { ResultMeter } from './gateway-hooks.ts'
+import { STREAM_WINDOW } from './limits.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { toAttachments } from './reads/attachments.ts'
+import { ChunkStream, type ChunkStreamOptions } from './reads/chunk-stream.ts'
 import { type EmbeddedReads, toWorkerOptions } from './reads/embedded-reads.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
@@ -91,6 +95,43 @@ export interface ClientContext {
   /** Both are set only in a gateway. */
   readonly meter?: ResultMeter | undefined
   readonly forwardedFor?: string | undefined
+  /** Set in the client of a fleet. Each call then uses the context that this finds for it. */
+  readonly fleet?: DatabaseRouter | undefined
+  /** True in a context from `inBackground`. */
+  readonly isBackground?: boolean
+}
+
+export type RoutedOptions = ReadOptions & AttachOptions
+
+/** Finds the cluster of a database. The package @quorumlite/fleet implements it. */
+export interface DatabaseRouter {
+  /** The context of the database's cluster, if that is known and the options fit it as they are. */
+  find(name: string, options: RoutedOptions): ClientContext | undefined
+  /**
+   * Makes a call in the cluster of the database, with options that fit that cluster. It makes the
+   * call again only after an error which shows that nothing was executed.
+   */
+  run<Options extends RoutedOptions, T>(
+    name: string,
+    options: Options,
+    deadline: Deadline,
+    call: (cluster: ClientContext, options: Options) => Promise<T>,
+  ): Promise<T>
+  close(): Promise<void>
+}
+
+const NO_OPTIONS: RoutedOptions = {}
+const BACKGROUNDS = new WeakMap<ClientContext, ClientContext>()
+
+/** Returns a context for reads that the application does not await: see `BackgroundReads`. */
+export function inBackground(context: ClientContext): ClientContext {
+  const known = BACKGROUNDS.get(context)
+  if (known) return known
+  const reads = context.reads.inBackground()
+  const transactions = context.transactions.withReads(reads)
+  const background = { ...context, reads, transactions, isBackground: true }
+  BACKGROUNDS.set(context, background)
+  return background
 }
 
 /**
@@ -136,10 +177,12 @@ export class RemoteDatabase implements Database {
   ): Promise<boolean> {
     if (!(database instanceof RemoteDatabase))
       throw new QuorumliteError('INVALID_ARGUMENT', 'the database is not one of a client')
-    const { transactions, writes } = database.context
-    transactions.checkOutsideTransaction(database.name)
+    const { name, context } = database
+    context.transactions.checkOutsideTransaction(name)
     using deadline = database.createDeadline(options)
-    const { results } = await writes.write(request, deadline, database.name)
+    const { results } = await database.routeWrite(name, deadline, (writes) =>
+      writes.write(request, deadline, name),
+    )
     return results[0]?.changes === 1
   }
 
@@ -228,15 +271,23 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: StreamOptions = {},
   ): RowStream<T> {
-    const { reads } = this.context
     const encoded = this.#settingsOf(options).toQuery(
       encodeQuery(statement, params, options?.columnTypes),
     )
-    const chunks = reads.stream(this.name, encoded, options, this.streamTimeouts(options))
+    toAttachments(options)
+    const { chunks, observe } = this.#openStream(
+      options,
+      (reads, routed, scope, attempt) =>
+        reads.startQuery(this.name, encoded, routed, scope, attempt),
+      () => {
+        const joiner = new ChunkJoiner()
+        return (body) => joiner.add(expectAnswer(body, 'rows'))
+      },
+    )
     return new RemoteRowStream<T>(
       chunks,
       this.#format(options),
-      (position) => reads.observe(position),
+      observe,
       (error) => callError(error, this.context, statement, params),
       () => this.#tracer.startStatement(statement),
     )
@@ -248,7 +299,7 @@ export class RemoteDatabase implements Database {
       const { tables: describeTables = false } = options
       const statement = { ...encodeStatement(sql), describe: true, describeTables }
       const format = this.#toQueryFormat({})
-      const [row] = await this.context.reads.query(this.name, statement, options, format, deadline)
+      const [row] = await this.#sendQuery(statement, options, format, deadline)
       return toDescription(row?.['description'], describeTables)
     } catch (error) {
       throw callError(error, this.context, sql)
@@ -256,9 +307,12 @@ export class RemoteDatabase implements Database {
   }
 
   export(options: ExportOptions = {}): ExportStream {
-    const { reads } = this.context
-    const chunks = reads.export(this.name, options, this.streamTimeouts(options))
-    return new RemoteExportStream(chunks, (position) => reads.observe(position))
+    const { chunks, observe } = this.#openStream(
+      options,
+      (reads, routed, scope, attempt) => reads.startExport(this.name, routed, scope, attempt),
+      () => (body) => expectAnswer(body, 'exportChunk'),
+    )
+    return new RemoteExportStream(chunks, observe)
   }
 
   async transaction<T>(
@@ -282,8 +336,76 @@ export class RemoteDatabase implements Database {
 
   async waitFor(position: LogPosition, options: OperationOptions = {}): Promise<void> {
     checkCallOptions({ position: position ?? null })
+    // The position may be of another cluster of the fleet, which a read can allow for.
+    if (this.context.fleet)
+      return void (await this.query('select 1', [], {
+        ...options,
+        consistency: 'session',
+        position,
+      }))
     using deadline = this.createDeadline(options)
     await this.context.reads.waitFor(position, deadline)
+  }
+
+  /** Makes a write in the cluster that has the database with this name. */
+  protected routeWrite<T>(
+    name: string,
+    deadline: Deadline,
+    write: (writes: ExactlyOnceRequests) => Promise<T>,
+  ): Promise<T> {
+    const { fleet, writes } = this.context
+    if (!fleet) return write(writes)
+    return fleet.run(name, NO_OPTIONS, deadline, (cluster) => {
+      deadline.endWith(cluster.calls.callParent(true))
+      return write(cluster.writes)
+    })
+  }
+
+  #route<Options extends RoutedOptions, T>(
+    options: Options,
+    deadline: Deadline,
+    call: (cluster: ClientContext, options: Options) => Promise<T>,
+  ): Promise<T> {
+    const { fleet, isBackground } = this.context
+    if (!fleet) return call(this.context, options)
+    const inCluster: typeof call = (cluster, routed) => call(inBackground(cluster), routed)
+    return fleet.run(this.name, options, deadline, isBackground ? inCluster : call)
+  }
+
+  #sendQuery(
+    statement: Statement,
+    options: RoutedOptions,
+    format: QueryFormat,
+    deadline: Deadline,
+  ): Promise<Rows> {
+    return this.#route(options, deadline, ({ reads, calls }, routed) => {
+      if (this.context.fleet) deadline.endWith(calls.callParent(routed.consistency !== 'stale'))
+      return reads.query(this.name, statement, routed, format, deadline)
+    })
+  }
+
+  #openStream<Options extends ChunkedReadOptions, Chunk extends { readonly last: boolean }>(
+    options: Options,
+    start: (
+      reads: ReadRequests,
+      options: Options,
+      ...rest: Parameters<ChunkStreamOptions<Chunk>['tryNodes']>
+    ) => Promise<void>,
+    createDecoder: ChunkStreamOptions<Chunk>['createDecoder'],
+  ): { chunks: ChunkStream<Chunk>; observe: ReadRequests['observe'] } {
+    let { reads } = this.context
+    const chunks = new ChunkStream({
+      ...this.streamTimeouts(options),
+      window: options.window ?? STREAM_WINDOW,
+      meter: this.context.meter,
+      createDecoder,
+      tryNodes: (scope, attempt) =>
+        this.#route(options, scope, (cluster, routed) => {
+          reads = cluster.reads
+          return start(reads, routed, scope, attempt)
+        }),
+    })
+    return { chunks, observe: (position) => reads.observe(position) }
   }
 
   /**
@@ -310,12 +432,14 @@ export class RemoteDatabase implements Database {
    * is answered at once gets no deadline, whose timer would take a fifth of its time.
    */
   async #query(statement: Statement, options: QueryOptions): Promise<Rows> {
-    const { reads, embedded, calls } = this.context
+    const { fleet, calls, isBackground } = this.context
+    const cluster = fleet ? fleet.find(this.name, options) : this.context
+    const embedded = cluster?.embedded
     const format = this.#toQueryFormat(options)
     const needsMajority = options.consistency !== 'stale'
     let attempt
     if (embedded && !options.signal?.aborted && !calls.callParent(needsMajority).reason) {
-      reads.throwIfTimelineChanged()
+      if (!isBackground) cluster.reads.throwIfTimelineChanged()
       attempt = embedded.query(this.name, statement, options)
       const result = attempt && !(attempt instanceof Promise) && embedded.toResult(attempt, format)
       if (result) return result
@@ -328,7 +452,7 @@ export class RemoteDatabase implements Database {
       const result = answer && embedded?.toResult(answer, format)
       if (result) return result
       const requested = answer ? toWorkerOptions(options, answer) : options
-      return await reads.query(this.name, statement, requested, format, deadline)
+      return await this.#sendQuery(statement, requested, format, deadline)
     } finally {
       deadline[Symbol.dispose]()
     }
@@ -365,7 +489,9 @@ export class RemoteDatabase implements Database {
       const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
       const admitted = this.context.transactions.admit(this.name, deadline)
       if (admitted) await admitted
-      executed = await this.context.writes.run(send, deadline, this.name)
+      executed = await this.routeWrite(this.name, deadline, (writes) =>
+        writes.run(send, deadline, this.name),
+      )
     } finally {
       deadline[Symbol.dispose]()
     }
@@ -413,6 +539,7 @@ export class RemoteDatabase implements Database {
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),
+      route: (...call) => this.#route(...call),
     }
   }
 

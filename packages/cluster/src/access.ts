@@ -244,9 +244,13 @@ async function collectUses(
 ): Promise<{ uses: Map<string, TokenUse>; unanswered: number[] }> {
   const timeoutMs = Math.min(options.timeoutMs ?? Infinity, MEMBER_TIMEOUT_MS)
   const body = { kind: 'tokenUses', value: {} } as const
-  const answers = await askMembers(client, (nodeId) =>
-    nodeRequestsOf(client).requestNode(nodeId, body, 'tokenUses', { ...options, timeoutMs }),
-  )
+  const limit = { ...options, timeoutMs }
+  const askCluster = (cluster: Client) =>
+    askMembers(cluster, (nodeId) =>
+      nodeRequestsOf(cluster).requestNode(nodeId, body, 'tokenUses', limit),
+    )
+  const clusters = await accessRequestsOf(client).clusterClients(limit)
+  const answers = (await Promise.all(clusters.map(askCluster))).flat()
   const all = answers.flatMap((answer) => ('value' in answer ? answer.value.uses : []))
   return {
     uses: new Map(all.sort((a, b) => a.atMs - b.atMs).map((use) => [use.id, use])),

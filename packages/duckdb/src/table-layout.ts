@@ -6,8 +6,8 @@
 // field beside it, like `price__text`. So one odd value neither stops the sync nor changes the type
 // that reports rely on.
 
-import { InvalidText, type TableInfo, toHex } from '@quorumlite/feed'
-import { foldName, quoteName, type SqlValue } from '@quorumlite/wire'
+import { InvalidText, type TableInfo } from '@quorumlite/feed'
+import { foldName, quoteName, type SqlValue, toHex } from '@quorumlite/wire'
 import { declaredType, type FieldType, SQL_TYPES } from './column-types.ts'
 
 /**

@@ -1,9 +1,9 @@
 // Batches as JSON, for the command line, server-sent events and webhooks: see docs/guides/changes.md.
 
 import type { Row } from '@quorumlite/client'
+import { toHex } from '@quorumlite/wire'
 import type { Change, ChangeBatch, RowChange, TableChange } from './change-types.ts'
 import { toChangeset } from './changeset/to-changeset.ts'
-import { toHex } from './row-identity.ts'
 import { valueToJson } from './value-json.ts'
 
 /**

@@ -45,28 +45,43 @@ const GAP_CODES: ReadonlySet<ErrorCode> = new Set(['POSITION_TOO_OLD', 'TIMELINE
 /** The key of the listeners for all databases. No database can have this name. */
 const ALL = '*'
 
+/** Subscribes to the commits of one database or, without a name, of all. */
+type Watch = (name: string | undefined, listener: CommitListener) => CommitSubscription
+
 const watches = new WeakMap<Client, CommitWatch>()
+const replacements = new WeakMap<Client, Watch>()
+
+/** Gives a client its own way to watch commits. A fleet follows its databases between clusters. */
+export function replaceCommitWatch(client: Client, watch: Watch): void {
+  replacements.set(client, watch)
+}
 
 /**
  * Reports the commits of a database until it is disposed, and outlasts outages. Call it before the
  * first read: each commit that the read lacks is then followed by a `notice` or a `gap`.
  */
 export function watchCommits(db: Database, listener: CommitListener): CommitSubscription {
-  return watchOf(db).add(db.name, listener)
+  return watch(db, db.name, listener)
 }
 
 /** As `watchCommits`, for all databases that the client may read. */
 export function watchAllCommits(client: Client, listener: CommitListener): CommitSubscription {
-  return watchOf(client).add(ALL, listener)
+  return watch(client, undefined, listener)
 }
 
-function watchOf(db: Database): CommitWatch {
+function watch(
+  db: Database,
+  name: string | undefined,
+  listener: CommitListener,
+): CommitSubscription {
   const origin = originOf(db)
   const { client } = origin
-  let watch = watches.get(client)
-  if (!watch) watches.set(client, (watch = new CommitWatch(origin)))
-  watch.origin = origin
-  return watch
+  const replacement = replacements.get(client)
+  if (replacement) return replacement(name, listener)
+  let shared = watches.get(client)
+  if (!shared) watches.set(client, (shared = new CommitWatch(origin)))
+  shared.origin = origin
+  return shared.add(name ?? ALL, listener)
 }
 
 class CommitWatch {

@@ -32,5 +32,11 @@ export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
 export { InvalidText } from './invalid-text.ts'
 
 // The sink in @quorumlite/duckdb is built on these. They are not public API.
-export { type CommitListener, watchAllCommits, watchCommits } from './commit-watch.ts'
-export { identityOf, toHex } from './row-identity.ts'
+export {
+  type CommitListener,
+  type CommitSubscription,
+  replaceCommitWatch,
+  watchAllCommits,
+  watchCommits,
+} from './commit-watch.ts'
+export { identityOf } from './row-identity.ts'

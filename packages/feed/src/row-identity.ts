@@ -2,7 +2,7 @@
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import { foldName, QuorumliteError, type SqlValue, toBuffer } from '@quorumlite/wire'
+import { foldName, QuorumliteError, type SqlValue, toHex } from '@quorumlite/wire'
 import type { TableInfo } from './change-types.ts'
 import { InvalidText } from './invalid-text.ts'
 
@@ -38,8 +38,4 @@ export function valueIdentity(value: SqlValue): string {
   if (typeof value === 'string') return `t${value.length}:${value}`
   if (!isUint8Array(value)) return typeof value === 'number' ? `r${value}` : `${value}`
   return `${value instanceof InvalidText ? 'i' : 'b'}${toHex(value)}`
-}
-
-export function toHex(bytes: Uint8Array): string {
-  return toBuffer(bytes).toString('hex')
 }

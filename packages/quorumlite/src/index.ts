@@ -93,13 +93,8 @@ export {
 } from './migrations/migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
 export type { HttpOptions } from './gateway/node-gateway.ts'
-export {
-  type CloseResult,
-  type EmbeddedDatabase,
-  open,
-  type OpenOptions,
-  type Quorumlite,
-} from './open.ts'
+export { open } from './open.ts'
+export type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 export { openReadReplica } from './read-replica/open-read-replica.ts'
 export type {
   ReadReplica,

@@ -398,6 +398,8 @@ export interface ClientRequestAlternatives {
   readonly beginPurge: BeginPurgeRequest
   readonly purge: PurgeRequest
   readonly purgeNode: PurgeNodeRequest
+  readonly locate: LocateRequest
+  readonly exportAccess: ExportAccessRequest
 }
 
 export declare const ClientRequest: MessageCodec<ClientRequest>
@@ -422,6 +424,8 @@ export interface WriteRequestAlternatives {
   readonly configureChanges: ConfigureChangesRequest
   readonly storeCursor: StoreCursorRequest
   readonly trimChanges: TrimChangesRequest
+  readonly changeFleet: FleetChange
+  readonly putCommit: PutCommitRequest
 }
 
 export declare const WriteRequest: MessageCodec<WriteRequest>
@@ -569,6 +573,11 @@ export interface Attachment {
   /** The schema name under which the SQL refers to the database. */
   readonly alias: string
   readonly database: string
+  /**
+   * If another cluster has the database: the id of the mirror that stands for it, which the driver
+   * has found to be current, or 0 for the newest mirror. Without this field, no mirror is used.
+   */
+  readonly mirror?: number | undefined
 }
 
 export declare const Attachment: MessageCodec<Attachment>
@@ -713,9 +722,45 @@ export interface CancelRequest {
 
 export declare const CancelRequest: MessageCodec<CancelRequest>
 
-export interface ListDatabasesRequest {}
+export interface ListDatabasesRequest {
+  /**
+   * Without this, the answer has the databases that clients see. With it, the answer has `fleet`,
+   * `load`, and these copies: 'all', 'none', or those that are 'unsettled', which means not active.
+   */
+  readonly copies?: string | undefined
+  /** Limits the answer to the copies with this name. */
+  readonly name?: string | undefined
+}
 
 export declare const ListDatabasesRequest: MessageCodec<ListDatabasesRequest>
+
+/** Asks the home of a fleet for the row of a database in its directory. The answer is Rows. */
+export interface LocateRequest {
+  readonly database: string
+}
+
+export declare const LocateRequest: MessageCodec<LocateRequest>
+
+/**
+ * Asks for these principals with the verifiers of their tokens, or without names for the digests of
+ * all principals.
+ */
+export interface ExportAccessRequest {
+  readonly names: readonly string[]
+}
+
+export declare const ExportAccessRequest: MessageCodec<ExportAccessRequest>
+
+export interface AccessExport {
+  readonly position: LogPosition
+  readonly principals: readonly PrincipalState[]
+  readonly tokens: readonly TokenState[]
+  /** Two parallel lists. */
+  readonly names: readonly string[]
+  readonly digests: readonly string[]
+}
+
+export declare const AccessExport: MessageCodec<AccessExport>
 
 export interface StatusRequest {
   /** Omits the list of databases, which may have thousands of entries. */
@@ -860,6 +905,7 @@ export interface ClientResponseAlternatives {
   readonly tokenUses: TokenUses
   readonly importProgress: ImportProgress
   readonly purgeReport: PurgeReport
+  readonly accessExport: AccessExport
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>
@@ -885,6 +931,8 @@ export interface Failure {
   readonly statementIndex?: number | undefined
   /** Index of the failed row of parameters, from 0. */
   readonly rowIndex?: number | undefined
+  /** DATABASE_MOVED: the cluster to ask. */
+  readonly cluster?: string | undefined
 }
 
 export declare const Failure: MessageCodec<Failure>
@@ -1031,6 +1079,8 @@ export interface DatabaseList {
   readonly position?: LogPosition | undefined
   /** The size limit in pages for databases that have none of their own; never 0. */
   readonly databasePagesMax: number
+  readonly fleet?: FleetState | undefined
+  readonly load?: ClusterLoad | undefined
 }
 
 export declare const DatabaseList: MessageCodec<DatabaseList>
@@ -1110,6 +1160,8 @@ export interface NodeStatus {
    * `withoutDatabases`.
    */
   readonly caller?: PrincipalState | undefined
+  /** The `changedIndex` of the cluster's FleetState; absent unless it is a part of a fleet. */
+  readonly fleetIndex?: number | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
@@ -1333,6 +1385,203 @@ export interface StoreCursorRequest {
 
 export declare const StoreCursorRequest: MessageCodec<StoreCursorRequest>
 
+/** The role of one copy of a database in a fleet. A database without a placement is active. */
+export interface Placement {
+  /** One of PLACEMENT_STATES in messages/fleet.ts. */
+  readonly state: string
+  /** All copies of one database have the same identity. A later database of its name has another. */
+  readonly identity: string
+  /** Grows by one with each move. */
+  readonly generation: number
+  /** The index and the time of the entry that set this placement. The state machine sets both. */
+  readonly revision: number
+  readonly changedAtMs: number
+  /** The other cluster of the move or of the copy. */
+  readonly peer?: string | undefined
+  /** For 'sealed' and 'released': the revision of the source while it was frozen. */
+  readonly fence?: number | undefined
+  /** The balancer does not move the database. */
+  readonly pinned?: boolean | undefined
+  /** The identity to which stored cursors of the change feed are bound, if the database has moved. */
+  readonly feedIdentity?: string | undefined
+  /** Why the database moves or has moved, or why that has failed. */
+  readonly reason?: string | undefined
+  /** The move ends transactions that do not finish in time. */
+  readonly force?: boolean | undefined
+  /** For 'copying': the name of the database that is copied. */
+  readonly copyOf?: string | undefined
+  readonly progress?: CopyProgress | undefined
+  /** For 'released': the name has been active in this cluster again since. */
+  readonly superseded?: boolean | undefined
+}
+
+export declare const Placement: MessageCodec<Placement>
+
+/** How far a copy has followed its source. */
+export interface CopyProgress {
+  /** The timeline of the source's cluster in hexadecimal, and the id of the source in it. */
+  readonly timeline: string
+  readonly database: number
+  /** The copy has all commits up to this log index of that cluster; 0 during the first round. */
+  readonly index: number
+  /** The sequence number of the source at `index`. */
+  readonly sequence: number
+  /** The pages that the first round has copied so far. */
+  readonly pages: number
+}
+
+export declare const CopyProgress: MessageCodec<CopyProgress>
+
+export interface FleetCluster {
+  readonly name: string
+  readonly addresses: readonly string[]
+  /** 'serving', 'draining' or 'drained'. */
+  readonly state: string
+  /** The timeline, in hexadecimal, that the controller has last confirmed; empty while it joins. */
+  readonly timeline: string
+}
+
+export declare const FleetCluster: MessageCodec<FleetCluster>
+
+/** The home has the original, and every other cluster a copy. */
+export interface FleetConfig {
+  readonly revision: number
+  /** The first is the home. */
+  readonly clusters: readonly FleetCluster[]
+  /** 'auto', 'suggest' or 'off'. */
+  readonly balance: string
+  /** The names of the databases that have a mirror in each cluster. */
+  readonly globals: readonly string[]
+}
+
+export declare const FleetConfig: MessageCodec<FleetConfig>
+
+export interface FleetState {
+  /** The name of this cluster. */
+  readonly cluster: string
+  readonly config: FleetConfig
+  /** The `revision` of the last PutPrincipals. */
+  readonly accessRevision: number
+  /**
+   * After a recovery or a restore: the last index of the former timeline that this one contains.
+   * The cluster serves no database until the controller has confirmed it. Otherwise 0.
+   */
+  readonly unconfirmedIndex: number
+  /** The index of the last entry that changed a placement or this state. */
+  readonly changedIndex: number
+}
+
+export declare const FleetState: MessageCodec<FleetState>
+
+export interface FleetChange {
+  readonly change: OneOf<FleetChangeAlternatives> | undefined
+}
+
+export interface FleetChangeAlternatives {
+  readonly createCopy: CreateCopy
+  readonly changePlacement: ChangePlacement
+  readonly configureFleet: ConfigureFleet
+  /** A change at the home, which the caller then brings to the other clusters. */
+  readonly changeFleetAccess: AccessChange
+  readonly putPrincipals: PutPrincipals
+  readonly forgetGrants: ForgetGrants
+}
+
+export declare const FleetChange: MessageCodec<FleetChange>
+
+/** Creates a hidden database. It is blank, or a fork of the copy that `source` names. */
+export interface CreateCopy {
+  readonly name: string
+  readonly placement: Placement
+  readonly source: string
+  /** The revision of the source's placement. If it is absent, the source is the active copy. */
+  readonly sourceRevision?: number | undefined
+  /** The leader refuses the request unless the disk of each member has room for this many pages. */
+  readonly pagesExpected: number
+}
+
+export declare const CreateCopy: MessageCodec<CreateCopy>
+
+/** Replaces the placement of the copy that has this name and revision: a compare-and-set. */
+export interface ChangePlacement {
+  readonly name: string
+  readonly revision: number
+  /** If it is absent, the copy is dropped. It must be hidden. */
+  readonly placement?: Placement | undefined
+  /** If it is not empty, the copy must have this checksum, in hexadecimal. */
+  readonly checksum: string
+  /** The new size limit in pages. */
+  readonly pagesMax?: number | undefined
+  /** Only the controller may change a cluster that is unconfirmed, and it says so here. */
+  readonly isUnconfirmed: boolean
+}
+
+export declare const ChangePlacement: MessageCodec<ChangePlacement>
+
+/** Stores a configuration, unless the cluster has one with a higher revision. */
+export interface ConfigureFleet {
+  readonly cluster: string
+  readonly config: FleetConfig
+  /** If it is set, the present configuration must have this revision. */
+  readonly replaces?: number | undefined
+  /** A cluster that is no part of a fleet yet begins as unconfirmed. */
+  readonly beginsUnconfirmed?: boolean | undefined
+  /** Confirms the cluster, if this is its timeline in hexadecimal. */
+  readonly confirms?: string | undefined
+}
+
+export declare const ConfigureFleet: MessageCodec<ConfigureFleet>
+
+/** Replaces principals and their tokens by those that the home had at the log index `revision`. */
+export interface PutPrincipals {
+  /** The timeline of the home, in hexadecimal. */
+  readonly timeline: string
+  readonly revision: number
+  /** The principals to replace. One that `principals` lacks is removed. */
+  readonly names: readonly string[]
+  readonly principals: readonly PrincipalState[]
+  readonly tokens: readonly TokenState[]
+}
+
+export declare const PutPrincipals: MessageCodec<PutPrincipals>
+
+/** Deletes the grants for a database that another cluster has dropped. */
+export interface ForgetGrants {
+  readonly database: string
+}
+
+export declare const ForgetGrants: MessageCodec<ForgetGrants>
+
+/** A commit of the source, or some of its pages, for a copy that follows it. */
+export interface PutCommitRequest {
+  readonly name: string
+  readonly revision: number
+  /** An encoded commit. */
+  readonly pages: Uint8Array
+  /** If false, the checksums in the commit are ignored, because it has only a part of a state. */
+  readonly isChecked: boolean
+}
+
+export declare const PutCommitRequest: MessageCodec<PutCommitRequest>
+
+/** What the planner and the placement of new databases need to know of a cluster. */
+export interface ClusterLoad {
+  readonly databases: number
+  readonly pages: number
+  /** The free disk space above the reserve; absent if it is not known. */
+  readonly roomPages?: number | undefined
+  /** The share of the time in which this node has run SQL, over about 15 minutes. */
+  readonly busy: number
+  /** The same for each listed database. */
+  readonly busyByDatabase: readonly number[]
+  /** Equal in two clusters if they have the same principals and tokens. */
+  readonly accessDigest: string
+  /** With the filter `name`: the principals that have a grant for that database. */
+  readonly grantees: readonly string[]
+}
+
+export declare const ClusterLoad: MessageCodec<ClusterLoad>
+
 export interface Hello {
   /** The highest and the lowest protocol version of the sender. */
   readonly version: number
@@ -1531,7 +1780,7 @@ export interface CommitRecord {
   /**
    * In a stream with pages: 'commit', 'created', 'copied', 'adopted', 'discarded', 'dropped',
    * 'settings', or 'fragment' for page records of the commit that follows. In a stream of notices:
-   * 'created', 'changed' or 'dropped'.
+   * 'created', 'changed', 'moved' or 'dropped'.
    */
   readonly kind: string
   readonly index: number
@@ -1847,6 +2096,7 @@ export interface EntryPayloadAlternatives {
   readonly adoptDraft: AdoptDraft
   readonly dropDraft: DropDraft
   readonly eraseResults: EraseResults
+  readonly changeFleet: ChangeFleet
 }
 
 export declare const EntryPayload: MessageCodec<EntryPayload>
@@ -2094,6 +2344,17 @@ export interface ChangeAccess {
 
 export declare const ChangeAccess: MessageCodec<ChangeAccess>
 
+/** From cluster version 4 on. */
+export interface ChangeFleet {
+  readonly change: FleetChange
+  readonly request: RequestKey
+  /** For a blank copy: the first page and the checksum, as in CreateDatabase. */
+  readonly page1: Uint8Array
+  readonly checksum: Uint8Array
+}
+
+export declare const ChangeFleet: MessageCodec<ChangeFleet>
+
 /** A member of the cluster. */
 export interface Member {
   readonly nodeId: number
@@ -2156,6 +2417,7 @@ export interface DatabaseState {
    * import finds it by its name.
    */
   readonly provisional?: boolean | undefined
+  readonly placement?: Placement | undefined
 }
 
 export declare const DatabaseState: MessageCodec<DatabaseState>
@@ -2243,6 +2505,8 @@ export interface ReplicatedState {
   readonly timeMs?: number | undefined
   /** The last terms, the oldest first. From cluster version 4 on. */
   readonly termStarts?: readonly TermStart[] | undefined
+  /** Set if the cluster is a part of a fleet. */
+  readonly fleet?: FleetState | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>

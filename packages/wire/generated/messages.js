@@ -2352,6 +2352,10 @@ export const ClientRequest = {
       PurgeRequest.encode(m.body.value, w.uint32(3210).fork(), q + 1).ldelim()
     if (m.body.kind === 'purgeNode')
       PurgeNodeRequest.encode(m.body.value, w.uint32(3218).fork(), q + 1).ldelim()
+    if (m.body.kind === 'locate')
+      LocateRequest.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.body.kind === 'exportAccess')
+      ExportAccessRequest.encode(m.body.value, w.uint32(3370).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2797,6 +2801,30 @@ export const ClientRequest = {
           m.body = { kind: 'purgeNode', value }
           continue
         }
+        case 420: {
+          if (u !== 2) break
+          const value = LocateRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'locate' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'locate', value }
+          continue
+        }
+        case 421: {
+          if (u !== 2) break
+          const value = ExportAccessRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'exportAccess' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'exportAccess', value }
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -2843,6 +2871,10 @@ export const WriteRequest = {
       StoreCursorRequest.encode(m.operation.value, w.uint32(1290).fork(), q + 1).ldelim()
     if (m.operation.kind === 'trimChanges')
       TrimChangesRequest.encode(m.operation.value, w.uint32(3202).fork(), q + 1).ldelim()
+    if (m.operation.kind === 'changeFleet')
+      FleetChange.encode(m.operation.value, w.uint32(3362).fork(), q + 1).ldelim()
+    if (m.operation.kind === 'putCommit')
+      PutCommitRequest.encode(m.operation.value, w.uint32(3370).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3009,6 +3041,30 @@ export const WriteRequest = {
             m.operation?.kind === 'trimChanges' ? m.operation.value : undefined,
           )
           m.operation = { kind: 'trimChanges', value }
+          continue
+        }
+        case 420: {
+          if (u !== 2) break
+          const value = FleetChange.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.operation?.kind === 'changeFleet' ? m.operation.value : undefined,
+          )
+          m.operation = { kind: 'changeFleet', value }
+          continue
+        }
+        case 421: {
+          if (u !== 2) break
+          const value = PutCommitRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.operation?.kind === 'putCommit' ? m.operation.value : undefined,
+          )
+          m.operation = { kind: 'putCommit', value }
           continue
         }
       }
@@ -3849,13 +3905,14 @@ export const QueryRequest = {
 }
 
 export const Attachment = {
-  create: () => ({ alias: '', database: '' }),
+  create: () => ({ alias: '', database: '', mirror: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.alias != null && m.alias !== '') w.uint32(10).string(m.alias)
     if (m.database != null && m.database !== '') w.uint32(18).string(m.database)
+    if (m.mirror != null) w.uint32(24).uint64(m.mirror)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3891,6 +3948,12 @@ export const Attachment = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.database = v
           else m.database = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          m.mirror = r.uint64()
+
           continue
         }
       }
@@ -4781,6 +4844,8 @@ export const ListDatabasesRequest = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.copies != null && m.copies !== '') w.uint32(10).string(m.copies)
+    if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4788,7 +4853,7 @@ export const ListDatabasesRequest = {
     if (!(r instanceof Reader)) r = Reader.create(r)
     if (q === undefined) q = 0
     if (q > Reader.recursionLimit) throw Error('max depth exceeded')
-    var c, m
+    var c, m, v
     if (l === undefined) c = r.len
     else {
       c = r.pos + l
@@ -4804,7 +4869,22 @@ export const ListDatabasesRequest = {
         z = undefined
         break
       }
-      r.skipType(t & 7, q, t)
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.copies = v
+          else delete m.copies
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else delete m.name
+          continue
+        }
+      }
+      r.skipType(u, q, t)
       if (!r.discardUnknown) {
         util.makeProp(m, '$unknowns', false)
         ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
@@ -4815,6 +4895,208 @@ export const ListDatabasesRequest = {
       r.len = l
     }
     if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LocateRequest = {
+  create: () => ({ database: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LocateRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ExportAccessRequest = {
+  create: () => ({ names: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.names != null && m.names.length) {
+      for (var i = 0; i < m.names.length; ++i) w.uint32(10).string(m.names[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ExportAccessRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.names && m.names.length)) m.names = []
+          m.names.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const AccessExport = {
+  create: () => ({ position: undefined, principals: [], tokens: [], names: [], digests: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.position != null) LogPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.principals != null && m.principals.length) {
+      for (var i = 0; i < m.principals.length; ++i)
+        PrincipalState.encode(m.principals[i], w.uint32(18).fork(), q + 1).ldelim()
+    }
+    if (m.tokens != null && m.tokens.length) {
+      for (var i = 0; i < m.tokens.length; ++i)
+        TokenState.encode(m.tokens[i], w.uint32(26).fork(), q + 1).ldelim()
+    }
+    if (m.names != null && m.names.length) {
+      for (var i = 0; i < m.names.length; ++i) w.uint32(34).string(m.names[i])
+    }
+    if (m.digests != null && m.digests.length) {
+      for (var i = 0; i < m.digests.length; ++i) w.uint32(42).string(m.digests[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || AccessExport.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.position = LogPosition.decode(r, r.size(), undefined, q + 1, m.position)
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.principals && m.principals.length)) m.principals = []
+          m.principals.push(PrincipalState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if (!(m.tokens && m.tokens.length)) m.tokens = []
+          m.tokens.push(TokenState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.names && m.names.length)) m.names = []
+          m.names.push(r.stringVerify())
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if (!(m.digests && m.digests.length)) m.digests = []
+          m.digests.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.position) throw Error('AccessExport.position is missing')
     return m
   },
 }
@@ -5652,6 +5934,8 @@ export const ClientResponse = {
       PagesChunk.encode(m.body.value, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.body.kind === 'purgeReport')
       PurgeReport.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
+    if (m.body.kind === 'accessExport')
+      AccessExport.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5923,6 +6207,18 @@ export const ClientResponse = {
           m.body = { kind: 'purgeReport', value }
           continue
         }
+        case 420: {
+          if (u !== 2) break
+          const value = AccessExport.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'accessExport' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'accessExport', value }
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -5972,6 +6268,7 @@ export const Failure = {
     }
     if (m.statementIndex != null) w.uint32(72).uint32(m.statementIndex)
     if (m.rowIndex != null) w.uint32(80).uint32(m.rowIndex)
+    if (m.cluster != null && m.cluster !== '') w.uint32(90).string(m.cluster)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6055,6 +6352,12 @@ export const Failure = {
           if (u !== 0) break
           m.rowIndex = r.uint32()
 
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.cluster = v
+          else delete m.cluster
           continue
         }
       }
@@ -7101,6 +7404,8 @@ export const DatabaseList = {
         : m.databasePagesMax !== 0)
     )
       w.uint32(24).uint64(m.databasePagesMax)
+    if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(34).fork(), q + 1).ldelim()
+    if (m.load != null) ClusterLoad.encode(m.load, w.uint32(42).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7143,6 +7448,16 @@ export const DatabaseList = {
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
             m.databasePagesMax = v
           else m.databasePagesMax = 0
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          m.load = ClusterLoad.decode(r, r.size(), undefined, q + 1, m.load)
           continue
         }
       }
@@ -7391,6 +7706,13 @@ export const NodeStatus = {
     if (m.archiveCheck != null)
       ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
+    if (
+      m.fleetIndex != null &&
+      (typeof m.fleetIndex === 'object'
+        ? m.fleetIndex.low || m.fleetIndex.high
+        : m.fleetIndex !== 0)
+    )
+      w.uint32(3360).uint64(m.fleetIndex)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7642,6 +7964,12 @@ export const NodeStatus = {
           if (u !== 2) break
           m.caller = PrincipalState.decode(r, r.size(), undefined, q + 1, m.caller)
 
+          continue
+        }
+        case 420: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fleetIndex = v
+          else delete m.fleetIndex
           continue
         }
       }
@@ -9072,6 +9400,1292 @@ export const StoreCursorRequest = {
           if (u !== 2) break
           m.value = r.stringVerify()
 
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const Placement = {
+  create: () => ({ state: '', identity: '', generation: 0, revision: 0, changedAtMs: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.state != null && m.state !== '') w.uint32(10).string(m.state)
+    if (m.identity != null && m.identity !== '') w.uint32(18).string(m.identity)
+    if (
+      m.generation != null &&
+      (typeof m.generation === 'object'
+        ? m.generation.low || m.generation.high
+        : m.generation !== 0)
+    )
+      w.uint32(24).uint64(m.generation)
+    if (
+      m.revision != null &&
+      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
+    )
+      w.uint32(32).uint64(m.revision)
+    if (
+      m.changedAtMs != null &&
+      (typeof m.changedAtMs === 'object'
+        ? m.changedAtMs.low || m.changedAtMs.high
+        : m.changedAtMs !== 0)
+    )
+      w.uint32(40).uint64(m.changedAtMs)
+    if (m.peer != null && m.peer !== '') w.uint32(50).string(m.peer)
+    if (
+      m.fence != null &&
+      (typeof m.fence === 'object' ? m.fence.low || m.fence.high : m.fence !== 0)
+    )
+      w.uint32(56).uint64(m.fence)
+    if (m.pinned != null && m.pinned !== false) w.uint32(64).bool(m.pinned)
+    if (m.feedIdentity != null && m.feedIdentity !== '') w.uint32(74).string(m.feedIdentity)
+    if (m.reason != null && m.reason !== '') w.uint32(82).string(m.reason)
+    if (m.force != null && m.force !== false) w.uint32(88).bool(m.force)
+    if (m.copyOf != null && m.copyOf !== '') w.uint32(98).string(m.copyOf)
+    if (m.progress != null) CopyProgress.encode(m.progress, w.uint32(106).fork(), q + 1).ldelim()
+    if (m.superseded != null && m.superseded !== false) w.uint32(112).bool(m.superseded)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Placement.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.identity = v
+          else m.identity = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.generation = v
+          else m.generation = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          else m.revision = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changedAtMs = v
+          else m.changedAtMs = 0
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.peer = v
+          else delete m.peer
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fence = v
+          else delete m.fence
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.pinned = v
+          else delete m.pinned
+          continue
+        }
+        case 9: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.feedIdentity = v
+          else delete m.feedIdentity
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.reason = v
+          else delete m.reason
+          continue
+        }
+        case 11: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.force = v
+          else delete m.force
+          continue
+        }
+        case 12: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.copyOf = v
+          else delete m.copyOf
+          continue
+        }
+        case 13: {
+          if (u !== 2) break
+          m.progress = CopyProgress.decode(r, r.size(), undefined, q + 1, m.progress)
+          continue
+        }
+        case 14: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.superseded = v
+          else delete m.superseded
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CopyProgress = {
+  create: () => ({ timeline: '', database: 0, index: 0, sequence: 0, pages: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
+    if (
+      m.database != null &&
+      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
+    )
+      w.uint32(16).uint64(m.database)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(24).uint64(m.index)
+    if (
+      m.sequence != null &&
+      (typeof m.sequence === 'object' ? m.sequence.low || m.sequence.high : m.sequence !== 0)
+    )
+      w.uint32(32).uint64(m.sequence)
+    if (
+      m.pages != null &&
+      (typeof m.pages === 'object' ? m.pages.low || m.pages.high : m.pages !== 0)
+    )
+      w.uint32(40).uint64(m.pages)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CopyProgress.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.timeline = v
+          else m.timeline = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.sequence = v
+          else m.sequence = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pages = v
+          else m.pages = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const FleetCluster = {
+  create: () => ({ name: '', addresses: [], state: '', timeline: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.addresses != null && m.addresses.length) {
+      for (var i = 0; i < m.addresses.length; ++i) w.uint32(18).string(m.addresses[i])
+    }
+    if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
+    if (m.timeline != null && m.timeline !== '') w.uint32(34).string(m.timeline)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FleetCluster.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.addresses && m.addresses.length)) m.addresses = []
+          m.addresses.push(r.stringVerify())
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.timeline = v
+          else m.timeline = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const FleetConfig = {
+  create: () => ({ revision: 0, clusters: [], balance: '', globals: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.revision != null &&
+      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
+    )
+      w.uint32(8).uint64(m.revision)
+    if (m.clusters != null && m.clusters.length) {
+      for (var i = 0; i < m.clusters.length; ++i)
+        FleetCluster.encode(m.clusters[i], w.uint32(18).fork(), q + 1).ldelim()
+    }
+    if (m.balance != null && m.balance !== '') w.uint32(26).string(m.balance)
+    if (m.globals != null && m.globals.length) {
+      for (var i = 0; i < m.globals.length; ++i) w.uint32(34).string(m.globals[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FleetConfig.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          else m.revision = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.clusters && m.clusters.length)) m.clusters = []
+          m.clusters.push(FleetCluster.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.balance = v
+          else m.balance = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.globals && m.globals.length)) m.globals = []
+          m.globals.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const FleetState = {
+  create: () => ({
+    cluster: '',
+    config: undefined,
+    accessRevision: 0,
+    unconfirmedIndex: 0,
+    changedIndex: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
+    if (m.config != null) FleetConfig.encode(m.config, w.uint32(18).fork(), q + 1).ldelim()
+    if (
+      m.accessRevision != null &&
+      (typeof m.accessRevision === 'object'
+        ? m.accessRevision.low || m.accessRevision.high
+        : m.accessRevision !== 0)
+    )
+      w.uint32(24).uint64(m.accessRevision)
+    if (
+      m.unconfirmedIndex != null &&
+      (typeof m.unconfirmedIndex === 'object'
+        ? m.unconfirmedIndex.low || m.unconfirmedIndex.high
+        : m.unconfirmedIndex !== 0)
+    )
+      w.uint32(32).uint64(m.unconfirmedIndex)
+    if (
+      m.changedIndex != null &&
+      (typeof m.changedIndex === 'object'
+        ? m.changedIndex.low || m.changedIndex.high
+        : m.changedIndex !== 0)
+    )
+      w.uint32(40).uint64(m.changedIndex)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FleetState.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.cluster = v
+          else m.cluster = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.config = FleetConfig.decode(r, r.size(), undefined, q + 1, m.config)
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.accessRevision = v
+          else m.accessRevision = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
+            m.unconfirmedIndex = v
+          else m.unconfirmedIndex = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changedIndex = v
+          else m.changedIndex = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.config) throw Error('FleetState.config is missing')
+    return m
+  },
+}
+
+export const FleetChange = {
+  create: () => ({ change: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.change.kind === 'createCopy')
+      CreateCopy.encode(m.change.value, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.change.kind === 'changePlacement')
+      ChangePlacement.encode(m.change.value, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.change.kind === 'configureFleet')
+      ConfigureFleet.encode(m.change.value, w.uint32(26).fork(), q + 1).ldelim()
+    if (m.change.kind === 'changeFleetAccess')
+      AccessChange.encode(m.change.value, w.uint32(34).fork(), q + 1).ldelim()
+    if (m.change.kind === 'putPrincipals')
+      PutPrincipals.encode(m.change.value, w.uint32(42).fork(), q + 1).ldelim()
+    if (m.change.kind === 'forgetGrants')
+      ForgetGrants.encode(m.change.value, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || FleetChange.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          const value = CreateCopy.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'createCopy' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'createCopy', value }
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          const value = ChangePlacement.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'changePlacement' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'changePlacement', value }
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          const value = ConfigureFleet.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'configureFleet' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'configureFleet', value }
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          const value = AccessChange.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'changeFleetAccess' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'changeFleetAccess', value }
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          const value = PutPrincipals.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'putPrincipals' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'putPrincipals', value }
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          const value = ForgetGrants.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'forgetGrants' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'forgetGrants', value }
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CreateCopy = {
+  create: () => ({
+    name: '',
+    placement: undefined,
+    source: '',
+    sourceRevision: undefined,
+    pagesExpected: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.placement != null) Placement.encode(m.placement, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.source != null && m.source !== '') w.uint32(26).string(m.source)
+    if (m.sourceRevision != null) w.uint32(32).uint64(m.sourceRevision)
+    if (
+      m.pagesExpected != null &&
+      (typeof m.pagesExpected === 'object'
+        ? m.pagesExpected.low || m.pagesExpected.high
+        : m.pagesExpected !== 0)
+    )
+      w.uint32(40).uint64(m.pagesExpected)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CreateCopy.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.placement = Placement.decode(r, r.size(), undefined, q + 1, m.placement)
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.source = v
+          else m.source = ''
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          m.sourceRevision = r.uint64()
+
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesExpected = v
+          else m.pagesExpected = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.placement) throw Error('CreateCopy.placement is missing')
+    return m
+  },
+}
+
+export const ChangePlacement = {
+  create: () => ({
+    name: '',
+    revision: 0,
+    placement: undefined,
+    checksum: '',
+    pagesMax: undefined,
+    isUnconfirmed: false,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (
+      m.revision != null &&
+      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
+    )
+      w.uint32(16).uint64(m.revision)
+    if (m.placement != null) Placement.encode(m.placement, w.uint32(26).fork(), q + 1).ldelim()
+    if (m.checksum != null && m.checksum !== '') w.uint32(34).string(m.checksum)
+    if (m.pagesMax != null) w.uint32(40).uint64(m.pagesMax)
+    if (m.isUnconfirmed != null && m.isUnconfirmed !== false) w.uint32(48).bool(m.isUnconfirmed)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ChangePlacement.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          else m.revision = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          m.placement = Placement.decode(r, r.size(), undefined, q + 1, m.placement)
+
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.checksum = v
+          else m.checksum = ''
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          m.pagesMax = r.uint64()
+
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isUnconfirmed = v
+          else m.isUnconfirmed = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ConfigureFleet = {
+  create: () => ({ cluster: '', config: undefined, replaces: undefined }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
+    if (m.config != null) FleetConfig.encode(m.config, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.replaces != null) w.uint32(24).uint64(m.replaces)
+    if (m.beginsUnconfirmed != null && m.beginsUnconfirmed !== false)
+      w.uint32(32).bool(m.beginsUnconfirmed)
+    if (m.confirms != null && m.confirms !== '') w.uint32(42).string(m.confirms)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ConfigureFleet.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.cluster = v
+          else m.cluster = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.config = FleetConfig.decode(r, r.size(), undefined, q + 1, m.config)
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          m.replaces = r.uint64()
+
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.beginsUnconfirmed = v
+          else delete m.beginsUnconfirmed
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.confirms = v
+          else delete m.confirms
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.config) throw Error('ConfigureFleet.config is missing')
+    return m
+  },
+}
+
+export const PutPrincipals = {
+  create: () => ({ timeline: '', revision: 0, names: [], principals: [], tokens: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
+    if (
+      m.revision != null &&
+      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
+    )
+      w.uint32(16).uint64(m.revision)
+    if (m.names != null && m.names.length) {
+      for (var i = 0; i < m.names.length; ++i) w.uint32(26).string(m.names[i])
+    }
+    if (m.principals != null && m.principals.length) {
+      for (var i = 0; i < m.principals.length; ++i)
+        PrincipalState.encode(m.principals[i], w.uint32(34).fork(), q + 1).ldelim()
+    }
+    if (m.tokens != null && m.tokens.length) {
+      for (var i = 0; i < m.tokens.length; ++i)
+        TokenState.encode(m.tokens[i], w.uint32(42).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PutPrincipals.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.timeline = v
+          else m.timeline = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          else m.revision = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if (!(m.names && m.names.length)) m.names = []
+          m.names.push(r.stringVerify())
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if (!(m.principals && m.principals.length)) m.principals = []
+          m.principals.push(PrincipalState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if (!(m.tokens && m.tokens.length)) m.tokens = []
+          m.tokens.push(TokenState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ForgetGrants = {
+  create: () => ({ database: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.database != null && m.database !== '') w.uint32(10).string(m.database)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ForgetGrants.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const PutCommitRequest = {
+  create: () => ({ name: '', revision: 0, pages: EMPTY_BYTES, isChecked: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (
+      m.revision != null &&
+      (typeof m.revision === 'object' ? m.revision.low || m.revision.high : m.revision !== 0)
+    )
+      w.uint32(16).uint64(m.revision)
+    if (m.pages != null && m.pages.length) w.uint32(26).bytes(m.pages)
+    if (m.isChecked != null && m.isChecked !== false) w.uint32(32).bool(m.isChecked)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || PutCommitRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.revision = v
+          else m.revision = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.pages = v
+          else m.pages = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isChecked = v
+          else m.isChecked = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ClusterLoad = {
+  create: () => ({
+    databases: 0,
+    pages: 0,
+    roomPages: undefined,
+    busy: 0,
+    busyByDatabase: [],
+    accessDigest: '',
+    grantees: [],
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.databases != null &&
+      (typeof m.databases === 'object' ? m.databases.low || m.databases.high : m.databases !== 0)
+    )
+      w.uint32(8).uint64(m.databases)
+    if (
+      m.pages != null &&
+      (typeof m.pages === 'object' ? m.pages.low || m.pages.high : m.pages !== 0)
+    )
+      w.uint32(16).uint64(m.pages)
+    if (m.roomPages != null) w.uint32(24).uint64(m.roomPages)
+    if (m.busy != null && !Object.is(m.busy, 0)) w.uint32(33).double(m.busy)
+    if (m.busyByDatabase != null && m.busyByDatabase.length) {
+      w.uint32(42).doubles(m.busyByDatabase)
+    }
+    if (m.accessDigest != null && m.accessDigest !== '') w.uint32(50).string(m.accessDigest)
+    if (m.grantees != null && m.grantees.length) {
+      for (var i = 0; i < m.grantees.length; ++i) w.uint32(58).string(m.grantees[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ClusterLoad.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databases = v
+          else m.databases = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pages = v
+          else m.pages = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          m.roomPages = r.uint64()
+
+          continue
+        }
+        case 4: {
+          if (u !== 1) break
+          if (!Object.is((v = r.double()), 0)) m.busy = v
+          else m.busy = 0
+          continue
+        }
+        case 5: {
+          if (u === 2) {
+            if (!(m.busyByDatabase && m.busyByDatabase.length)) m.busyByDatabase = []
+            r.doubles(m.busyByDatabase)
+            continue
+          }
+          if (u !== 1) break
+          if (!(m.busyByDatabase && m.busyByDatabase.length)) m.busyByDatabase = []
+          m.busyByDatabase.push(r.double())
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.accessDigest = v
+          else m.accessDigest = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if (!(m.grantees && m.grantees.length)) m.grantees = []
+          m.grantees.push(r.stringVerify())
           continue
         }
       }
@@ -12533,6 +14147,8 @@ export const EntryPayload = {
       DropDraft.encode(m.body.value, w.uint32(1778).fork(), q + 1).ldelim()
     if (m.body.kind === 'eraseResults')
       EraseResults.encode(m.body.value, w.uint32(3202).fork(), q + 1).ldelim()
+    if (m.body.kind === 'changeFleet')
+      ChangeFleet.encode(m.body.value, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12772,6 +14388,18 @@ export const EntryPayload = {
             m.body?.kind === 'eraseResults' ? m.body.value : undefined,
           )
           m.body = { kind: 'eraseResults', value }
+          continue
+        }
+        case 420: {
+          if (u !== 2) break
+          const value = ChangeFleet.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'changeFleet' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'changeFleet', value }
           continue
         }
       }
@@ -14210,6 +15838,85 @@ export const ChangeAccess = {
   },
 }
 
+export const ChangeFleet = {
+  create: () => ({
+    change: undefined,
+    request: RequestKey.create(),
+    page1: EMPTY_BYTES,
+    checksum: EMPTY_BYTES,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.change != null) FleetChange.encode(m.change, w.uint32(10).fork(), q + 1).ldelim()
+    if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.page1 != null && m.page1.length) w.uint32(26).bytes(m.page1)
+    if (m.checksum != null && m.checksum.length) w.uint32(34).bytes(m.checksum)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ChangeFleet.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.change = FleetChange.decode(r, r.size(), undefined, q + 1, m.change)
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.request = RequestKey.decode(r, r.size(), undefined, q + 1, m.request)
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.page1 = v
+          else m.page1 = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.checksum = v
+          else m.checksum = EMPTY_BYTES
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.change) throw Error('ChangeFleet.change is missing')
+    return m
+  },
+}
+
 export const Member = {
   create: () => ({
     nodeId: 0,
@@ -14474,6 +16181,7 @@ export const DatabaseState = {
     )
       w.uint32(64).uint64(m.pagesMax)
     if (m.provisional != null && m.provisional !== false) w.uint32(72).bool(m.provisional)
+    if (m.placement != null) Placement.encode(m.placement, w.uint32(82).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -14551,6 +16259,11 @@ export const DatabaseState = {
           if (u !== 0) break
           if ((v = r.bool())) m.provisional = v
           else delete m.provisional
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          m.placement = Placement.decode(r, r.size(), undefined, q + 1, m.placement)
           continue
         }
       }
@@ -15033,6 +16746,7 @@ export const ReplicatedState = {
       for (var i = 0; i < m.termStarts.length; ++i)
         TermStart.encode(m.termStarts[i], w.uint32(2730).fork(), q + 1).ldelim()
     }
+    if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -15199,6 +16913,11 @@ export const ReplicatedState = {
           if (u !== 2) break
           if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
           m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 420: {
+          if (u !== 2) break
+          m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
           continue
         }
       }

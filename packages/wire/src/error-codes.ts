@@ -196,7 +196,35 @@ export const ERROR_CODES = {
   },
   TOO_MANY_DATABASES: {
     retryable: false,
-    hint: 'Drop some, or run a second cluster.',
+    hint: 'Drop some, or spread them over a fleet of clusters: see docs/guides/fleet.md.',
+  },
+  DATABASE_MOVED: {
+    retryable: false,
+    hint: 'Another cluster of the fleet has the database. Use `ql.fleet` or `connectFleet`, which follow it. `db.local` reads only the databases of its own cluster.',
+  },
+  DATABASES_APART: {
+    retryable: false,
+    hint: 'A read attaches only databases of its own cluster, and global ones. Mark the attached database with `setGlobal`, or pin both to one cluster.',
+  },
+  DATABASE_BUSY: {
+    retryable: false,
+    hint: 'A transaction or a long write did not end in time. Move the database later, or with `force`, which ends them.',
+  },
+  PLACEMENT_CHANGED: {
+    retryable: false,
+    hint: 'Another change of the fleet came first. `quorumlite fleet status` shows the present state.',
+  },
+  MOVE_FAILED: {
+    retryable: false,
+    hint: 'The database has stayed where it was, and has lost nothing. Remove the cause that the message names, and move it again.',
+  },
+  FLEET_REQUIRED: {
+    retryable: false,
+    hint: 'This change concerns all clusters of the fleet. Make it through `ql.fleet` or `connectFleet`.',
+  },
+  ACCESS_INCOMPLETE: {
+    retryable: false,
+    hint: 'The change is stored, and the named clusters get it as soon as they answer. Until then they apply the former rights.',
   },
   DATABASE_FULL: {
     retryable: false,

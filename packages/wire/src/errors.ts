@@ -27,6 +27,8 @@ export interface ErrorDetails {
   /** OUTCOME_UNKNOWN: identifies the write, to ask for its outcome later. */
   readonly session?: number
   readonly sequenceNumber?: number
+  /** In a fleet: for OUTCOME_UNKNOWN the cluster of the write, for DATABASE_MOVED the one to ask. */
+  readonly cluster?: string
 }
 
 export interface QuorumliteErrorOptions {

@@ -29,6 +29,7 @@ export function errorToFailure(error: unknown): Failure {
     leaderAddresses: details.leaderAddresses ?? [],
     statementIndex: details.statementIndex,
     rowIndex: details.rowIndex,
+    ...(details.cluster && { cluster: details.cluster }),
   }
 }
 
@@ -49,6 +50,7 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.sqlOffset !== undefined && { sqlOffset: failure.sqlOffset }),
     ...(failure.statementIndex !== undefined && { statementIndex: failure.statementIndex }),
     ...(failure.rowIndex !== undefined && { rowIndex: failure.rowIndex }),
+    ...(failure.cluster && { cluster: failure.cluster }),
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }

@@ -6,6 +6,7 @@ export * from './messages/access.ts'
 export type * from './messages/activity.ts'
 export type * from './messages/client-request.ts'
 export type * from './messages/client-response.ts'
+export * from './messages/fleet.ts'
 export type * from './messages/handshake-frame.ts'
 export type * from './messages/keys.ts'
 export type * from './messages/log-entry.ts'
@@ -21,6 +22,7 @@ export { decodeClientRequest, encodeClientRequest } from './codecs/client-reques
 export { decodeClientResponse, encodeClientResponse } from './codecs/client-response-codec.ts'
 export { decodeNodeDescription, encodeNodeDescription } from './codecs/discovery-codec.ts'
 export { decodeEntryPayload, encodeEntryPayload } from './codecs/entry-codec.ts'
+export { encodeFleetChange } from './codecs/fleet-codec.ts'
 export {
   decodeHandshakeFrame,
   encodeHandshakeFrame,
@@ -72,7 +74,7 @@ export {
   splitWrites,
 } from './codecs/statement-codec.ts'
 
-export { toBuffer } from './to-buffer.ts'
+export { toBuffer, toHex } from './to-buffer.ts'
 export { checksumAt, checksumFromHex, checksumToHex } from './checksum-hex.ts'
 export * from './commit-header.ts'
 export * from './error-codes.ts'

@@ -38,6 +38,9 @@ export const LEASES_CLUSTER_VERSION = 4
 /** From this version on, a schema can call REGEXP, `uuid4()`, `uuid7()` and the vector functions. */
 export const ADDED_FUNCTIONS_CLUSTER_VERSION = 4
 
+/** From this version on, a cluster can be a part of a fleet. */
+export const FLEET_CLUSTER_VERSION = 4
+
 export interface VersionRange {
   readonly version: number
   readonly versionMin: number
@@ -153,4 +156,8 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   beginPurge: 5,
   purge: 5,
   purgeNode: 5,
+  locate: 5,
+  exportAccess: 5,
+  changeFleet: 5,
+  putCommit: 5,
 }

@@ -53,14 +53,14 @@ static int build_rest(ql_store *store, const ql_entry *entry, ql_page_version **
 
 /* Checks that the pages lead to the entry's checksum and page count. The checksum does not cover
 ** the page count directly. But it covers page 1, which contains the count at offset 28. */
-static int verify_pages(ql_store *store, const ql_page_version *list, const ql_entry *entry) {
+static int verify_pages(ql_store *store, const ql_page_version *list, const ql_entry *entry, uint32_t flags) {
   uint64_t checksum = store->committed.checksum;
   const ql_page_version *first = 0;
   for (; list; list = list->next) {
     checksum ^= list->hash ^ list->base_hash;
     if (list->pgno == 1) first = list;
   }
-  if (checksum != entry->checksum_after) return QL_CHECKSUM_AFTER;
+  if (checksum != entry->checksum_after && !(flags & QL_APPLY_UNCHECKED)) return QL_CHECKSUM_AFTER;
   const uint8_t *page1 = first ? first->data : 0;
   if (!first && ql_page_read(store, 1, store->committed.version, 1, &page1) == QL_UNREADABLE) return QL_UNREADABLE;
   return page1 && ql_get_be32(page1 + 28) == entry->page_count ? SQLITE_OK : QL_CHECKSUM_AFTER;
@@ -69,7 +69,7 @@ static int verify_pages(ql_store *store, const ql_page_version *list, const ql_e
 /* Makes a complete list of pages the next version, and publishes it unless QL_APPLY_SPECULATIVE is
 ** set. If the verification fails, frees the list and `version` instead. */
 static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, uint32_t flags) {
-  int code = verify_pages(store, pages, entry);
+  int code = verify_pages(store, pages, entry, flags);
   if (code != SQLITE_OK) {
     ql_page_list_free(pages);
     ql_free(version);
@@ -99,6 +99,7 @@ int ql_apply(ql_store *store, const uint8_t *bytes, uint32_t length, uint32_t fl
   if (ql_entry_check(bytes, length) != SQLITE_OK) return QL_MALFORMED;
   ql_entry entry;
   ql_entry_read(bytes, &entry);
+  if (flags & QL_APPLY_UNCHECKED) entry.checksum_before = store->committed.checksum;
   int code = may_apply(store, &entry);
   if (code != SQLITE_OK) return code;
   ql_page_version *pages = 0;

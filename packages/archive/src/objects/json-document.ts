@@ -8,6 +8,8 @@ import type { StoredDatabase } from '@quorumlite/client'
 import {
   DATABASE_PAGES_MAX,
   isValidDatabaseName,
+  type Placement,
+  PLACEMENT_STATES,
   QuorumliteError,
   unknownFormat,
 } from '@quorumlite/wire'
@@ -106,8 +108,25 @@ export const NAME: Shape<string> = shape.where('a valid name', (it) =>
 )
 export const MOMENT: Shape<Moment> = shape.object<Moment>({ index: COUNT, timeMs: TIME })
 
+/** A restored cluster continues no copying, so it needs only these fields. */
+const PLACEMENT = shape.object<
+  Pick<
+    Placement,
+    'state' | 'identity' | 'generation' | 'revision' | 'changedAtMs' | 'peer' | 'fence' | 'pinned'
+  >
+>({
+  state: shape.oneOf(Object.keys(PLACEMENT_STATES)),
+  identity: shape.text(/^[\w-]{1,64}$/),
+  generation: COUNT,
+  revision: COUNT,
+  changedAtMs: COUNT,
+  peer: shape.optional(NAME),
+  fence: shape.optional(COUNT),
+  pinned: shape.optional(shape.boolean),
+})
+
 export const DATABASE_FIELDS: {
-  readonly [Name in keyof StoredDatabase]: Shape<StoredDatabase[Name]>
+  readonly [Name in keyof Required<StoredDatabase>]: Shape<StoredDatabase[Name]>
 } = {
   id: shape.integer(1),
   name: NAME,
@@ -119,4 +138,5 @@ export const DATABASE_FIELDS: {
   pagesMax: shape.integer(0, 2 ** 32 - 1),
   provisional: shape.boolean,
   draftOf: shape.where('absent', (it) => it === undefined),
+  placement: shape.optional(PLACEMENT),
 }

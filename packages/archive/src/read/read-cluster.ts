@@ -2,7 +2,13 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Page, StoredDatabase } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import { PAGE_BYTES, QuorumliteError, type PrincipalState, toFileError } from '@quorumlite/wire'
+import {
+  isServing,
+  PAGE_BYTES,
+  QuorumliteError,
+  type PrincipalState,
+  toFileError,
+} from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { ReadClusterOptions } from '../api/options.ts'
 import type { ArchivedCluster } from '../api/results.ts'
@@ -106,7 +112,8 @@ async function describeAll(
     await collect(mapAhead(shared, store.concurrency, (it) => reader.copySegment(it, scratch)))
   const databases = await collect(mapAhead(ids, store.concurrency, (id) => state.describe(id)))
   const visible = databases.filter(({ provisional }) => !provisional)
-  if (new Set(visible.map(({ name }) => name)).size < visible.length) {
+  const names = visible.filter(isServing).map(({ name }) => name)
+  if (new Set(names).size < names.length) {
     const problem = 'or a segment after it is altered: two databases have the same name'
     throw reader.note(damaged(reader.layout.catalog(state.catalog), problem))
   }
@@ -118,7 +125,9 @@ async function describeAll(
  * revokes the grants for its name, so that they do not apply to a later database.
  */
 function principalsOf({ catalog, events }: PastState): PrincipalState[] {
-  const dropped = new Set(events.map((it) => it.kind === 'dropped' && it.database.name))
+  const dropped = new Set(
+    events.map((it) => it.kind === 'dropped' && isServing(it.database) && it.database.name),
+  )
   return catalog.principals.map((principal) => ({
     ...principal,
     grants: principal.grants.filter(({ database }) => !dropped.has(database)),

@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs'
 import { rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { syncDirectory, type Clock } from '@quorumlite/runtime'
-import { checkDatabaseName, QuorumliteError, toFileError } from '@quorumlite/wire'
+import { checkDatabaseName, isServing, QuorumliteError, toFileError } from '@quorumlite/wire'
 import { ArchiveError } from '../api/archive-error.ts'
 import type { RestoreFileOptions } from '../api/options.ts'
 import { describeMoment } from '../api/parse-time.ts'
@@ -53,7 +53,7 @@ async function restoreByName(
   const isWanted = (it: { id: number; name: string }): boolean =>
     it.name === name && it.id === (options.databaseId ?? it.id)
   const select: Selection = async (state) => {
-    const found = [...state.databases.values()].find(isWanted)
+    const found = [...state.databases.values()].find((it) => isWanted(it) && isServing(it))
     const isVisible = found && !(found.provisional && (await state.describe(found.id)).provisional)
     return isVisible ? [found.id] : undefined
   }

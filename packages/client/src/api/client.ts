@@ -249,4 +249,7 @@ export interface DatabaseInfo {
   readonly hasOwnLimit: boolean
   /** The XOR of the hashes of all pages, as 16 hex digits. */
   readonly checksum: string
+  /** In the list of a fleet: the cluster that has the database, and the position of its list. */
+  readonly cluster?: string
+  readonly position?: LogPosition
 }

@@ -207,8 +207,11 @@ export interface StreamProgress extends EventPosition {
 export type CommitNotice = DatabaseNotice | StreamProgress
 
 export interface DatabaseNotice extends EventPosition {
-  /** What has happened to the database. A new copy is reported as `created`. */
-  readonly kind: 'created' | 'changed' | 'dropped'
+  /**
+   * What has happened to the database. A new copy is reported as `created`. In a fleet, a move is
+   * `moved` in the cluster that the database has left, and `created` in the other.
+   */
+  readonly kind: 'created' | 'changed' | 'moved' | 'dropped'
   readonly databaseId: number
   readonly name: string
   /** The number of commits of the database up to this position. */

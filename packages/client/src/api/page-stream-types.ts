@@ -1,4 +1,10 @@
-import type { LogPosition, PrincipalState, TermStart, TokenState } from '@quorumlite/wire'
+import type {
+  LogPosition,
+  Placement,
+  PrincipalState,
+  TermStart,
+  TokenState,
+} from '@quorumlite/wire'
 import type { ChunkedReadOptions } from './options.ts'
 
 /**
@@ -139,6 +145,11 @@ export interface StoredDatabase {
   readonly provisional: boolean
   /** For a draft: the id of the database that is to adopt it. Clients never see a draft. */
   readonly draftOf: number | undefined
+  /**
+   * In a fleet: the role of this copy. One name can have several copies in a cluster, of which
+   * clients see only the one that is `active` or `frozen`, or that has no placement.
+   */
+  readonly placement?: Placement | undefined
 }
 
 /**

@@ -100,4 +100,6 @@ export type WriteOutcome =
 export interface WriteHandle {
   readonly session: number
   readonly sequenceNumber: number
+  /** In a fleet: the cluster to which the write was sent. */
+  readonly cluster?: string
 }

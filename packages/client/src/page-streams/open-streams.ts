@@ -66,7 +66,7 @@ export function openCommitStream(
   const selection = { ...selectDatabases(database), promptProgress }
   const { reads, router } = context
   const { readFrom, window = STREAM_WINDOW } = call
-  const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, attempt) => {
+  const tryNodes = (scope: Deadline, attempt: Attempt): Promise<void> => {
     const first = (): Promise<NodeConnection> => router.reader(readFrom, new Set(), scope)
     return tryFirst(reads, first, scope, askingAllNodes(context.topology, scope, attempt))
   }
@@ -77,18 +77,17 @@ export function openCommitStream(
     scope.endWith(context.closing)
     return scope
   }
-  const open = (position: LogPosition | undefined): CommitChunks =>
-    new ChunkStream({
+  const open = (position: LogPosition | undefined): CommitChunks => {
+    const value = { after: position, ...selection, pages, window }
+    return new ChunkStream({
       timeoutMs: timeouts.timeoutMs,
       openScope,
-      body: {
-        kind: 'commits',
-        value: { after: position, ...selection, pages, window },
-      },
       window,
-      tryNodes,
+      tryNodes: (scope, attempt) =>
+        tryNodes(scope, (to) => attempt(to, { kind: 'commits', value })),
       createDecoder: () => (body) => ({ ...expectAnswer(body, 'commitsChunk'), last: false }),
     })
+  }
   const canMove = (error: unknown): boolean =>
     error instanceof QuorumliteError && !FINAL_CODES.has(error.code)
   const observe = (position: LogPosition): LogPosition => reads.observe(position)
@@ -113,14 +112,14 @@ export function openPageStream(
     sendsUnlisted: !since || unlisted === 'all',
     window,
   }
-  const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, attempt) => {
+  const tryNodes: ChunkStreamOptions<never>['tryNodes'] = (scope, send) => {
+    const attempt: Attempt = (connection) => send(connection, { kind: 'pages', value })
     if (!preferFollower || readFrom !== undefined) return reads.tryNodes(readFrom, scope, attempt)
     const leader = new Set([topology.leader?.nodeId ?? 0])
     return tryFirst(reads, () => router.reader(undefined, leader, scope), scope, attempt)
   }
   const chunks = new ChunkStream({
     ...timeouts,
-    body: { kind: 'pages', value },
     window,
     tryNodes,
     createDecoder: () => (body) => expectAnswer(body, 'pagesChunk'),

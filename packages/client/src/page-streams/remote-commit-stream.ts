@@ -94,7 +94,9 @@ export class RemoteCommitStream extends OneTimeStream<Item> implements CommitStr
 
   #toEvent(record: CommitRecord, position: LogPosition, fragments: readonly Uint8Array[]): Item {
     const { kind, timeMs, databaseId, sequence, name, others } = record
-    if (!this.#source.pages && (kind === 'created' || kind === 'changed' || kind === 'dropped'))
+    const isNotice =
+      kind === 'created' || kind === 'changed' || kind === 'moved' || kind === 'dropped'
+    if (!this.#source.pages && isNotice)
       return { kind, position, timeMs, databaseId, name, sequence, tables: tablesOf(record) }
     if (kind === 'commit') {
       const data = joinCommit(record.data, fragments)

@@ -89,7 +89,8 @@ export function toStoredDatabase(state: DatabaseState, draftOf: number): StoredD
   const { id, name, sequence, pageCount, checksum, createdIndex, family, pagesMax } = state
   const content = { sequence, pageCount, checksum, createdIndex, family, pagesMax }
   const provisional = state.provisional ?? false
-  return { id, name, ...content, provisional, draftOf: draftOf || undefined }
+  const placement = state.placement && { placement: state.placement }
+  return { id, name, ...content, provisional, draftOf: draftOf || undefined, ...placement }
 }
 
 function toCatalog(encoded: Uint8Array, position: LogPosition, nodeId: number): Catalog {

@@ -3,14 +3,23 @@
 import { type Attachment, checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import type { AttachOptions } from '../api/options.ts'
 
+/** The option in which a fleet names the ids of the mirrors that stand for attached databases. */
+export const MIRRORS: unique symbol = Symbol('mirrors')
+
 /**
  * Returns the databases to attach; undefined if there are none.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
  */
-export function toAttachments({ attach }: AttachOptions): readonly Attachment[] | undefined {
+export function toAttachments(
+  options: AttachOptions & { readonly [MIRRORS]?: ReadonlyMap<string, number> },
+): readonly Attachment[] | undefined {
+  const { attach } = options
   if (attach === undefined) return undefined
-  const attachments = Object.entries(attach).map(([alias, database]) => ({ alias, database }))
+  const attachments = Object.entries(attach).map(([alias, database]) => {
+    const mirror = options[MIRRORS]?.get(database)
+    return mirror === undefined ? { alias, database } : { alias, database, mirror }
+  })
   checkAttachments(attachments)
   return attachments.length > 0 ? attachments : undefined
 }

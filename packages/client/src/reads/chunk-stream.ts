@@ -6,17 +6,16 @@ import type { ResultMeter } from '../gateway-hooks.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 
 export interface ChunkStreamOptions<Chunk> {
-  readonly body: ClientRequestBody
-  /** How many chunks the node may send ahead of the reader. It must equal the window in `body`. */
+  /** How many chunks the node may send ahead of the reader. It must equal that in the request. */
   readonly window: number
   /** The time limit for each chunk. */
   readonly timeoutMs: number
   /** Creates the deadline of the whole stream, when it is first read. The stream disposes it. */
   readonly openScope: () => Deadline
-  /** Calls `attempt` with one connection after another, until it succeeds. */
+  /** Calls `attempt` with one connection after another, and the request, until it succeeds. */
   readonly tryNodes: (
     scope: Deadline,
-    attempt: (connection: NodeConnection) => Promise<void>,
+    attempt: (connection: NodeConnection, body: ClientRequestBody) => Promise<void>,
   ) => Promise<void>
   /**
    * Creates a decoder for the answers of one node. It returns undefined for a part of an incomplete
@@ -121,14 +120,14 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
    */
   async #open(scope: Deadline): Promise<void> {
     try {
-      await this.#options.tryNodes(scope, (connection) => this.#openAt(connection, scope))
+      await this.#options.tryNodes(scope, (to, body) => this.#openAt(to, body, scope))
     } catch (error) {
       this.#fail(error)
     }
   }
 
-  #openAt(connection: NodeConnection, scope: Deadline): Promise<void> {
-    const { body, createDecoder, timeoutMs } = this.#options
+  #openAt(connection: NodeConnection, body: ClientRequestBody, scope: Deadline): Promise<void> {
+    const { createDecoder, timeoutMs } = this.#options
     const decode = createDecoder()
     return new Promise((resolve, reject) => {
       let hasReceived = false

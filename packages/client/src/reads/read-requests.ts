@@ -2,11 +2,9 @@ import {
   type ClientRequestBody,
   encodeStatement,
   type ErrorCode,
-  type ExportChunk,
   type LogPosition,
   type QueryRequest,
   QuorumliteError,
-  type Rows as RowsChunk,
   type Statement,
 } from '@quorumlite/wire'
 import type { AttachOptions, ChunkedReadOptions, ReadFrom, ReadOptions } from '../api/options.ts'
@@ -19,12 +17,12 @@ import {
 } from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/request-router.ts'
-import { ChunkJoiner, type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
+import { type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
 import type { ResultMeter } from '../gateway-hooks.ts'
 import { STREAM_WINDOW } from '../limits.ts'
 import { type Deadline, toRequestTimeout } from '../timing/deadline.ts'
 import { toAttachments } from './attachments.ts'
-import { ChunkStream, type ChunkStreamOptions } from './chunk-stream.ts'
+import type { ChunkStreamOptions } from './chunk-stream.ts'
 
 /** What a query or a BEGIN requires of the state that it reads. */
 export interface ReadRequirement {
@@ -35,6 +33,8 @@ export interface ReadRequirement {
 }
 
 export type StreamTimeouts = Pick<ChunkStreamOptions<never>, 'timeoutMs' | 'openScope'>
+
+type StreamAttempt = Parameters<ChunkStreamOptions<never>['tryNodes']>[1]
 
 interface FailedAttempt {
   readonly connection: NodeConnection
@@ -108,32 +108,31 @@ export class ReadRequests {
     }
   }
 
-  stream(
+  /** Opens the stream of a query on one node after another, until one has sent a chunk. */
+  startQuery(
     database: string,
     statement: Statement,
     options: ChunkedReadOptions & AttachOptions,
-    timeouts: StreamTimeouts,
-  ): ChunkStream<RowsChunk> {
+    scope: Deadline,
+    attempt: StreamAttempt,
+  ): Promise<void> {
     const value = this.#toQuery(database, statement, options, options.window ?? STREAM_WINDOW)
-    return this.#openStream({ kind: 'query', value }, options, timeouts, () => {
-      const joiner = new ChunkJoiner()
-      return (body) => joiner.add(expectAnswer(body, 'rows'))
-    })
+    return this.tryNodes(options.readFrom, scope, (to) => attempt(to, { kind: 'query', value }))
   }
 
-  export(
+  /** As `startQuery`, for an export. */
+  startExport(
     database: string,
     options: ChunkedReadOptions,
-    timeouts: StreamTimeouts,
-  ): ChunkStream<ExportChunk> {
-    const window = options.window ?? STREAM_WINDOW
-    const value = { database, ...this.requirement(options), window }
-    return this.#openStream(
-      { kind: 'export', value },
-      options,
-      timeouts,
-      () => (body) => expectAnswer(body, 'exportChunk'),
-    )
+    scope: Deadline,
+    attempt: StreamAttempt,
+  ): Promise<void> {
+    const value = {
+      database,
+      ...this.requirement(options),
+      window: options.window ?? STREAM_WINDOW,
+    }
+    return this.tryNodes(options.readFrom, scope, (to) => attempt(to, { kind: 'export', value }))
   }
 
   async waitFor(position: LogPosition, deadline: Deadline): Promise<void> {
@@ -256,25 +255,6 @@ export class ReadRequests {
       assembler.release()
     }
     return assembler.finish(this.observe(assembler.position))
-  }
-
-  #openStream<Chunk extends { readonly last: boolean }>(
-    body: Extract<ClientRequestBody, { kind: 'query' | 'export' }>,
-    { readFrom }: ChunkedReadOptions,
-    timeouts: StreamTimeouts,
-    createDecoder: ChunkStreamOptions<Chunk>['createDecoder'],
-  ): ChunkStream<Chunk> {
-    const { window } = body.value
-    const tryNodes: ChunkStreamOptions<Chunk>['tryNodes'] = (scope, attempt) =>
-      this.tryNodes(readFrom, scope, attempt)
-    return new ChunkStream({
-      body,
-      window,
-      createDecoder,
-      tryNodes,
-      meter: this.#meter,
-      ...timeouts,
-    })
   }
 
   /**

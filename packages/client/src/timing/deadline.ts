@@ -92,10 +92,12 @@ export class Deadline implements Disposable {
   }
 
   /**
-   * Makes this deadline end with another one as well, in addition to its parent. To be called at
-   * most once.
+   * Makes this deadline end with another one as well, in addition to its parent. It replaces
+   * the one of an earlier call.
    */
   endWith(other: Deadline): void {
+    this.#unsubscribeOther?.()
+    this.#unsubscribeOther = undefined
     const end = (): void => this.end(other.reason as QuorumliteError)
     if (other.reason) return end()
     this.#unsubscribeOther = other.onEnd(end)

@@ -25,6 +25,10 @@ import { type NodeTransaction, type LevelContext, TransactionLevel } from './tra
 export interface BeginOutcome extends NodeTransaction {
   /** The pending result of the first statement, if that was sent together with BEGIN. */
   readonly first: Promise<Uint8Array> | undefined
+  /** The last three belong to the cluster that has begun the transaction. */
+  readonly commits: ExactlyOnceRequests
+  readonly majority: MajorityWatch
+  readonly observe: (position: LogPosition | undefined) => void
 }
 
 export interface TransactionContext extends LevelContext {
@@ -33,18 +37,13 @@ export interface TransactionContext extends LevelContext {
    * answer.
    */
   readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<BeginOutcome>
-  readonly observe: (position: LogPosition | undefined) => void
   readonly readOnly: boolean
   readonly concurrent: boolean
-  /** Whether the transaction needs a majority of the voters to begin. */
-  readonly needsMajority: boolean
   /** The time limit for BEGIN, for each statement, and for COMMIT. */
   readonly timeoutMs: number
   /** For how long the transaction may stay open. The node may have granted less. */
   readonly durationMs: number
   readonly clock: Clock
-  readonly commits: ExactlyOnceRequests
-  readonly majority: MajorityWatch
   readonly addGuard: Guardable['addGuard']
 }
 
@@ -55,7 +54,7 @@ export interface TransactionContext extends LevelContext {
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
   protected readonly guards: TransactionGuard[] = []
   readonly #context: TransactionContext
-  nodeTransaction: NodeTransaction | undefined
+  nodeTransaction: BeginOutcome | undefined
   #beginError: QuorumliteError | undefined
   /**
    * The result of the rollback that `#confirm` has sent. It resolves with an error if the node
@@ -151,13 +150,12 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     using deadline = this.#deadline()
     const value = { transaction: begun.transaction, ...(confirms && { confirms }) }
     const { position } = await connection.request({ kind: 'rollback', value }, 'done', deadline)
-    this.#context.observe(position)
+    this.nodeTransaction.observe(position)
   }
 
   /** Sends BEGIN. If that fails, the transaction ends with the same error. */
   async #begin(until: Deadline, first?: Uint8Array): Promise<BeginOutcome> {
-    const { begin, readOnly, needsMajority, majority } = this.#context
-    if (needsMajority) until.endWith(majority.calls)
+    const { begin, readOnly } = this.#context
     let outcome: BeginOutcome
     try {
       outcome = await begin(until, first)
@@ -193,7 +191,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     // that the transaction has read in the log.
     this.#isUnconfirmed = false
     using deadline = this.#deadline()
-    deadline.endWith(this.#context.majority.calls)
+    deadline.endWith(this.nodeTransaction.majority.calls)
     try {
       await traced(this.#context.tracer.startStatement('COMMIT'), this.#sendCommit(deadline))
       this.queue.end(closed('it was committed'))
@@ -204,8 +202,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   async #sendCommit(deadline: Deadline): Promise<void> {
-    const { commits } = this.#context
-    const { connection, begun } = this.nodeTransaction!
+    const { connection, begun, commits } = this.nodeTransaction!
     const { transaction } = begun
     const send: SendWrite = (to, request, until, onSent) =>
       to.requestOutcome({ kind: 'commit', value: { transaction, request } }, until, onSent)

@@ -1,6 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
+  type LogPosition,
   LONGEST_TRANSACTION,
   QuorumliteError,
   TRANSACTION_DEFAULT_MS,
@@ -16,7 +17,7 @@ import type { Router } from '../connections/request-router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
 import { CONCURRENT_BEGINS_MAX, OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
 import { toAttachments } from '../reads/attachments.ts'
-import type { ReadRequests } from '../reads/read-requests.ts'
+import type { ReadRequests, ReadRequirement } from '../reads/read-requests.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
@@ -68,6 +69,15 @@ export interface TransactionDefaults {
    * none.
    */
   readonly pragmas: string
+  /** Calls `begin` with the runner of the cluster that has the database, and the options for it. */
+  readonly route: (
+    options: BeginOptions,
+    deadline: Deadline,
+    begin: (
+      cluster: { transactions: TransactionRunner },
+      options: BeginOptions,
+    ) => Promise<BeginOutcome>,
+  ) => Promise<BeginOutcome>
 }
 
 /** Implements `Database.begin` and `Database.transaction`, including the retries of the latter. */
@@ -205,7 +215,7 @@ export class TransactionRunner {
     defaults: TransactionDefaults,
     scope: Deadline,
   ): TransactionContext {
-    const { reads, commits, majority, clock } = this.#options
+    const { reads, clock } = this.#options
     const { readOnly = false, long } = options
     const { concurrent } = defaults
     const attach = toAttachments(options)
@@ -213,42 +223,43 @@ export class TransactionRunner {
     if (!readOnly) this.checkOutsideTransaction(database)
     const duration = durationOf(options, defaults)
     const hasRaisedTimeout = !concurrent && asksForThread(options)
-    const mode = { long: long ?? false, hasRaisedTimeout, concurrent, ...(attach && { attach }) }
-    const request = { database, readOnly, ...duration, ...mode, ...reads.requirement(options) }
+    const mode = { long: long ?? false, hasRaisedTimeout, concurrent }
+    const request = { database, readOnly, ...duration, ...mode }
+    const begin = async (deadline: Deadline, first?: Uint8Array): Promise<BeginOutcome> => {
+      const admitted = !readOnly && this.admit(database, deadline)
+      if (admitted) await admitted
+      return await defaults.route(options, deadline, ({ transactions }, routed) =>
+        transactions.#begin(request, routed, deadline, first),
+      )
+    }
     return {
       ...defaults,
       begin: (deadline, first) =>
-        traced(
-          defaults.tracer.startStatement('BEGIN'),
-          this.#begin(request, options, deadline, first),
-        ),
-      observe: (position) => void reads.observe(position),
+        traced(defaults.tracer.startStatement('BEGIN'), begin(deadline, first)),
       position: reads.observe(undefined),
       readOnly,
       attach,
-      needsMajority: !readOnly || options.consistency !== 'stale',
       durationMs: duration.durationMs,
       clock,
       scope,
-      commits,
-      majority,
       addGuard: (guard) => this.#addGuard(database, guard),
     }
   }
 
   async #begin(
-    request: BeginRequest,
-    { readFrom }: BeginOptions,
+    mode: Omit<BeginRequest, keyof ReadRequirement>,
+    options: BeginOptions,
     deadline: Deadline,
     first: Uint8Array | undefined,
   ): Promise<BeginOutcome> {
-    const { router, reads, commitSessions } = this.#options
-    const { database, readOnly, concurrent } = request
+    const { router, reads, commitSessions, majority } = this.#options
+    const { database, readOnly, concurrent } = mode
+    const attach = toAttachments(options)
+    const request = { ...mode, ...reads.requirement(options), ...(attach && { attach }) }
+    if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
     const send = (to: NodeConnection): Promise<BeginOutcome> =>
       this.#sendBegin(to, request, deadline, first)
-    if (readOnly) return reads.tryNodes(readFrom, deadline, send)
-    const admitted = this.admit(database, deadline)
-    if (admitted) await admitted
+    if (readOnly) return reads.tryNodes(options.readFrom, deadline, send)
     // The session for COMMIT is opened before BEGIN, so that COMMIT need not wait for one while the
     // transaction blocks other writers.
     await commitSessions.prepare(deadline)
@@ -277,7 +288,7 @@ export class TransactionRunner {
     deadline: Deadline,
     statement: Uint8Array | undefined,
   ): Promise<BeginOutcome> {
-    const { reads } = this.#options
+    const { reads, commits, majority } = this.#options
     reads.throwIfTimelineChanged()
     const isInThread = value.long || value.hasRaisedTimeout
     let first: Promise<Uint8Array> | undefined
@@ -295,7 +306,9 @@ export class TransactionRunner {
         connection.send({ kind: 'rollback', value: { transaction } })
       },
     })
-    return { connection, begun, position: reads.observe(begun.position), first }
+    const observe = (position: LogPosition | undefined): void => void reads.observe(position)
+    const position = reads.observe(begun.position)
+    return { connection, begun, position, first, commits, majority, observe }
   }
 }
 

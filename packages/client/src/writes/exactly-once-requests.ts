@@ -62,9 +62,7 @@ export class ExactlyOnceRequests {
         connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
       deadline,
       database,
-      // The application does not await the storing of a cursor, so it would miss a TIMELINE_CHANGED
-      // error that was reported here.
-      operation.kind !== 'storeCursor',
+      !BACKGROUND_KINDS.has(operation.kind),
     )
   }
 
@@ -270,6 +268,13 @@ function isRejected(error: QuorumliteError): boolean {
   if (REJECTION_CODES.has(error.code)) return true
   return !error.retryable && !UNCERTAIN_CODES.has(error.code)
 }
+
+/** The application does not await these, so it would miss a TIMELINE_CHANGED error that they got. */
+const BACKGROUND_KINDS: ReadonlySet<WriteOperation['kind']> = new Set([
+  'storeCursor',
+  'changeFleet',
+  'putCommit',
+])
 
 const REJECTION_CODES: ReadonlySet<ErrorCode> = new Set([
   'DISK_LOW',

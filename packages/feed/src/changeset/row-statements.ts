@@ -2,10 +2,10 @@
 
 import { isUint8Array } from 'node:util/types'
 import type { Row } from '@quorumlite/client'
-import { quoteName, quoteText, type SqlValue } from '@quorumlite/wire'
+import { quoteName, quoteText, type SqlValue, toHex } from '@quorumlite/wire'
 import type { TableInfo } from '../change-types.ts'
 import { InvalidText } from '../invalid-text.ts'
-import { rowidName, toHex } from '../row-identity.ts'
+import { rowidName } from '../row-identity.ts'
 import { writableColumns } from './changeset-writer.ts'
 
 type Rowid = number | bigint | undefined

@@ -30,6 +30,7 @@ export type NodeEvent =
   | RoleChangedEvent
   | SecretsEvent
   | ArchiveEvent
+  | FleetProblemEvent
 
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
@@ -58,6 +59,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   archiveFailed: 'error',
   archiveRecovered: 'info',
   archiveRestored: 'warn',
+  fleetProblem: 'warn',
 }
 
 export interface LeaderChangedEvent {
@@ -260,6 +262,15 @@ export interface RoleChangedEvent extends RoleChange {
  */
 export interface ArchiveEvent {
   readonly kind: 'archiveFailed' | 'archiveRecovered' | 'archiveRestored'
+  readonly message: string
+}
+
+/**
+ * A move, a mirror or the controller of a fleet has met an error, and tries again. Only the leader
+ * of a cluster reports it. See docs/guides/fleet.md.
+ */
+export interface FleetProblemEvent {
+  readonly kind: 'fleetProblem'
   readonly message: string
 }
 

@@ -163,6 +163,8 @@ export interface LocalDatabases {
    * `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close them.
    */
   touch?(owner: ConnectionOwner): void
+  /** Whether the node has this database now. An open connection does not notice that it has moved. */
+  has?(database: string): boolean
   close(): void
 }
 

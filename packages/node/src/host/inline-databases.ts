@@ -49,6 +49,10 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
     return found.store.connect({ view: 'committed', profile: 'reader' })
   }
 
+  has(database: string): boolean {
+    return this.#stores.get(database)?.store !== undefined
+  }
+
   addressOf(name: string): DatabaseAddress | undefined {
     const found = this.#closed ? undefined : this.#stores.get(name)
     return found?.store && found.address

@@ -146,6 +146,11 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     this.#current?.connections.touch(owner)
   }
 
+  has(database: string): boolean {
+    if (!this.#publications.areAllAnnouncements(this.#directory.updates)) this.receivePending()
+    return this.#directory.find(database) !== undefined
+  }
+
   get publishedIndex(): number {
     return this.#publications.index
   }

@@ -22,6 +22,7 @@ import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
 import { LogReplay } from '../lifecycle/log-replay.ts'
+import { unconfirm } from './unconfirm.ts'
 
 export interface TimelineOptions extends InstallOptions {
   /**
@@ -112,6 +113,7 @@ function toTimeline(
       // The time is cleared. If it began at the last write, the new timeline would seem to have run
       // at the same time as the old one.
       timeMs: undefined,
+      ...unconfirm(old),
       sessions: [],
       drafts: [],
       // Join tokens are never kept: each works only once, and its use may be among the lost writes.

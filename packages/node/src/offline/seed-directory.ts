@@ -7,6 +7,7 @@ import { loadOrCreateIdentity } from '@quorumlite/transport'
 import {
   CLUSTER_FAMILY_BYTES,
   CLUSTER_VERSION,
+  type FleetState,
   QuorumliteError,
   type ReplicatedState,
   type RoleSettings,
@@ -23,8 +24,17 @@ import {
   STORAGE_DIRECTORY,
 } from '../lifecycle/data-directory.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
+import { unconfirm } from './unconfirm.ts'
 
 const DISCARDED_DIRECTORY = 'discarded'
+/** The archive has no configuration of the fleet. The controller sends it again. */
+const UNKNOWN_FLEET: FleetState = {
+  cluster: '',
+  config: { revision: 0, clusters: [], balance: '', globals: [] },
+  accessRevision: 0,
+  unconfirmedIndex: 0,
+  changedIndex: 1,
+}
 
 /** The content with which a new cluster begins. Databases are in the order of their ids. */
 export interface Seed extends Pick<
@@ -36,6 +46,8 @@ export interface Seed extends Pick<
    * `CLUSTER_FAMILY_BYTES`.
    */
   readonly originalClusterId: Uint8Array
+  /** Whether the original cluster was a part of a fleet, which then has to confirm the new one. */
+  readonly isInFleet?: boolean | undefined
   /** The policy for the roles of members. If undefined, the cluster gets the default policy. */
   readonly policy: (RoleSettings & { readonly voters: number }) | undefined
   /** The verified pages of the database with this id, in ascending order. No batch is empty. */
@@ -129,7 +141,12 @@ async function found(
   state.appliedIndex = seed.appliedIndex + TIMELINE_GAP
   state.appliedTerm = FOUNDING_TERM
   const nextId = (seed.databases.at(-1)?.id ?? 0) + 1
-  state.databases = DatabaseCatalog.decode(seed.databases, nextId, seed.databasePagesMax)
+  const { databases, fleet } = unconfirm({
+    ...seed,
+    fleet: seed.isInFleet ? UNKNOWN_FLEET : undefined,
+  })
+  state.databases = DatabaseCatalog.decode(databases, nextId, seed.databasePagesMax)
+  state.fleet = fleet
   state.access = AccessTable.decode(seed)
   if (seed.policy) {
     const { voters, standbys, replaceAfterMs } = seed.policy

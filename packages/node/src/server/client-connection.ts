@@ -19,6 +19,7 @@ import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
+import type { FleetHandler } from './fleet-handler.ts'
 import { handlePurgeRequest, isPurgeComplete } from './purge-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
@@ -55,6 +56,7 @@ export interface ClientConnectionOptions {
   readonly usage: Usage | undefined
   readonly activity: ActivityHandler
   readonly archive: ArchiveMonitor
+  readonly fleet: FleetHandler
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
@@ -98,6 +100,7 @@ export class ClientConnection implements ActiveClient {
     usage,
     activity,
     archive,
+    fleet,
     isInProcess,
   }: ClientConnectionOptions) {
     this.startedMs = replica.clock.nowMs()
@@ -131,7 +134,7 @@ export class ClientConnection implements ActiveClient {
       replica.clock,
     )
     this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
-    this.#reads = new ReadHandler(replica, quotas, login)
+    this.#reads = new ReadHandler(replica, quotas, login, fleet)
     this.#transactions = new TransactionHandler(
       replica,
       transactions,
@@ -368,6 +371,8 @@ export class ClientConnection implements ActiveClient {
       case 'waitFor':
       case 'listDatabases':
       case 'listAccess':
+      case 'locate':
+      case 'exportAccess':
         return this.#reads.handle(id, body, timeoutMs, responder)
       case 'begin':
       case 'step':
@@ -463,6 +468,8 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'waitFor',
   'listDatabases',
   'listAccess',
+  'locate',
+  'exportAccess',
 ])
 
 /**

@@ -62,7 +62,11 @@ export class CommitStream extends CreditStream {
     await this.waitUntilRecent(minimum ? session : LINEARIZABLE, timeoutMs)
     const includes = (database: Database | undefined): boolean => this.#includes(database)
     const after = minimum?.index ?? state.appliedIndex
-    const reader = new CommitReader(history, after, { pages, includes })
+    const reader = new CommitReader(history, after, {
+      pages,
+      includes,
+      withHidden: this.#names.size === 0,
+    })
     using _demand = pages && !promptProgress ? undefined : this.replica.messages.awaitCommits()
     let [sentAtMs, progressAtMs, readAtMs] = [-Infinity, -Infinity, -Infinity]
     let progressIndex = 0

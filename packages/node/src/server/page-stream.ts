@@ -35,9 +35,13 @@ export class PageStream extends CreditStream {
       const minimum = reads.positionAt(index)
       await this.waitUntilRecent({ consistency: 'session', minimum, stalenessMaxMs: 0 }, timeoutMs)
     }
+    const named = state.databases.find(request.database)
+    if (state.fleet && request.database !== '' && !named)
+      throw state.databases.whyAbsent(request.database)
     // An earlier checkpoint may have a dropped database of this name, which the grant does not cover.
-    const createdIndex = state.databases.find(request.database)?.createdIndex ?? 0
-    using pinned = await this.#pin(Math.max(index, createdIndex))
+    // In a fleet it may also have this one as a hidden copy.
+    const appearedIndex = named?.placement?.revision ?? named?.createdIndex ?? 0
+    using pinned = await this.#pin(Math.max(index, appearedIndex))
     this.#stallCheck?.cancel()
     const position = reads.positionAt(pinned.checkpoint.index)
     const { tasks } = this.responder.stream

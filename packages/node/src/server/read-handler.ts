@@ -1,7 +1,9 @@
 import {
+  errorToFailure,
   SequentialIdMap,
   type ClientRequest,
   type GrantCreditRequest,
+  type ListDatabasesRequest,
   type QuorumliteError,
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
@@ -9,6 +11,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { Login } from './access/login-identity.ts'
 import { CommitStream } from './commit-stream.ts'
 import type { CreditStream } from './credit-stream.ts'
+import { type FleetHandler, toLocateQuery } from './fleet-handler.ts'
 import { PageStream } from './page-stream.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
@@ -20,7 +23,16 @@ type Body =
   | StreamedRead
   | Extract<
       ClientRequest['body'],
-      { kind: 'pages' | 'commits' | 'waitFor' | 'listDatabases' | 'listAccess' }
+      {
+        kind:
+          | 'pages'
+          | 'commits'
+          | 'waitFor'
+          | 'listDatabases'
+          | 'listAccess'
+          | 'locate'
+          | 'exportAccess'
+      }
     >
 
 /** Handles the read requests of one client stream. */
@@ -28,11 +40,13 @@ export class ReadHandler {
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
   readonly #login: Login
+  readonly #fleet: FleetHandler
   readonly #slots = new QuerySlots()
   /** Queries, exports, and streams of pages and commits, by request id. */
   readonly #streams = new SequentialIdMap<ResultStream | CreditStream>()
 
-  constructor(replica: Replica, quotas: ClientQuotas, login: Login) {
+  constructor(replica: Replica, quotas: ClientQuotas, login: Login, fleet: FleetHandler) {
+    this.#fleet = fleet
     this.#login = login
     this.#replica = replica
     this.#quotas = quotas
@@ -44,7 +58,7 @@ export class ReadHandler {
   }
 
   handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
-    const { reads } = this.#replica
+    const { reads, memory } = this.#replica
     const { schedule } = responder.stream.tasks
     const fail = (error: unknown): void => responder.fail(error)
     switch (body.kind) {
@@ -71,8 +85,28 @@ export class ReadHandler {
         return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
       }
       case 'listDatabases': {
-        const list = (): void => responder.sendInTurn(() => this.#listDatabases())
+        const send = (): void => responder.sendInTurn(() => this.#listDatabases(body.value))
+        // The SQL worker reports the times of databases when it measures its memory.
+        const list =
+          body.value.copies === 'all' && !body.value.name ? () => memory.refresh(send) : send
         return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
+      }
+      case 'locate': {
+        const value = toLocateQuery(this.#replica, body.value.database)
+        return this.#stream(requestId, { kind: 'query', value }, timeoutMs, responder)
+      }
+      case 'exportAccess': {
+        const toBody = (): ResponseBody => ({
+          kind: 'accessExport',
+          value: this.#fleet.exportAccess(body.value.names),
+        })
+        return reads.wait(
+          LINEARIZABLE,
+          timeoutMs,
+          () => responder.sendInTurn(toBody),
+          fail,
+          schedule,
+        )
       }
     }
   }
@@ -134,11 +168,17 @@ export class ReadHandler {
     stream.start(timeoutMs)
   }
 
-  #listDatabases(): ResponseBody {
+  #listDatabases(request: ListDatabasesRequest): ResponseBody {
     const { state, reads } = this.#replica
-    const databases = state.databases.list()
+    if (!request.copies && state.databases.isUnconfirmed) {
+      // An empty list would look as if all databases had been dropped.
+      return { kind: 'failure', value: errorToFailure(state.databases.whyAbsent('')) }
+    }
+    const list = request.copies
+      ? this.#fleet.listCopies(request)
+      : { databases: state.databases.list() }
     const { defaultPagesMax: databasePagesMax } = state.databases
     const position = reads.positionAt(state.appliedIndex)
-    return { kind: 'databases', value: { databases, databasePagesMax, position } }
+    return { kind: 'databases', value: { ...list, databasePagesMax, position } }
   }
 }

@@ -9,14 +9,22 @@ import {
   COALESCED_WRITES_MAX,
   checkAttachments,
   checkDatabaseName,
+  checkPrincipalName,
+  DIRECTORY_DATABASE,
+  encodeFleetChange,
+  ENTRY_BYTES_MAX,
+  type FleetChange,
   isCaptureSettings,
+  MESSAGE_OVERHEAD_BYTES_MAX,
   malformed,
   type Attachment,
   type ClientRequest,
   type RequestKey,
   type SetSizeLimitRequest,
 } from '@quorumlite/wire'
+import { needsFleetClient } from '../replica/state-machine/fleet-changes.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { checkedAccessChange } from './access/check-access-change.ts'
 
 /**
  * Returns how many requests this message stands for, which is more than one if it has coalesced
@@ -100,19 +108,19 @@ function textsOf({ kind, value }: CaptureRequest): string[] {
 /**
  * Returns the id of the database with this name.
  *
- * @throws QuorumliteError DATABASE_NOT_FOUND
+ * @throws QuorumliteError DATABASE_NOT_FOUND, DATABASE_MOVED, UNAVAILABLE
  */
 export function requireDatabase({ databases }: StateMachine, name: string): number {
   const database = databases.find(name)
   if (database) return database.id
-  throw new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`)
+  throw databases.whyAbsent(name)
 }
 
 /**
  * Validates the databases that a read attaches, and returns them with their ids. Returns undefined
  * if the read attaches none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME, DATABASE_NOT_FOUND, DATABASES_APART
  */
 export function requireAttached(
   state: StateMachine,
@@ -120,11 +128,37 @@ export function requireAttached(
 ): AttachedDatabase[] | undefined {
   if (!attach?.length) return undefined
   checkAttachments(attach)
-  return attach.map(({ alias, database }) => ({
-    alias,
-    database: requireDatabase(state, database),
-  }))
+  const { databases } = state
+  return attach.map(({ alias, database: name, mirror }) => {
+    const found =
+      databases.find(name) ??
+      (mirror === undefined ? undefined : databases.findMirror(name, mirror))
+    if (found || !needsFleetClient(state))
+      return { alias, database: found?.id ?? requireDatabase(state, name) }
+    throw new QuorumliteError('DATABASES_APART', `database '${name}' is not in this cluster`)
+  })
 }
+
+/**
+ * Validates a change of the fleet, and returns it in the form in which it enters the log.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
+export function checkedFleetChange(change: FleetChange, wallMs: number): FleetChange {
+  const { kind, value } = change
+  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, wallMs) }
+  if (kind === 'createCopy' || kind === 'changePlacement') {
+    checkDatabaseName(value.name)
+    if (value.name === DIRECTORY_DATABASE) throw invalid('the directory stays in the home')
+  }
+  if (kind === 'changePlacement') checkedSizeLimit({ database: '', pagesMax: value.pagesMax ?? 0 })
+  if (kind === 'putPrincipals') for (const { name } of value.principals) checkPrincipalName(name)
+  if (encodeFleetChange(change).length <= FLEET_CHANGE_BYTES_MAX) return change
+  throw invalid(`a change of the fleet takes at most ${FLEET_CHANGE_BYTES_MAX} bytes`)
+}
+
+/** A change has to fit into a log entry. */
+const FLEET_CHANGE_BYTES_MAX = ENTRY_BYTES_MAX - MESSAGE_OVERHEAD_BYTES_MAX
 
 function invalid(message: string): QuorumliteError {
   return new QuorumliteError('INVALID_ARGUMENT', message)

@@ -22,6 +22,7 @@ import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientTurns } from './client-turns.ts'
+import { FleetHandler } from './fleet-handler.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
 import type { UploadDisk } from './quotas/upload-disk.ts'
 import { TransactionRegistry } from './transaction-registry.ts'
@@ -49,6 +50,7 @@ export class StreamListener {
   readonly #usage: Usage | undefined
   readonly #activity: ActivityHandler
   readonly #archive: ArchiveMonitor
+  readonly #fleet: FleetHandler
   #nextStreamId: number
   #callingThreadQueries = 0
   #isDraining = false
@@ -74,6 +76,7 @@ export class StreamListener {
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
+    this.#fleet = new FleetHandler(replica)
     // Stream ids begin at a number that depends on the time. They are part of the activity ids that
     // `cancel` takes, and such an id must not name another client after a restart.
     this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
@@ -160,6 +163,7 @@ export class StreamListener {
       usage: this.#usage,
       activity: this.#activity,
       archive: this.#archive,
+      fleet: this.#fleet,
       isInProcess,
     }
     const connection = new ClientConnection(options)

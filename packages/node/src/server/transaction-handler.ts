@@ -207,7 +207,7 @@ export class TransactionHandler {
     const start = (): void => this.#start(request, time, timeoutMs, responder)
     if (!request.readOnly) {
       if (request.attach?.length) throw writeWithAttachments()
-      this.#replica.writes.assertCanBegin()
+      this.#replica.writes.assertCanBegin(request.database)
       assertFormed(this.#replica.state)
       if (this.#replica.stalls.blockage) throw this.#replica.stalls.blockage
       return start()
@@ -257,7 +257,7 @@ export class TransactionHandler {
       lastStep: undefined,
     }
     this.#open.set(transaction, open)
-    if (!readOnly) writes.openTransactions.add(transaction)
+    if (!readOnly) writes.openTransactions.set(transaction, name)
     let timedOut = false
     open.refuseBegin = (error) => {
       open.refuseBegin = undefined

@@ -22,6 +22,7 @@ import type { Uploads } from './quotas/uploads.ts'
 import {
   bytesOfCaptureRequest,
   checkedCaptureRequest,
+  checkedFleetChange,
   checkRequestKey,
   checkedSizeLimit,
 } from './request-validation.ts'
@@ -125,6 +126,12 @@ export class WriteHandler {
           change: checkedAccessChange(operation.value, this.#replica.clock.wallMs()),
           origin,
         }
+      case 'changeFleet': {
+        const change = checkedFleetChange(operation.value, this.#replica.clock.wallMs())
+        return { kind: 'changeFleet', change, origin }
+      }
+      case 'putCommit':
+        return { kind: 'putCommit', ...operation.value, origin }
       case 'dropDatabase':
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value, origin }

@@ -4,6 +4,7 @@ import { type Seed, seedDirectory } from '@quorumlite/node'
 import { createEngine, type Engine } from '@quorumlite/sqlite'
 import {
   checkOption,
+  DIRECTORY_DATABASE,
   PAGE_BYTES,
   QuorumliteError,
   rule,
@@ -72,9 +73,11 @@ export async function restoreCluster(
   const seed: Seed = {
     originalClusterId: Buffer.from(clusterId, 'hex'),
     appliedIndex: index,
-    databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax }) => {
-      return { id, name, pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
+    databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax, placement }) => {
+      const content = { pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
+      return { id, name, ...content, ...(placement && { placement }) }
     }),
+    isInFleet: databases.some(({ name, placement }) => placement || name === DIRECTORY_DATABASE),
     databasePagesMax: source.databasePagesMax,
     policy: source.policy,
     principals: withoutPrincipals ? [] : source.principals,

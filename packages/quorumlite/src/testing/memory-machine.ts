@@ -23,7 +23,8 @@ import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { connectToNode, type OpenOptions, type Quorumlite } from '../open.ts'
+import { connectToNode } from '../open-embedded.ts'
+import type { OpenOptions, Quorumlite } from '../open-types.ts'
 import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
 
 /** These options of `open()` also apply in tests. */

@@ -7,6 +7,7 @@ import type {
   ExecuteCommand,
   Executed,
   ImportCommand,
+  PutCommitCommand,
   Refused,
   WritesSplit,
 } from '../protocol/request-messages.ts'
@@ -33,7 +34,9 @@ export type SqlEvent =
   | { readonly kind: 'batchEnd' }
   | { readonly kind: 'workerExited'; readonly cause: Error }
 
-export type WriteCommand = WithoutRequestId<ExecuteCommand | ImportCommand | CommitCommand>
+export type WriteCommand = WithoutRequestId<
+  ExecuteCommand | ImportCommand | PutCommitCommand | CommitCommand
+>
 export type WriteReport = Executed | Refused | WritesSplit
 
 interface PendingRequest {

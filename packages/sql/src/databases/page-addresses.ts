@@ -38,6 +38,8 @@ export class PageAddresses {
    * of the same name.
    */
   readonly #newest = new Map<string, { readonly database: number; readonly store: StoreState }>()
+  /** The ids of the copies that a fleet hides from clients. */
+  readonly #hidden = new Set<number>()
   #isReplicaAttached = false
   /**
    * True while the log is replayed from the last checkpoint. The host thread gets no addresses
@@ -74,18 +76,29 @@ export class PageAddresses {
   onOpened(database: number, name: string, store: PageStore): void {
     if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, store))
-    if ((this.#newest.get(name)?.database ?? 0) > database) return
-    this.#newest.set(name, { database, store })
-    if (!this.#isReplaying) this.#hostThread?.onStore(database, name, store)
+    if (this.#hidden.has(database) || (this.#newest.get(name)?.database ?? 0) > database) return
+    this.#announce(database, name, store)
+  }
+
+  /** Hides a database from the host thread, or shows it. `open` is undefined until it has a store. */
+  setHidden(
+    database: number,
+    isHidden: boolean,
+    open: { readonly name: string; readonly store: PageStore } | undefined,
+  ): void {
+    if (isHidden) {
+      this.#hidden.add(database)
+      if (open) this.#withdraw(database, open.name)
+    } else if (this.#hidden.delete(database) && open)
+      this.#announce(database, open.name, open.store)
   }
 
   /** Withdraws the address of a database. Called before its pages are freed. */
   onClosing(database: number, name: string): void {
     if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, undefined))
-    if (this.#newest.get(name)?.database !== database) return
-    this.#newest.delete(name)
-    this.#hostThread?.onStore(database, name, undefined)
+    this.#hidden.delete(database)
+    this.#withdraw(database, name)
   }
 
   /** Withdraws all addresses, without using the engine. */
@@ -113,6 +126,17 @@ export class PageAddresses {
         this.#hostThread?.onStore(database, name, store)
     }
     this.#hostThread?.onPublished(index)
+  }
+
+  #announce(database: number, name: string, store: PageStore): void {
+    this.#newest.set(name, { database, store })
+    if (!this.#isReplaying) this.#hostThread?.onStore(database, name, store)
+  }
+
+  #withdraw(database: number, name: string): void {
+    if (this.#newest.get(name)?.database !== database) return
+    this.#newest.delete(name)
+    this.#hostThread?.onStore(database, name, undefined)
   }
 }
 

@@ -168,6 +168,7 @@ export type DatabaseCommand =
   | ResetDatabasesCommand
   | DiscardDatabasesCommand
   | SetSizeLimitCommand
+  | SetHiddenCommand
   | SetClusterVersionCommand
   | MeasureMemoryCommand
 
@@ -243,6 +244,15 @@ export interface SetSizeLimitCommand {
   readonly database: number
   /** The size limit in pages, or 0 to remove the database's own limit. */
   readonly pagesMax: number
+}
+/**
+ * Says whether the host thread finds a database by its name. For a database that begins as hidden,
+ * this command precedes the one that creates or opens it.
+ */
+export interface SetHiddenCommand {
+  readonly kind: 'setHidden'
+  readonly database: number
+  readonly isHidden: boolean
 }
 /** Sets the cluster version, which decides what a schema may use. Until then it is the highest. */
 export interface SetClusterVersionCommand {

@@ -6,6 +6,7 @@ import type { CaptureRequest, Failure, TableList } from '@quorumlite/wire'
 export type RequestCommand =
   | ExecuteCommand
   | ImportCommand
+  | PutCommitCommand
   | BeginCommand
   | StepCommand
   | CommitCommand
@@ -77,6 +78,18 @@ export interface ExecuteCommand extends FromStream {
   readonly statements: Uint8Array
   /** A request to the change feed, such as enabling it. If set, it runs instead of `statements`. */
   readonly capture?: CaptureRequest | undefined
+}
+
+/**
+ * Makes an encoded commit from another cluster the next speculative commit. The page store checks
+ * it first, because a commit that does not apply would stop every node. Answer: as for `execute`.
+ */
+export interface PutCommitCommand extends FromStream {
+  readonly kind: 'putCommit'
+  readonly requestId: number
+  readonly database: number
+  readonly pages: Uint8Array
+  readonly isChecked: boolean
 }
 
 /** Coalesced writes could not share one transaction. Each of them has its own answer. */

@@ -299,6 +299,8 @@ export class SqlService {
         return this.#withDatabase(command, ({ writer }) => writer.execute(command))
       case 'import':
         return this.#withDatabase(command, ({ writer }) => writer.importChecks.start(command))
+      case 'putCommit':
+        return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
       case 'begin':
         return this.#withDatabase(command, (database) => {
           if (command.readOnly) return this.#reads.begin(command, database)
@@ -402,6 +404,10 @@ export class SqlService {
         return
       case 'setSizeLimit':
         return this.#sizeLimits.set(command.database, command.pagesMax)
+      case 'setHidden': {
+        const { database, isHidden } = command
+        return this.#addresses.setHidden(database, isHidden, databases.find(database))
+      }
       case 'measureMemory': {
         const { requestId } = command
         databases.trimConnections()

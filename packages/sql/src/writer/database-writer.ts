@@ -26,6 +26,7 @@ import type {
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import { type ConcurrentHost, ConcurrentExecutor } from './transactions/concurrent-executor.ts'
 import { GrowthLimits } from './growth-limits.ts'
+import { putCommit } from './put-commit.ts'
 import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './long-writes/import-checks.ts'
@@ -207,7 +208,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
       if (!this.growth.apply(task.kind === 'execute')) return
       const { traps } = this.services.engine
       this.#isRunning = true
-      if (!this.#connectFor(task)) this.#queue.shift()
+      if (task.kind === 'putCommit') this.#runFirst()
+      else if (!this.#connectFor(task)) this.#queue.shift()
       else if (!this.#shared.run()) this.#runFirst()
       this.#isRunning = false
       // After a trap, the pages are verified before the next request runs.
@@ -417,6 +419,8 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
     if (task.kind === 'resume') return task.run(this.#writer.connection)
+    if (task.kind === 'putCommit')
+      return this.reportExecuted(task.requestId, putCommit(this.store, this.services.memory, task))
     if (startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
     running.begin(task.requestId, this.database, task.principal)

@@ -6,6 +6,7 @@ import type { Contention } from '../execution/transaction-deadline.ts'
 import type {
   BeginCommand,
   FromStream,
+  PutCommitCommand,
   StepCommand,
   UploadedFile,
 } from '../protocol/request-messages.ts'
@@ -31,6 +32,7 @@ export type WriterTask = (
       /** Set if the file did not pass its check. The task then only records that failure. */
       readonly failure?: Failure | undefined
     }
+  | PutCommitCommand
   | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'> & {
       /** The first statement of the transaction, if it has already arrived. */
       first?: StepCommand
@@ -54,7 +56,7 @@ export type ResumeTask = Extract<WriterTask, { kind: 'resume' }>
 /**
  * A task that starts a new write or transaction, as opposed to resuming a concurrent transaction.
  */
-export type WriteTask = Exclude<WriterTask, ResumeTask>
+export type WriteTask = Exclude<WriterTask, ResumeTask | PutCommitCommand>
 export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024

@@ -81,6 +81,7 @@ export const ENTRY_FLAG_FRAGMENTED = 2
 export const SIZE_LIMITS = [undefined, 'database', 'transaction'] as const
 
 export const APPLY_SPECULATIVE = 2
+export const APPLY_UNCHECKED = 4
 
 export const OPEN_WRITABLE = 1
 export const OPEN_SPECULATIVE = 2

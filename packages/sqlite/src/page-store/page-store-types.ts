@@ -10,6 +10,8 @@ import type { PinnedVersion } from './pinned-version.ts'
 export interface ApplyOptions {
   /** The commit becomes a speculative version, as if a connection of this store had made it. */
   readonly speculative?: boolean
+  /** For `apply`: the checksums of the commit are ignored, and the store computes the new one. */
+  readonly unchecked?: boolean
 }
 
 /** A store that `attachStores` accepts. */

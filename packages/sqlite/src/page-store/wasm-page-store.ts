@@ -7,6 +7,7 @@ import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
 import {
   type Pointer,
   APPLY_SPECULATIVE,
+  APPLY_UNCHECKED,
   HASH_BYTES,
   OPEN_SPECULATIVE,
   OPEN_WRITABLE,
@@ -194,7 +195,8 @@ export class WasmPageStore implements StoreHandle {
   #applyWith(apply: 'ql_apply' | 'ql_stage_apply', bytes: Uint8Array, options: ApplyOptions): void {
     const store = this.usePointer()
     const { exports, heap } = this.runtime
-    const flags = options.speculative ? APPLY_SPECULATIVE : 0
+    const flags =
+      (options.speculative ? APPLY_SPECULATIVE : 0) | (options.unchecked ? APPLY_UNCHECKED : 0)
     const operation = `apply a commit to ${this.name}`
     const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
     heap.trimScratch()

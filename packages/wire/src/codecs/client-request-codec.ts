@@ -10,6 +10,7 @@ import type {
   WriteOperation,
 } from '../messages/client-request.ts'
 import { readAccessChange } from './access-codec.ts'
+import { readFleetChange, writeFleetChange } from './fleet-codec.ts'
 import { decodeMessage, EMPTY_BYTES, encodeMessage, readEnum, readOneOf } from './protobuf.ts'
 import { decodeBatch, encodeBatch } from './statement-codec.ts'
 
@@ -108,6 +109,8 @@ function writeOperation(operation: WriteOperation): pb.WriteRequest['operation']
         : { kind: 'execute', value: encodeBatch(operation.value) }
     case 'changeAccess':
       return { ...operation, value: { change: operation.value } }
+    case 'changeFleet':
+      return { ...operation, value: writeFleetChange(operation.value) }
     default:
       return operation
   }
@@ -123,6 +126,8 @@ function readOperation(write: pb.WriteRequest): WriteOperation {
       return { kind: 'execute', value: operation.value }
     case 'changeAccess':
       return { ...operation, value: readAccessChange(operation.value) }
+    case 'changeFleet':
+      return { ...operation, value: readFleetChange(operation.value) }
     default:
       return operation
   }

@@ -58,9 +58,10 @@ function readBody(body: Body): ClientResponseBody {
       }))
       return { ...body, value: { ...body.value, records } }
     }
-    case 'access': {
+    case 'access':
+    case 'accessExport': {
       const principals = body.value.principals.map(readPrincipalState)
-      return { ...body, value: { ...body.value, principals } }
+      return { ...body, value: { ...body.value, principals } } as ClientResponseBody
     }
     default:
       return body

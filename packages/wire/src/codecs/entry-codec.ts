@@ -2,15 +2,15 @@
 
 import * as pb from '../../generated/messages.js'
 import { QuorumliteError } from '../errors.ts'
-import type { EntryPayload } from '../messages/log-entry.ts'
+import type { EntryBody, EntryPayload } from '../messages/log-entry.ts'
 import { readAccessChange } from './access-codec.ts'
+import { readFleetChange, writeFleetChange } from './fleet-codec.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'
 
+type Body = pb.OneOf<pb.EntryPayloadAlternatives>
+
 export function encodeEntryPayload({ logClockMs, timeMs, body }: EntryPayload): Uint8Array {
-  if (body.kind !== 'changeAccess')
-    return encodeMessage(pb.EntryPayload, { logClockMs, timeMs, body })
-  const value = { ...body.value, change: { change: body.value.change } }
-  return encodeMessage(pb.EntryPayload, { logClockMs, timeMs, body: { ...body, value } })
+  return encodeMessage(pb.EntryPayload, { logClockMs, timeMs, body: writeBody(body) })
 }
 
 /** Byte fields are views of `bytes`. Throws MALFORMED, and FORMAT_VERSION for an unknown kind. */
@@ -22,7 +22,19 @@ export function decodeEntryPayload(bytes: Uint8Array): EntryPayload {
       'a log entry has a kind that this version does not know',
     )
   }
-  if (body.kind !== 'changeAccess') return { logClockMs, timeMs, body }
-  const value = { ...body.value, change: readAccessChange(body.value.change) }
-  return { logClockMs, timeMs, body: { ...body, value } }
+  return { logClockMs, timeMs, body: readBody(body) }
+}
+
+function writeBody(body: EntryBody): Body {
+  if (body.kind === 'changeAccess')
+    return { ...body, value: { ...body.value, change: { change: body.value.change } } }
+  if (body.kind !== 'changeFleet') return body
+  return { ...body, value: { ...body.value, change: writeFleetChange(body.value.change) } }
+}
+
+function readBody(body: Body): EntryBody {
+  if (body.kind === 'changeAccess')
+    return { ...body, value: { ...body.value, change: readAccessChange(body.value.change) } }
+  if (body.kind !== 'changeFleet') return body
+  return { ...body, value: { ...body.value, change: readFleetChange(body.value.change) } }
 }

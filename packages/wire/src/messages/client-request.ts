@@ -2,6 +2,7 @@
 
 import type * as pb from '../../generated/messages.js'
 import type { AccessChange } from './access.ts'
+import type { FleetChange } from './fleet.ts'
 import type { Role } from './roles.ts'
 import type { EncodedWrites } from './statement.ts'
 
@@ -20,6 +21,7 @@ export type {
   OutcomeRequest,
   RemoveNodeRequest,
   RollbackRequest,
+  ListDatabasesRequest,
   SetPolicyRequest,
   SetSizeLimitRequest,
   TransferLeadershipRequest,
@@ -59,10 +61,11 @@ export type WriteOperation = pb.OneOf<WriteOperations>
 
 export interface WriteOperations extends Omit<
   pb.WriteRequestAlternatives,
-  'execute' | 'coalescedWrites' | 'changeAccess'
+  'execute' | 'coalescedWrites' | 'changeAccess' | 'changeFleet'
 > {
   readonly execute: EncodedWrites
   readonly changeAccess: AccessChange
+  readonly changeFleet: FleetChange
 }
 
 export type Consistency = 'linearizable' | 'session' | 'stale'

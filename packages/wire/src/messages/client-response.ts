@@ -1,7 +1,7 @@
 // Responses to clients.
 
 import type * as pb from '../../generated/messages.js'
-import type { AccessList } from './access.ts'
+import type { AccessList, PrincipalState } from './access.ts'
 import type { NodeMetrics } from './node-metrics.ts'
 import type { NodeStatus } from './node-status.ts'
 import type { DatabaseState } from './replicated-state.ts'
@@ -28,11 +28,12 @@ export type ClientResponseBody = pb.OneOf<ClientResponseBodies>
 
 export interface ClientResponseBodies extends Omit<
   pb.ClientResponseAlternatives,
-  'databases' | 'status' | 'metrics' | 'commitsChunk'
+  'databases' | 'status' | 'metrics' | 'commitsChunk' | 'accessExport'
 > {
   readonly commitsChunk: CommitsChunk
   readonly databases: DatabaseList
   readonly access: AccessList
+  readonly accessExport: AccessExport
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
 }
@@ -43,6 +44,10 @@ export interface CommitsChunk extends Omit<pb.CommitsChunk, 'records'> {
 
 export interface CommitRecord extends Omit<pb.CommitRecord, 'database'> {
   readonly database: DatabaseState | undefined
+}
+
+export interface AccessExport extends pb.AccessExport {
+  readonly principals: readonly PrincipalState[]
 }
 
 export interface DatabaseList extends Omit<pb.DatabaseList, 'databases'> {

@@ -2,6 +2,7 @@
 
 import type * as pb from '../../generated/messages.js'
 import type { AccessChange } from './access.ts'
+import type { FleetChange } from './fleet.ts'
 
 export type {
   AdoptDraft,
@@ -28,8 +29,16 @@ export interface EntryPayload extends Omit<pb.EntryPayload, 'body'> {
 
 export type EntryBody = pb.OneOf<EntryBodies>
 
-export interface EntryBodies extends Omit<pb.EntryPayloadAlternatives, 'changeAccess'> {
+export interface EntryBodies extends Omit<
+  pb.EntryPayloadAlternatives,
+  'changeAccess' | 'changeFleet'
+> {
   readonly changeAccess: ChangeAccess
+  readonly changeFleet: ChangeFleet
+}
+
+export interface ChangeFleet extends Omit<pb.ChangeFleet, 'change'> {
+  readonly change: FleetChange
 }
 
 export interface ChangeAccess extends Omit<pb.ChangeAccess, 'change'> {

@@ -26,6 +26,7 @@ export type DatabaseChange = Extract<
       | 'adopted'
       | 'dropped'
       | 'limited'
+      | 'placed'
       | 'upgraded'
   }
 >
@@ -119,6 +120,8 @@ export class ApplyQueue {
 
   /** Like `push`, but also works while the queue is closed. `DatabaseRebuild` uses it. */
   replay(change: DatabaseChange): void {
+    if ('isHidden' in change)
+      this.#sql.send({ kind: 'setHidden', database: change.database.id, isHidden: true })
     switch (change.kind) {
       case 'committed':
         return this.#commit(change)
@@ -133,6 +136,12 @@ export class ApplyQueue {
         return this.#setSizeLimit(change.database, change.pagesMax)
       case 'upgraded':
         return this.#sql.send({ kind: 'setClusterVersion', version: change.clusterVersion })
+      case 'placed':
+        for (const { database, isHidden, pagesMax } of change.changes) {
+          this.#sql.send({ kind: 'setHidden', database: database.id, isHidden })
+          this.#setSizeLimit(database.id, pagesMax)
+        }
+        return
       case 'copied': {
         this.#sql.send(toCommand(change))
         const { id, pagesMax } = change.database

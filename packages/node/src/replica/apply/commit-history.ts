@@ -40,8 +40,12 @@ export interface Detail {
   readonly others?: readonly number[]
   /** The drafts that were discarded, each with its target as `owner`. */
   readonly drafts?: readonly { readonly id: number; readonly owner: Database }[]
-  /** Whether the entry has turned a provisional database into an ordinary one. */
+  /** Whether the entry has turned a provisional or hidden database into an ordinary one. */
   readonly confirms?: boolean
+  /** True if a fleet hid the database from clients, both before and after the entry. */
+  readonly isHidden?: boolean
+  /** True if the entry has hidden the database, which has moved to another cluster. */
+  readonly hasMoved?: boolean
 }
 
 type Log = Pick<GroupStorage, 'firstIndex' | 'lastIndex' | 'entries'>
@@ -159,12 +163,20 @@ export class CommitHistory {
         const others = kind === 'adopted' ? [result.draft.id] : []
         return this.#add(entry, database, { kind, database: { ...database }, others, confirms })
       }
+      case 'placed': {
+        const { changes, wasHidden } = result
+        if (wasHidden === undefined) return
+        const { database, isHidden } = changes[0]!
+        const visibility = { confirms: wasHidden && !isHidden, hasMoved: isHidden && !wasHidden }
+        const detail = { kind: 'settings', database: { ...database }, ...visibility } as const
+        return this.#add(entry, database, detail)
+      }
       case 'limited':
         return this.#addSettings(entry, this.#state.databases.get(result.database), false)
       default:
         if (ended?.length) return this.#add(entry, undefined, { kind: 'discarded', drafts: ended })
         if (confirmed) return this.#addSettings(entry, confirmed, true)
-        if (payload?.body.kind === 'changeAccess' || this.#takePolicyChange(result))
+        if (changesAccess(payload) || this.#takePolicyChange(result))
           this.#addSettings(entry, undefined, false)
     }
   }
@@ -219,7 +231,9 @@ export class CommitHistory {
     const owner = database?.name === '' ? this.#drafts.get(database.id) : database
     this.#owners.push(owner)
     this.#tables.push(tables)
-    if (detail) this.#details.set(index, detail)
+    if (database && !detail?.hasMoved && this.#state.databases.isHidden(database))
+      this.#details.set(index, { kind: 'commit', ...detail, isHidden: true })
+    else if (detail) this.#details.set(index, detail)
     if (++this.#added % TRIM_EVERY === 0) this.#trim()
     if (this.#listeners.size === 0) return
     this.#notify('')
@@ -291,6 +305,12 @@ export class CommitHistory {
       ? [voterTarget, roleSettings.standbys, roleSettings.replaceAfterMs].join()
       : ''
   }
+}
+
+function changesAccess(payload: EntryPayload | undefined): boolean {
+  const body = payload?.body
+  if (body?.kind !== 'changeFleet') return body?.kind === 'changeAccess'
+  return ['changeFleetAccess', 'forgetGrants'].includes(body.value.change.kind)
 }
 
 function tablesOf(payload: EntryPayload | undefined): TableList {

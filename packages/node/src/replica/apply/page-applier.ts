@@ -68,6 +68,7 @@ export class PageApplier {
         if (result.database.name === '') return
         return epochs.setSequence(result.database.id, result.database.sequence)
       case 'limited':
+      case 'placed':
       case 'upgraded':
         return queue.push(result)
       case 'dropped':

@@ -60,7 +60,10 @@ export class SharedRoots {
     sql.send({ kind: 'beginEntry', index: appliedIndex })
     sql.send({ kind: 'setClusterVersion', version: clusterVersion })
     sql.send({ kind: 'setSizeLimit', database: 0, pagesMax: databases.defaultPagesMax })
-    for (const { id: database, name, pageCount, checksum, pagesMax } of databases.stored()) {
+    for (const stored of databases.stored()) {
+      const { id: database, name, pageCount, checksum, pagesMax } = stored
+      if (name !== '' && databases.isHidden(stored))
+        sql.send({ kind: 'setHidden', database, isHidden: true })
       const root = pinned!.mapOf(database).encodedRoot
       sql.send({ kind: 'openDatabase', database, name, root, pageCount, checksum })
       if (pagesMax > 0) sql.send({ kind: 'setSizeLimit', database, pagesMax })

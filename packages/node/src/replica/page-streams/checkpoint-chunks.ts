@@ -5,6 +5,7 @@ import {
   decodeReplicatedState,
   encodeReplicatedState,
   EXPORT_CHUNK_BYTES_MAX,
+  isServing,
   storedDatabases,
   type DatabaseState,
   type PageRun,
@@ -70,7 +71,9 @@ export function checkpointChunks(
 function toCatalog(state: ReplicatedState, name: string, defaultTimeMs: number): ReplicatedState {
   const { clusterVersion, databasePagesMax, voterTarget, roleSettings, principals } = state
   const empty = decodeReplicatedState(new StateMachine(state.clusterId, state.timelineId).encode())
-  const databases = state.databases.filter((each) => name === '' || each.name === name)
+  const databases = state.databases.filter(
+    (each) => name === '' || (each.name === name && isServing(each)),
+  )
   const ids = new Set(databases.map(({ id }) => id))
   const drafts = state.drafts?.filter(({ target }) => ids.has(target))
   const timeMs = state.timeMs ?? defaultTimeMs

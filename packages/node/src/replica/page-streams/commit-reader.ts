@@ -2,6 +2,7 @@ import assert from 'node:assert'
 import type { Entry } from '@quorumlite/raft'
 import {
   decodeEntryPayload,
+  DIRECTORY_DATABASE,
   EXPORT_CHUNK_BYTES_MAX,
   QuorumliteError,
   uniteTableLists,
@@ -14,12 +15,16 @@ import type { Database } from '../state-machine/database-catalog.ts'
 export interface CommitSelection {
   /** Whether the client wants the pages of commits. If false, it gets only notices of them. */
   readonly pages: boolean
+  /** Whether the client wants the copies that a fleet hides, as the archive does. */
+  readonly withHidden?: boolean
   /**
    * Whether the client wants the changes of this database. For a draft, the argument is its target.
    * For settings of the cluster, it is undefined.
    */
   readonly includes: (database: Database | undefined) => boolean
 }
+
+type NoticeKind = 'created' | 'changed' | 'moved' | 'dropped'
 
 export interface CommitBatch {
   readonly records: CommitRecord[]
@@ -100,7 +105,7 @@ export class CommitReader {
       const ids = drafts.filter((draft) => includes(draft.owner)).map(({ id }) => id)
       return ids.length > 0 ? { ...record, others: ids } : undefined
     }
-    if (!includes(owner)) return undefined
+    if (!includes(owner) || (detail?.isHidden && !this.#selection.withHidden)) return undefined
     const draftOf = database && 'target' in database ? database.target : 0
     if (kind !== 'commit' && kind !== 'created') return { ...record, database, draftOf, others }
     const fragment = kind === 'commit' ? others[this.#fragments] : undefined
@@ -133,7 +138,7 @@ export class CommitReader {
     const { kind, value } = decodeEntryPayload(entry.data).body
     if (kind === 'commit' || kind === 'fragment') return value.pages
     if (kind === 'groupCommit') return value.commit.pages
-    assert(kind === 'createDatabase' || kind === 'beginDraft', 'the entry of an effect has pages')
+    assert('page1' in value, 'the entry of an effect has pages')
     return value.page1
   }
 
@@ -147,8 +152,10 @@ export class CommitReader {
  * Returns the kind of notice for an effect, if any. For clients, a provisional database is created
  * when it is confirmed.
  */
-function noticeKindOf({ detail }: Effect): 'created' | 'changed' | 'dropped' | undefined {
+function noticeKindOf({ owner, detail }: Effect): NoticeKind | undefined {
+  if (owner?.name === DIRECTORY_DATABASE || detail?.isHidden) return undefined
   if (!detail) return 'changed'
+  if (detail.hasMoved) return 'moved'
   if (detail.confirms) return 'created'
   if (detail.database?.provisional) return undefined
   const { kind } = detail

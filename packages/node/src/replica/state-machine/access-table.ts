@@ -7,11 +7,11 @@ import {
   type AccessList,
   type AccessRole,
   type PrincipalState,
+  type PutPrincipals,
   type ReplicatedState,
   type TokenState,
   JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
-import type { DatabaseCatalog } from './database-catalog.ts'
 
 /**
  * A named user with its grants. The object is immutable: a change of the grants replaces it, so
@@ -54,14 +54,46 @@ export class AccessTable {
     return this.#tokens.get(id)
   }
 
+  principals(): Iterable<Principal> {
+    return this.#principals.values()
+  }
+
+  tokens(): Iterable<TokenState> {
+    return this.#tokens.values()
+  }
+
+  /** The names of the principals that have a grant for this very database. */
+  granteesOf(database: string): string[] {
+    return [...this.principals()].flatMap(({ name, grants }) => (grants.has(database) ? name : []))
+  }
+
+  /** Replaces principals and their tokens by those that the home of the fleet has. */
+  replace({ names, principals, tokens }: Omit<PutPrincipals, 'timeline' | 'revision'>): void {
+    this.#revision = {}
+    const replaced = new Set(names)
+    for (const name of replaced) {
+      this.#grantCount -= this.#principals.get(name)?.grants.size ?? 0
+      this.#principals.delete(name)
+    }
+    this.#deleteTokens((token) => replaced.has(token.principal))
+    for (const { id, name, grants } of principals)
+      this.#put({ id, name, grants: new Map(grants.map((it) => [it.database, it.role])) })
+    for (const token of tokens) this.#tokens.set(token.id, token)
+  }
+
+  /** Removes all principals. Join tokens stay, because they belong to one cluster. */
+  clear(): void {
+    this.replace({ names: [...this.#principals.keys()], principals: [], tokens: [] })
+  }
+
   /** Applies the change of the entry at `index`. Returns an error if the change was not made. */
   apply(
     { kind, value }: AccessChange,
     index: number,
-    databases: DatabaseCatalog,
+    hasDatabase: (name: string) => boolean,
   ): QuorumliteError | undefined {
     this.#revision = {}
-    if (kind === 'grant') return this.#grant(value, index, databases)
+    if (kind === 'grant') return this.#grant(value, index, hasDatabase)
     if (kind === 'createToken' && isJoinToken(value)) return this.#addToken(value)
     if (kind === 'claimToken') {
       const token = this.#tokens.get(value.id)
@@ -134,23 +166,16 @@ export class AccessTable {
 
   static decode({ principals, tokens }: AccessState): AccessTable {
     const table = new AccessTable()
-    for (const { id, name, grants } of principals) {
-      table.#put({
-        id,
-        name,
-        grants: new Map(grants.map(({ database, role }) => [database, role])),
-      })
-    }
-    for (const token of tokens) table.#tokens.set(token.id, token)
+    table.replace({ names: [], principals, tokens })
     return table
   }
 
   #grant(
     { principal: name, database, role }: AccessChanges['grant'],
     index: number,
-    databases: DatabaseCatalog,
+    hasDatabase: (name: string) => boolean,
   ): QuorumliteError | undefined {
-    if (database !== ALL_DATABASES && !databases.find(database)) {
+    if (database !== ALL_DATABASES && !hasDatabase(database)) {
       return new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${database}'`)
     }
     const old = this.#principals.get(name)

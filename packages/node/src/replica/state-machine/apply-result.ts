@@ -2,7 +2,7 @@
 // result tells the components that do what an entry means for them.
 
 import type { ConfState } from '@quorumlite/raft'
-import type { Database, Draft } from './database-catalog.ts'
+import type { Database, Draft, Visibility } from './database-catalog.ts'
 import type { FragmentedCommit } from './fragmented-commits.ts'
 
 /** What applying an entry changed, for the components that follow up on it. */
@@ -26,9 +26,17 @@ export type ApplyResult =
       readonly pages: Uint8Array
     }
   /** A database was created. Here, and in `copied` and `committed`, `database` may be a draft. */
-  | { readonly kind: 'created'; readonly database: Database; readonly page1: Uint8Array }
+  | ({
+      readonly kind: 'created'
+      readonly database: Database
+      readonly page1: Uint8Array
+    } & MaybeHidden)
   /** `database` was created with the content that `source` has at this entry. */
-  | { readonly kind: 'copied'; readonly database: Database; readonly source: Database }
+  | ({
+      readonly kind: 'copied'
+      readonly database: Database
+      readonly source: Database
+    } & MaybeHidden)
   /** `database` now has the content of the draft, and the draft has ended. */
   | { readonly kind: 'adopted'; readonly database: Database; readonly draft: Draft }
   | { readonly kind: 'dropped'; readonly database: Database }
@@ -37,6 +45,15 @@ export type ApplyResult =
    * stands for the default limit.
    */
   | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
+  /**
+   * The placement of one database has changed, and `wasHidden` is set. Or the cluster has become
+   * confirmed or unconfirmed, which changes what clients see of all.
+   */
+  | {
+      readonly kind: 'placed'
+      readonly changes: readonly Visibility[]
+      readonly wasHidden?: boolean
+    }
   /** The cluster version was raised. */
   | { readonly kind: 'upgraded'; readonly clusterVersion: number }
   /**
@@ -45,12 +62,19 @@ export type ApplyResult =
   | { readonly kind: 'rejected'; readonly reason: RejectionReason }
   | { readonly kind: 'configured'; readonly confState: ConfState }
 
+interface MaybeHidden {
+  /** True for a copy that a fleet hides from clients. */
+  readonly isHidden?: boolean
+}
+
 export type RejectionReason =
   | 'baseMismatch'
   | 'unknownSession'
   | 'alreadyCompleted'
   | 'unknownDatabase'
   | 'termMismatch'
+  /** The database is frozen, or has moved to another cluster. */
+  | 'notActive'
   | 'incompleteFragments'
   | 'incompleteDraft'
   /** The commit answers several requests, and one of them is completed or has no session. */

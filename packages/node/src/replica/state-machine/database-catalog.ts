@@ -1,6 +1,12 @@
 import assert from 'node:assert'
 import {
   DATABASE_PAGES_MAX,
+  DIRECTORY_DATABASE,
+  isServing,
+  PLACEMENT_STATES,
+  QuorumliteError,
+  stateOf,
+  type Placement,
   type Adoption,
   type DatabaseState,
   type DraftState,
@@ -30,6 +36,15 @@ export interface Database {
   pagesMax: number
   /** Whether the database was created for a load that may still fail. Clients do not see it yet. */
   provisional?: boolean | undefined
+  /** The role of this copy in a fleet. Without one, it is active. */
+  placement?: Placement | undefined
+}
+
+/** What the SQL worker has to know of a database after a change of its placement. */
+export interface Visibility {
+  readonly database: Database
+  readonly isHidden: boolean
+  readonly pagesMax: number
 }
 
 /** A database without a name, in which a large commit is built until its target adopts it. */
@@ -48,12 +63,13 @@ const NONE: readonly Draft[] = []
  * The databases of a group, by id and by name. The catalog changes only when entries are applied,
  * and never reuses an id. Methods ignore drafts unless their name or comment mentions them. A
  * provisional database has an id and pages, but is neither listed nor found by its name until its
- * first commit.
+ * first commit. Neither are the hidden copies of a fleet, of which one name can have several.
  */
 export class DatabaseCatalog {
   readonly #byId = new Map<number, Database>()
   readonly #byName = new Map<string, Database>()
   readonly #provisional = new Map<string, Database>()
+  readonly #unsettled = new Set<Database>()
   readonly #drafts = new Map<number, Draft>()
   readonly #adoptions = new Map<number, readonly Adoption[]>()
   #endedDrafts = NONE
@@ -61,6 +77,11 @@ export class DatabaseCatalog {
   #pageCount = 0
   /** The size limit in pages for databases that have none of their own; 0 if it is not set. */
   pagesMax = 0
+  /**
+   * True after a recovery or a restore in a fleet. All databases are hidden then, because any of
+   * them may have moved to another cluster in the part of the log that was lost.
+   */
+  isUnconfirmed = false
 
   get nextId(): number {
     return this.#nextId
@@ -85,9 +106,21 @@ export class DatabaseCatalog {
     return this.#provisional
   }
 
-  create(name: string, checksum: string, createdIndex: number, provisional = false): Database {
+  /** The copies of a fleet that are not active. */
+  get unsettled(): ReadonlySet<Database> {
+    return this.#unsettled
+  }
+
+  create(
+    name: string,
+    checksum: string,
+    createdIndex: number,
+    provisional = false,
+    placement?: Placement,
+  ): Database {
     const content = { checksum, pageCount: 1, createdIndex, family: this.#nextId, pagesMax: 0 }
-    return this.#add({ name, ...content, ...(provisional && { provisional }) })
+    const state = { ...(provisional && { provisional }), ...(placement && { placement }) }
+    return this.#add({ name, ...content, ...state })
   }
 
   /** Makes a provisional database an ordinary one. */
@@ -98,14 +131,26 @@ export class DatabaseCatalog {
   }
 
   /** Adds a database with the present content and size limit of `source`. */
-  copy(source: Database, name: string, createdIndex: number): Database {
+  copy(source: Database, name: string, createdIndex: number, placement?: Placement): Database {
     const { checksum, pageCount, family, pagesMax } = source
-    return this.#add({ name, checksum, pageCount, createdIndex, family, pagesMax })
+    const content = { checksum, pageCount, createdIndex, family, pagesMax }
+    return this.#add({ name, ...content, ...(placement && { placement }) })
+  }
+
+  place(database: Database, placement: Placement): void {
+    this.#removeName(database)
+    database.placement = placement
+    this.#addName(database)
+    if (!isServing(database)) return
+    // An earlier copy must not send clients away any more, or they could be sent in a circle.
+    for (const other of this.copiesOf(database.name)) {
+      if (other.placement?.state === 'released')
+        other.placement = { ...other.placement, superseded: true }
+    }
   }
 
   drop(database: Database): void {
-    this.#byName.delete(database.name)
-    this.#provisional.delete(database.name)
+    this.#removeName(database)
     this.#byId.delete(database.id)
     this.#pageCount -= database.pageCount
     this.#adoptions.delete(database.id)
@@ -177,7 +222,62 @@ export class DatabaseCatalog {
   }
 
   find(name: string): Database | undefined {
+    if (this.isUnconfirmed && name !== DIRECTORY_DATABASE) return undefined
     return this.#byName.get(name)
+  }
+
+  /** Whether the name is taken, also by a database that clients do not see yet. */
+  hasName(name: string): boolean {
+    return this.#byName.has(name) || this.#provisional.has(name)
+  }
+
+  /** All copies with this name in the order of their ids, hidden or not. */
+  copiesOf(name: string): Database[] {
+    const serving = this.#byName.get(name)
+    const hidden = [...this.#unsettled].filter((it) => it.name === name && it !== serving)
+    return (serving ? [serving, ...hidden] : hidden).sort((a, b) => a.id - b.id)
+  }
+
+  findCopy(name: string, revision: number): Database | undefined {
+    return this.copiesOf(name).find(({ placement }) => (placement?.revision ?? 0) === revision)
+  }
+
+  /** Returns the mirror with this id, or for 0 the newest one. */
+  findMirror(name: string, id: number): Database | undefined {
+    if (this.isUnconfirmed) return undefined
+    return this.copiesOf(name).findLast((it) => stateOf(it) === 'mirror' && (!id || it.id === id))
+  }
+
+  /** Whether a fleet keeps clients from this database. */
+  isHidden(database: Database): boolean {
+    return !isServing(database) || (this.isUnconfirmed && database.name !== DIRECTORY_DATABASE)
+  }
+
+  visibilityOf(database: Database): Visibility {
+    return { database, isHidden: this.isHidden(database), pagesMax: database.pagesMax }
+  }
+
+  /** Whether a commit may change the database. */
+  isWritable(database: Database): boolean {
+    const state = stateOf(database)
+    return state === 'active' || PLACEMENT_STATES[state].takesPages
+  }
+
+  /** Returns the error for a request that names a database which `find` does not find. */
+  whyAbsent(name: string): QuorumliteError {
+    if (this.isUnconfirmed) {
+      const message =
+        'the cluster was recovered or restored, and its fleet has not confirmed it yet'
+      const hint = "That needs an answer of every cluster. 'quorumlite fleet status' shows them."
+      return new QuorumliteError('UNAVAILABLE', message, { hint })
+    }
+    const placements = this.copiesOf(name).map(({ placement }) => placement)
+    if (placements.some((it) => it?.state === 'sealed'))
+      return new QuorumliteError('DATABASE_MOVED', `database '${name}' is moving to this cluster`)
+    const cluster = placements.findLast((it) => it?.state === 'released' && !it.superseded)?.peer
+    if (!cluster) return new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`)
+    const message = `database '${name}' has moved to cluster ${cluster}`
+    return new QuorumliteError('DATABASE_MOVED', message, { details: { cluster } })
   }
 
   /** The size limit in pages that applies to databases that have none of their own. */
@@ -208,9 +308,11 @@ export class DatabaseCatalog {
     return [...this.#byId.values()].map((database) => ({ ...database }))
   }
 
-  /** Returns the databases that clients see, which excludes provisional ones. */
+  /** Returns the databases that clients see: no provisional or hidden ones, and no directory. */
   list(): DatabaseState[] {
-    return this.encode().filter(({ provisional }) => !provisional)
+    return this.encode().filter(
+      (it) => !it.provisional && !this.isHidden(it) && it.name !== DIRECTORY_DATABASE,
+    )
   }
 
   static decode(
@@ -233,7 +335,10 @@ export class DatabaseCatalog {
   }
 
   #add(content: Omit<Database, 'id' | 'sequence'>): Database {
-    assert(!this.#byName.has(content.name), `database '${content.name}' exists`)
+    assert(
+      !isServing(content) || !this.#byName.has(content.name),
+      `database '${content.name}' exists`,
+    )
     const database = { ...content, id: this.#nextId++, sequence: 0 }
     this.#put(database)
     return database
@@ -242,7 +347,18 @@ export class DatabaseCatalog {
   #put(database: Database): void {
     this.#byId.set(database.id, database)
     this.#pageCount += database.pageCount
-    const names = database.provisional ? this.#provisional : this.#byName
-    names.set(database.name, database)
+    this.#addName(database)
+  }
+
+  #addName(database: Database): void {
+    if (stateOf(database) !== 'active') this.#unsettled.add(database)
+    if (database.provisional) this.#provisional.set(database.name, database)
+    else if (isServing(database)) this.#byName.set(database.name, database)
+  }
+
+  #removeName(database: Database): void {
+    this.#unsettled.delete(database)
+    if (database.provisional) this.#provisional.delete(database.name)
+    else if (isServing(database)) this.#byName.delete(database.name)
   }
 }

@@ -22,7 +22,11 @@ import {
   type BeginDraft,
   readCommitHeader,
   type RequestOutcome,
+  type AccessChange,
   type ChangeAccess,
+  type ChangeFleet,
+  DIRECTORY_DATABASE,
+  type FleetState,
   type Commit,
   type CopyDatabase,
   type CreateDatabase,
@@ -35,10 +39,11 @@ import {
   TERM_STARTS_CLUSTER_VERSION,
   type TermStart,
 } from '@quorumlite/wire'
-import { AccessTable } from './access-table.ts'
+import { AccessTable, isJoinToken } from './access-table.ts'
 import type { ApplyResult, RejectionReason } from './apply-result.ts'
 import { DatabaseCatalog, type Database } from './database-catalog.ts'
 import { timeAfter } from './entry-time.ts'
+import { applyFleetChange, isHome, needsFleetClient } from './fleet-changes.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
@@ -71,6 +76,8 @@ export class StateMachine {
   databases: DatabaseCatalog = new DatabaseCatalog()
   members: MemberTable = new MemberTable()
   fragments: FragmentedCommits = new FragmentedCommits()
+  /** Set if the cluster is a part of a fleet. */
+  fleet: FleetState | undefined = undefined
   appliedIndex = 0
   appliedTerm = 0
   confState: ConfState = NO_MEMBERS
@@ -106,6 +113,8 @@ export class StateMachine {
     this.access = AccessTable.decode(state)
     this.sessions = SessionTable.decode(state.sessions)
     this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax, state)
+    this.fleet = state.fleet
+    this.databases.isUnconfirmed = Boolean(state.fleet?.unconfirmedIndex)
     this.members = MemberTable.decode(state)
     this.fragments = new FragmentedCommits()
     this.appliedIndex = state.appliedIndex
@@ -126,6 +135,7 @@ export class StateMachine {
       logClockMs: this.logClockMs,
       timeMs: this.timeMs,
       termStarts: this.termStarts,
+      fleet: this.fleet,
       databases: this.databases.encode(),
       ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
@@ -209,6 +219,8 @@ export class StateMachine {
         return this.#create(entry, payload.body.value)
       case 'changeAccess':
         return this.#changeAccess(entry, payload.body.value)
+      case 'changeFleet':
+        return this.#changeFleet(entry, payload.body.value)
       case 'dropDatabase':
         return this.#drop(entry, payload.body.value)
       case 'copyDatabase':
@@ -232,6 +244,7 @@ export class StateMachine {
       return { kind: 'rejected', reason }
     }
     if (!database) return reject('unknownDatabase')
+    if (database.placement && !this.databases.isWritable(database)) return reject('notActive')
     // Leaders propose a commit only in the term in which they executed it. The state machine checks
     // that anyway, so that safety does not depend on it.
     if (commit.term !== entry.term) return reject('termMismatch')
@@ -283,6 +296,7 @@ export class StateMachine {
     if (!draft) return { kind: 'rejected', reason: 'unknownDatabase' }
     this.databases.endDraft(draft)
     const database = this.databases.get(draft.target)!
+    if (!this.databases.isWritable(database)) return { kind: 'rejected', reason: 'notActive' }
     if (adopt.baseSequence !== database.sequence)
       return { kind: 'rejected', reason: 'baseMismatch' }
     const isComplete = checksumToHex(adopt.checksum) === draft.checksum
@@ -325,9 +339,7 @@ export class StateMachine {
     const result = this.#resultWithoutCreation(copy)
     if (result) return this.#completeUnchanged(entry, copy.request, result)
     const source = this.databases.find(copy.source)
-    if (!source) {
-      return this.#completeUnchanged(entry, copy.request, failed('DATABASE_NOT_FOUND', copy.source))
-    }
+    if (!source) return this.#completeUnchanged(entry, copy.request, this.#absent(copy.source))
     const pagesMax = this.databases.pagesMaxOf(source)
     if (source.pageCount > pagesMax) {
       const error = databaseFull(source.name, source.pageCount, pagesMax)
@@ -342,9 +354,9 @@ export class StateMachine {
     const reason = this.#whyNotNew(request)
     if (reason) return { kind: 'rejected', reason }
     const database = name === '' ? undefined : this.databases.find(name)
-    if (!database && name !== '') {
-      return this.#completeUnchanged(entry, request, failed('DATABASE_NOT_FOUND', name))
-    }
+    if (!database && name !== '') return this.#completeUnchanged(entry, request, this.#absent(name))
+    if (database && !this.databases.isWritable(database))
+      return { kind: 'rejected', reason: 'notActive' }
     if (database) database.pagesMax = pagesMax
     else this.databases.pagesMax = pagesMax
     this.#complete(entry, request, EMPTY_RESULT)
@@ -361,6 +373,8 @@ export class StateMachine {
       return request.ifNotExists ? EMPTY_RESULT : failed('DATABASE_EXISTS', request.name)
     }
     if (this.databases.provisional.has(request.name)) return failed('DATABASE_EXISTS', request.name)
+    if (needsFleetClient(this) && request.name !== DIRECTORY_DATABASE)
+      return failed('FLEET_REQUIRED', 'create a database')
     return this.databases.size < DATABASES_MAX ? undefined : failed('TOO_MANY_DATABASES', '')
   }
 
@@ -369,9 +383,13 @@ export class StateMachine {
     if (reason) return { kind: 'rejected', reason }
     const database = this.databases.find(drop.name)
     if (!database) {
-      const result = drop.ifExists ? EMPTY_RESULT : failed('DATABASE_NOT_FOUND', drop.name)
+      const isGone = this.databases.whyAbsent(drop.name).code === 'DATABASE_NOT_FOUND'
+      const result = drop.ifExists && isGone ? EMPTY_RESULT : this.#absent(drop.name)
       return this.#completeUnchanged(entry, drop.request, result)
     }
+    if (!this.databases.isWritable(database)) return { kind: 'rejected', reason: 'notActive' }
+    if (this.fleet && drop.name === DIRECTORY_DATABASE)
+      return this.#completeUnchanged(entry, drop.request, failed('INVALID_ARGUMENT', drop.name))
     this.#complete(entry, drop.request, EMPTY_RESULT)
     return this.#dropDatabase(database)
   }
@@ -379,16 +397,41 @@ export class StateMachine {
   #dropDatabase(database: Database): ApplyResult {
     this.databases.drop(database)
     this.fragments.discard(database.id)
-    this.access.onDropped(database.name)
+    // Another cluster of a fleet gets its grants from the home.
+    if (!this.fleet || isHome(this.fleet)) this.access.onDropped(database.name)
     return { kind: 'dropped', database }
   }
 
   #changeAccess(entry: Entry, { change, request }: ChangeAccess): ApplyResult {
     const reason = this.#whyNotNew(request)
     if (reason) return { kind: 'rejected', reason }
-    const error = this.access.apply(change, entry.index, this.databases)
+    if (needsFleetClient(this) && !this.#concernsJoinToken(change))
+      return this.#completeUnchanged(entry, request, failed('FLEET_REQUIRED', 'change rights'))
+    const hasDatabase = (name: string): boolean => this.databases.find(name) !== undefined
+    const error = this.access.apply(change, entry.index, hasDatabase)
     this.#complete(entry, request, error ? failure(error) : EMPTY_RESULT)
     return NONE
+  }
+
+  #concernsJoinToken({ kind, value }: AccessChange): boolean {
+    const token =
+      kind === 'revokeToken' ? this.access.token(value.id) : kind === 'createToken' && value
+    return kind === 'claimToken' || Boolean(token && isJoinToken(token))
+  }
+
+  #changeFleet(entry: Entry, change: ChangeFleet): ApplyResult {
+    const reason = this.#whyNotNew(change.request)
+    if (reason) return { kind: 'rejected', reason }
+    const outcome = applyFleetChange(this, change, entry.index)
+    if (outcome instanceof QuorumliteError)
+      return this.#completeUnchanged(entry, change.request, failure(outcome))
+    if (outcome.kind === 'dropped') this.fragments.discard(outcome.database.id)
+    this.#complete(entry, change.request, EMPTY_RESULT)
+    return outcome
+  }
+
+  #absent(name: string): Uint8Array {
+    return failure(this.databases.whyAbsent(name))
   }
 
   /** Records the result of a request that changed nothing. */
@@ -475,7 +518,8 @@ const EMPTY_RESULT = encodeRecordedResult({ kind: 'ok', value: { results: [] } }
 
 const FAILURE_MESSAGES = {
   DATABASE_EXISTS: (name: string) => `database '${name}' exists`,
-  DATABASE_NOT_FOUND: (name: string) => `there is no database '${name}'`,
+  FLEET_REQUIRED: (what: string) => `a client of one cluster of a fleet cannot ${what}`,
+  INVALID_ARGUMENT: (name: string) => `database '${name}' is the directory of the fleet`,
   TOO_MANY_DATABASES: () => `the cluster has ${DATABASES_MAX} databases`,
 }
 

@@ -231,6 +231,7 @@ export class CommitProposer {
         return pending.fail(write, databaseDropped())
       case 'baseMismatch':
       case 'termMismatch':
+      case 'notActive':
       case 'incompleteFragments':
       case 'incompleteDraft':
       case 'notAllNew':

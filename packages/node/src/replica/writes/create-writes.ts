@@ -5,6 +5,7 @@ import { DirtyPageBudget, type CheckpointCount } from './dirty-page-budget.ts'
 import { DraftMembers, type DraftMembersOptions } from './draft-members.ts'
 import { DraftProposer } from './draft-proposer.ts'
 import { PendingWrites } from './pending-writes.ts'
+import { PlacementGate } from './placement-gate.ts'
 import { WriteAdmission } from './write-admission.ts'
 import { type WriteServiceOptions, WriteService } from './write-service.ts'
 
@@ -22,7 +23,10 @@ export function createWrites(
     metrics,
     onFailure,
   }: Omit<ReplicaContext, 'nodeId' | 'random' | 'onEvent'>,
-  others: Collaborators<Options, 'pending' | 'admission' | 'stages' | 'commits' | 'drafts'>,
+  others: Collaborators<
+    Options,
+    'pending' | 'admission' | 'stages' | 'commits' | 'drafts' | 'gate' | 'members'
+  >,
 ): WriteService {
   const { raft, state, sql, published, proposals, epochs, diskSpace, network, blank, wake } = others
   const pending = new PendingWrites(state)
@@ -73,6 +77,8 @@ export function createWrites(
     admission,
     commits,
     drafts,
+    members,
+    gate: new PlacementGate({ state, commits, clock }),
     blank,
     onFailure,
   })

@@ -9,7 +9,10 @@ import type { WriteOperation } from './write-operation-types.ts'
  * An operation that changes only the tables of the state machine. No SQL is run: the state machine
  * executes the operation when its entry is applied.
  */
-export type MetadataOperation = Exclude<WriteOperation, { kind: 'execute' | 'import' | 'commit' }>
+export type MetadataOperation = Exclude<
+  WriteOperation,
+  { kind: 'execute' | 'import' | 'putCommit' | 'commit' }
+>
 
 /**
  * Returns the body of the log entry for the operation.
@@ -44,11 +47,19 @@ export function encodeMetadataOperation(
     }
     case 'changeAccess':
       return { kind: 'changeAccess', value: { change: operation.change, request } }
+    case 'changeFleet': {
+      const { change } = operation
+      const isBlank = change.kind === 'createCopy' && change.value.source === ''
+      const page1 = isBlank ? blank.blankPage1 : NO_BYTES
+      const checksum = isBlank ? checksumFromHex(blank.blankChecksum) : NO_BYTES
+      return { kind: 'changeFleet', value: { change, request, page1, checksum } }
+    }
     case 'outcome':
       return { kind: 'notExecuted', value: { request } }
   }
 }
 
+const NO_BYTES = new Uint8Array(0)
 /** The memory that an open database takes, without its pages. */
 const DATABASE_BYTES = 64 * 1024
 /**
@@ -65,6 +76,11 @@ export function memoryNeeded(operation: MetadataOperation, databases: DatabaseCa
     case 'copyDatabase': {
       const pages = databases.find(operation.source)?.pageCount ?? 0
       return DATABASE_BYTES + pages * SHARED_PAGE_BYTES
+    }
+    case 'changeFleet': {
+      const { kind, value } = operation.change
+      if (kind !== 'createCopy') return 0
+      return DATABASE_BYTES + (databases.find(value.source)?.pageCount ?? 0) * SHARED_PAGE_BYTES
     }
     default:
       return 0

@@ -257,6 +257,12 @@ export class PendingWrites {
     })
   }
 
+  some(matches: (write: PendingWrite) => boolean): boolean {
+    for (const numbers of this.#bySession.values())
+      if (numbers.entries().some(([, write]) => matches(write))) return true
+    return false
+  }
+
   /** The write in progress that has this sequence number, alone or among coalesced ones. */
   find({ session, sequenceNumber }: RequestKey): PendingWrite | undefined {
     return this.#bySession.get(session)?.get(sequenceNumber)

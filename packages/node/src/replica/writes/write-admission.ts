@@ -38,6 +38,8 @@ export class WriteAdmission {
     // Changes of access are always accepted, so that a client cannot prevent its own revocation by
     // filling the disk or the queue.
     if (operation.kind === 'changeAccess') return undefined
+    // So are the steps of a fleet, which include revocations, and the moves that free a disk.
+    if (operation.kind === 'changeFleet') return undefined
     return this.diskRefusal(operation.kind) ?? this.#queueRefusal(database, bytes)
   }
 

@@ -1,5 +1,11 @@
 import type { UploadedFile } from '@quorumlite/sql'
-import type { AccessChange, CaptureRequest, EncodedWrites } from '@quorumlite/wire'
+import type {
+  AccessChange,
+  CaptureRequest,
+  EncodedWrites,
+  FleetChange,
+  PutCommitRequest,
+} from '@quorumlite/wire'
 
 /** The client stream on which a write arrived. Streams take turns at the writer of a database. */
 export interface WriteOrigin {
@@ -62,6 +68,8 @@ type Action =
    */
   | { readonly kind: 'setSizeLimit'; readonly database: string; readonly pagesMax: number }
   | { readonly kind: 'changeAccess'; readonly change: AccessChange }
+  | { readonly kind: 'changeFleet'; readonly change: FleetChange }
+  | ({ readonly kind: 'putCommit' } & PutCommitRequest)
   /**
    * COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost,
    * so is the transaction.

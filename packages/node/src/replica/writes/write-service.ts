@@ -4,11 +4,20 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   failureToError,
+  FLEET_CLUSTER_VERSION,
   memoryLow,
+  PLACEMENT_STATES,
+  requireClusterVersion,
+  stateOf,
   splitWrites,
+  toHex,
+  type PutCommitRequest,
+  type ChangePlacement,
   type EntryPayload,
+  type FleetChange,
   type RequestKey,
 } from '@quorumlite/wire'
+import { queueMicrotask } from '@quorumlite/runtime'
 import type {
   Executed,
   PublishedIndex,
@@ -21,6 +30,7 @@ import { notLeader } from '../raft/not-leader.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer } from './commit-proposer.ts'
 import type { CommitStages } from './commit-stages.ts'
+import type { DraftMembers } from './draft-members.ts'
 import type { DraftProposer } from './draft-proposer.ts'
 import {
   encodeMetadataOperation,
@@ -33,6 +43,7 @@ import {
   type PendingWrites,
   type Respond,
 } from './pending-writes.ts'
+import type { PlacementGate } from './placement-gate.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import type { WriteOperation } from './write-operation-types.ts'
@@ -49,6 +60,8 @@ export interface WriteServiceOptions {
   readonly admission: WriteAdmission
   readonly commits: CommitProposer
   readonly drafts: DraftProposer
+  readonly members: DraftMembers
+  readonly gate: PlacementGate
   /** Provides the first page and the checksum of a new database. */
   readonly blank: Started
   readonly onFailure: (cause: unknown) => void
@@ -67,10 +80,10 @@ export type WriteProgress = 'held' | number | 'proposed'
  */
 export class WriteService {
   /**
-   * Ids of the interactive transactions that hold or wait for a writer. A change of the leader
-   * rolls them back.
+   * The interactive transactions that hold or wait for a writer: the name of the database, by the
+   * id of the transaction. A change of the leader rolls them back.
    */
-  readonly openTransactions: Set<number> = new Set()
+  readonly openTransactions: Map<number, string> = new Map()
   readonly provisional: ProvisionalDatabases
   readonly #options: WriteServiceOptions
   /**
@@ -121,12 +134,13 @@ export class WriteService {
   }
 
   /**
-   * @throws QuorumliteError NOT_LEADER, NO_LEADER or DISK_LOW if an interactive transaction cannot
-   * begin here
+   * @throws QuorumliteError NOT_LEADER, NO_LEADER, UNAVAILABLE or DISK_LOW if an interactive
+   * transaction cannot begin in this database
    */
-  assertCanBegin(): void {
-    const canBegin = this.isOpen && !this.#refusesTransactions
-    const refusal = canBegin ? this.#options.admission.diskRefusal('begin') : this.#notLeader()
+  assertCanBegin(name: string): void {
+    const { admission, gate } = this.#options
+    if (!this.isOpen || this.#refusesTransactions) throw this.#notLeader()
+    const refusal = gate.beginRefusal(name) ?? admission.diskRefusal('begin')
     if (refusal) throw refusal
   }
 
@@ -178,6 +192,10 @@ export class WriteService {
   tick(): void {
     this.#options.drafts.tick()
     this.provisional.dropAbandoned()
+    if (!this.isOpen) return
+    this.#options.gate.tick()
+    // The thaw of a database has no request whose end would release its writes.
+    this.#releaseHeld()
   }
 
   /**
@@ -320,7 +338,8 @@ export class WriteService {
   #submitCoalesced(write: PendingWrite, respond: Respond): boolean {
     const { request, operation } = write
     assert(operation.kind === 'execute', 'only statements are coalesced')
-    if (this.isOpen && this.#options.admission.admitsCoalesced(write)) {
+    const { admission, gate } = this.#options
+    if (this.isOpen && !gate.holdsWrites(write.database) && admission.admitsCoalesced(write)) {
       this.#options.pending.add(write)
       this.#run(write)
       return true
@@ -342,6 +361,10 @@ export class WriteService {
     )
     const blocked = this.progressOf(request)
     if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
+    const write = this.#options.pending.find(request)!
+    // While this leader is open, only the move of its database holds a write back.
+    if (this.isOpen && this.#held.delete(write))
+      this.#options.commits.reject(write, new QuorumliteError('NOT_EXECUTED', 'its database moves'))
   }
 
   #releaseHeld(): void {
@@ -365,6 +388,7 @@ export class WriteService {
 
   #run(write: PendingWrite): void {
     const { operation } = write
+    if (this.#options.gate.holdsWrites(changedBy(operation))) return void this.#held.add(write)
     switch (operation.kind) {
       case 'execute': {
         const { database, count, statements } = operation.writes
@@ -376,7 +400,7 @@ export class WriteService {
           statements,
           capture: operation.capture && {
             ...operation.capture,
-            identity: `${Buffer.from(this.#options.state.timelineId).toString('hex')}-${id}`,
+            identity: this.#feedIdentityOf(id),
           },
           stream: operation.origin?.id,
           principal: operation.origin?.principal,
@@ -394,9 +418,69 @@ export class WriteService {
       }
       case 'commit':
         return this.#execute(write, { kind: 'commit', transaction: operation.transaction })
+      case 'putCommit':
+        return this.#putCommit(write, operation)
+      case 'changeFleet':
+        return void this.#changeFleet(write, operation.change).catch(this.#options.onFailure)
       default:
         return this.#changeMetadata(write, operation)
     }
+  }
+
+  /** A copy, a restore and a recovery change the identity of a database, but a move does not. */
+  #feedIdentityOf(id: number): string {
+    const { databases, timelineId } = this.#options.state
+    return databases.get(id)!.placement?.feedIdentity ?? `${toHex(timelineId)}-${id}`
+  }
+
+  #putCommit(write: PendingWrite, { name, revision, pages, isChecked }: PutCommitRequest): void {
+    const { state, commits } = this.#options
+    const copy = state.databases.findCopy(name, revision)
+    if (copy && PLACEMENT_STATES[stateOf(copy)].takesPages)
+      return this.#execute(write, { kind: 'putCommit', database: copy.id, pages, isChecked })
+    const message = `the copy of database '${name}' takes no more pages`
+    commits.reject(write, new QuorumliteError('PLACEMENT_CHANGED', message))
+  }
+
+  /** Proposes a change of the fleet after the checks and waits that only the leader can make. */
+  async #changeFleet(write: PendingWrite, change: FleetChange): Promise<void> {
+    const { state, members, pending, commits } = this.#options
+    let reopen: (() => void) | undefined
+    const release = (): void => {
+      reopen?.()
+      if (this.isOpen) this.#releaseHeld()
+    }
+    try {
+      requireClusterVersion(state, FLEET_CLUSTER_VERSION, 'a fleet')
+      if (change.kind === 'createCopy' && change.value.pagesExpected > 0)
+        await members.requireRoom(change.value.pagesExpected)
+      if (change.kind === 'changePlacement') reopen = await this.#drainFor(change.value)
+    } catch (error) {
+      if (!(error instanceof QuorumliteError)) throw error
+      if (pending.has(write)) commits.reject(write, error)
+      return release()
+    }
+    if (!pending.has(write)) return release()
+    write.waiters.push({ respond: () => queueMicrotask(release) })
+    this.#changeMetadata(write, { kind: 'changeFleet', change })
+  }
+
+  /** Lets the work in a database end before it is frozen. */
+  #drainFor({ name, placement }: ChangePlacement): Promise<() => void> | undefined {
+    const { gate, pending } = this.#options
+    if (placement?.state !== 'frozen') return undefined
+    const isRunning = (write: PendingWrite): boolean =>
+      !this.#held.has(write) && this.#concerns(write.operation, name)
+    const work = {
+      hasTransactions: () => [...this.openTransactions.values()].includes(name),
+      hasWrites: () => pending.some(isRunning),
+    }
+    return gate.drain(name, work, placement.force ?? false)
+  }
+
+  #concerns(operation: WriteOperation, name: string): boolean {
+    if (operation.kind !== 'commit') return changedBy(operation) === name
+    return this.#options.state.databases.get(operation.database)?.name === name
   }
 
   #runIn(name: string, write: PendingWrite, toCommand: (database: number) => WriteCommand): void {
@@ -405,8 +489,9 @@ export class WriteService {
     const database =
       state.databases.find(name) ?? (creates && state.databases.provisional.get(name))
     if (database) return this.#execute(write, toCommand(database.id))
-    const message = `there is no database '${name}'`
-    commits.reject(write, new QuorumliteError('DATABASE_NOT_FOUND', message))
+    const error = state.databases.whyAbsent(name)
+    if (error.retryable) this.#options.pending.fail(write, error)
+    else commits.reject(write, error)
   }
 
   #execute(write: PendingWrite, command: WriteCommand): void {
@@ -491,6 +576,13 @@ export class WriteService {
   #notLeader(): QuorumliteError {
     return notLeader(this.#options.raft, this.#options.state)
   }
+}
+
+/** The name of the database that a client's operation changes; empty if it names none. */
+function changedBy(operation: WriteOperation): string {
+  if (operation.kind === 'execute') return operation.writes.database
+  if (operation.kind === 'dropDatabase') return operation.name
+  return operation.kind === 'import' || operation.kind === 'setSizeLimit' ? operation.database : ''
 }
 
 /**

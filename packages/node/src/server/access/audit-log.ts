@@ -5,6 +5,7 @@ import {
   type ClientRequest,
   type ClientRequestBody,
   type ClientResponseBody,
+  type FleetChange,
   type WriteOperation,
   looksLikeKey,
 } from '@quorumlite/wire'
@@ -64,6 +65,9 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'metrics',
   'listDatabases',
   'listAccess',
+  'locate',
+  // A move sends thousands of these. Its changes of placement are audited.
+  'putCommit',
   'activity',
   'tokenUses',
   'reportArchive',
@@ -85,7 +89,18 @@ const TRANSFER_FIELDS = new Set([
 
 export function isAdministrative({ kind, value }: ClientRequestBody): boolean {
   if (kind === 'commits') return value.pages
+  if (
+    kind === 'write' &&
+    value.operation.kind === 'changeFleet' &&
+    isProgress(value.operation.value)
+  )
+    return false
   return !ROUTINE.has(kind === 'write' ? value.operation.kind : kind)
+}
+
+/** A mirror records its progress after each commit. */
+function isProgress({ kind, value }: FleetChange): boolean {
+  return kind === 'changePlacement' && value.placement?.state === 'mirror'
 }
 
 /** Emits all audit events of a node, and counts refusals. */
@@ -183,7 +198,9 @@ function administersAny({ grants }: Login['principal']): boolean {
  */
 function describe(request: ClientRequestBody): Act {
   const operation = request.kind === 'write' ? request.value.operation : request
-  const act = operation.kind === 'changeAccess' ? operation.value : operation
+  const change = operation.kind === 'changeFleet' ? operation.value : operation
+  const isAccess = change.kind === 'changeAccess' || change.kind === 'changeFleetAccess'
+  const act = isAccess ? change.value : change
   const details: Record<string, string | number | boolean> = {}
   for (const [name, value] of Object.entries(act.value)) {
     if (TRANSFER_FIELDS.has(name)) continue
@@ -191,6 +208,7 @@ function describe(request: ClientRequestBody): Act {
     else if (typeof value === 'number' || typeof value === 'boolean') details[name] = value
   }
   if (act.kind === 'configureChanges') details['enabled'] = act.value.settings !== undefined
+  if (act.kind === 'changePlacement') details['state'] = act.value.placement?.state ?? 'dropped'
   // The id is computed from the token, because the request may claim a different one.
   if (act.kind === 'createToken') details['id'] = tokenIdOf(act.value)
   return { action: act.kind, details }

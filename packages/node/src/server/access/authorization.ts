@@ -30,6 +30,8 @@ export function authorize(
   switch (kind) {
     case 'query':
       return needsRole(principal, 'read', value.database) ?? needsAttached(principal, value.attach)
+    case 'locate':
+      return needsRole(principal, 'read', value.database)
     // Raw pages need the role `admin`, because their free space contains deleted rows.
     case 'export':
     case 'pages':
@@ -91,6 +93,7 @@ export function authorize(
       return needsRole(principal, 'read', ALL_DATABASES)
     case 'reportArchive':
     case 'listAccess':
+    case 'exportAccess':
     case 'tokenUses':
     case 'changeRole':
     case 'setPolicy':
@@ -101,9 +104,7 @@ export function authorize(
       return needsRole(principal, 'admin', ALL_DATABASES)
     case 'join':
     case 'purgeNode':
-      return new QuorumliteError('PERMISSION_DENIED', `'${kind}' needs the cluster secret`, {
-        hint: 'No token of a client allows this request.',
-      })
+      return needsSecret(kind)
   }
 }
 
@@ -127,7 +128,11 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
     case 'copyDatabase':
     case 'setSizeLimit':
     case 'changeAccess':
+    case 'changeFleet':
       return needsRole(principal, 'admin', ALL_DATABASES)
+    // Pages bypass the checks that an imported file has to pass.
+    case 'putCommit':
+      return needsSecret(kind)
   }
 }
 
@@ -154,6 +159,12 @@ function needsRole(principal: Principal, role: AccessRole, database: string): Re
     role,
     isValidDatabaseName(database) ? `database '${database}'` : 'all databases',
   )
+}
+
+function needsSecret(kind: string): QuorumliteError {
+  return new QuorumliteError('PERMISSION_DENIED', `'${kind}' needs the cluster secret`, {
+    hint: 'No token of a client allows this request.',
+  })
 }
 
 function needsEach(principal: Principal, role: AccessRole, databases: readonly string[]): Refusal {

@@ -1,5 +1,11 @@
 import { isIP } from 'node:net'
-import { ACCESS_ROLES, ALL_DATABASES, type AccessRole, JOIN_PRINCIPAL } from '@quorumlite/wire'
+import {
+  ACCESS_ROLES,
+  ALL_DATABASES,
+  type AccessRole,
+  DIRECTORY_DATABASE,
+  JOIN_PRINCIPAL,
+} from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 
 /** Who is at the other end of a stream. `LoginRegistry` keeps it up to date. */
@@ -59,6 +65,8 @@ export const JOINING_NODE: Principal = { id: -1, name: JOIN_PRINCIPAL, grants: n
  * them.
  */
 export function hasRole({ grants }: Principal, role: AccessRole, database: string): boolean {
+  // A wrong row in the directory of a fleet could give one name to two databases.
+  if (database === DIRECTORY_DATABASE) return includes(grants.get(ALL_DATABASES), 'admin')
   return includes(grants.get(ALL_DATABASES), role) || includes(grants.get(database), role)
 }
 

@@ -3,6 +3,7 @@ import {
   errorToFailure,
   QuorumliteError,
   type ClientResponseBody,
+  type DatabaseList,
   type DatabaseState,
   type ErrorCode,
   type NodeStatus,
@@ -14,6 +15,8 @@ import { hasRole } from './login-identity.ts'
  * The messages of these errors describe the node and may name any database, so they are replaced.
  */
 const NODE_ERRORS: readonly ErrorCode[] = ['DIVERGED', 'NODE_FAILED', 'STORAGE_DAMAGED']
+/** These fields of a placement may name other databases. */
+const NO_TEXTS = { reason: undefined, copyOf: undefined }
 const OUT_OF_SERVICE = 'the node is out of service'
 
 /** Removes from a response what it says about databases that the principal may not read. */
@@ -22,7 +25,7 @@ export function redact(body: ClientResponseBody, principal: Principal): ClientRe
   const { kind, value } = body
   switch (kind) {
     case 'databases':
-      return { kind, value: { ...value, databases: readable(value.databases, principal) } }
+      return { kind, value: redactList(value, principal) }
     case 'status':
       return { kind, value: redactStatus(value, principal) }
     case 'failure': {
@@ -40,6 +43,16 @@ export function redact(body: ClientResponseBody, principal: Principal): ClientRe
   }
 }
 
+function redactList(
+  { fleet, load: _load, ...list }: DatabaseList,
+  principal: Principal,
+): DatabaseList {
+  const databases = readable(list.databases, principal)
+  if (!fleet) return { ...list, databases }
+  const globals = fleet.config.globals.filter((name) => hasRole(principal, 'read', name))
+  return { ...list, databases, fleet: { ...fleet, config: { ...fleet.config, globals } } }
+}
+
 function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
   const { failure, integrity } = status
   const databases = readable(status.databases, principal)
@@ -55,5 +68,7 @@ function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
 }
 
 function readable(databases: readonly DatabaseState[], principal: Principal): DatabaseState[] {
-  return databases.filter(({ name }) => hasRole(principal, 'read', name))
+  return databases
+    .filter(({ name }) => hasRole(principal, 'read', name))
+    .map((it) => (it.placement ? { ...it, placement: { ...it.placement, ...NO_TEXTS } } : it))
 }

@@ -1,0 +1,189 @@
+// The agent runs beside the leader of each cluster. It completes the copies that arrive there, and
+// keeps the mirrors. That of the home also runs the controller.
+
+import type { Client } from '@quorumlite/client'
+import { type Deadline, Semaphore } from '@quorumlite/client/internal'
+import { onAbort } from '@quorumlite/runtime'
+import { type FleetCluster, QuorumliteError } from '@quorumlite/wire'
+import { isUnderway } from '../changes/move-database.ts'
+import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
+import { Clusters, type ClustersOptions, type Seed } from '../clusters/clusters.ts'
+import { Controller, REGISTER_MS } from '../controller/controller.ts'
+import { Router } from '../routing/router.ts'
+import { STEP_MS } from './copier.ts'
+import { isMirror, keepMirror } from './keep-mirror.ts'
+import { Mover, type MoverOptions } from './mover.ts'
+
+export interface AgentOptions extends ClustersOptions {
+  /** The cluster of this agent, and a client of it with the secret, which the caller closes. */
+  readonly own: Seed
+  readonly client: Client
+  /** Stops the agent. Two agents of one cluster may overlap, so the caller need not be exact. */
+  readonly signal: AbortSignal
+  /** Called with a sentence about a step that has failed. It is not repeated within a minute. */
+  readonly onProblem: (message: string) => void
+}
+
+const POLL_MS = 50
+const RETRY_MS = 500
+const REPEAT_MS = 60_000
+/** The number of copies that are filled at once. A node allows a client twice as many rounds. */
+const MOVERS_MAX = 4
+const ANSWER_MS = 3_000
+
+/** Resolves after `signal` has aborted. */
+export async function runAgent(options: AgentOptions): Promise<void> {
+  const { own, client, signal, seeds } = options
+  const clusters = new Clusters(options)
+  const scope = clusters.deadline(Infinity)
+  using _listener = onAbort(signal, () => scope.end(STOPPED))
+  const onProblem = reporter(options, scope)
+  const link = clusters.adopt(own.name, client, false)
+  const parts = { clusters, router: new Router(clusters), own: link, scope }
+  const tasks = [
+    new Agent(parts, onProblem).run(),
+    own.name === seeds[0]!.name
+      ? new Controller({ clusters, seeds: [own, ...seeds.slice(1)], scope, onProblem }).run()
+      : keepRegistered(parts, own, onProblem),
+  ]
+  const error = await Promise.race(tasks).catch((cause: unknown) => cause)
+  scope.end(STOPPED)
+  await clusters.close()
+  if (!signal.aborted) throw error
+}
+
+const STOPPED = new QuorumliteError('ABORTED', 'the agent was stopped')
+
+class Agent {
+  readonly #parts: MoverOptions
+  readonly #onProblem: (error: unknown) => void
+  /** The ids of the copies that have a mover. */
+  readonly #moving = new Set<number>()
+  readonly #movers = new Semaphore(MOVERS_MAX)
+  /** The scope of the task for each mirrored database. */
+  readonly #mirrors = new Map<string, Deadline>()
+  #seenIndex: number | undefined
+
+  constructor(parts: MoverOptions, onProblem: (error: unknown) => void) {
+    this.#parts = parts
+    this.#onProblem = onProblem
+  }
+
+  async run(): Promise<never> {
+    const { clusters, own, scope } = this.#parts
+    for (;;) {
+      try {
+        using deadline = clusters.deadline(STEP_MS, scope)
+        // A status is answered without a majority, so an idle agent costs the cluster nothing.
+        const request = { kind: 'status', value: { withoutDatabases: true } } as const
+        const { fleetIndex } = await within(deadline, (it) =>
+          own.client.requestLeader(request, 'status', it),
+        )
+        if (fleetIndex !== this.#seenIndex)
+          await this.#start(await own.list('unsettled', deadline), deadline)
+        this.#seenIndex = fleetIndex
+      } catch (error) {
+        this.#onProblem(error)
+        await scope.sleep(RETRY_MS)
+      }
+      await scope.sleep(POLL_MS)
+    }
+  }
+
+  async #start({ copies, fleet, isConfirmed }: Listing, deadline: Deadline): Promise<void> {
+    const { clusters, own, scope } = this.#parts
+    if (!isConfirmed) return
+    for (const copy of copies) {
+      if (!isUnderway(copy.placement.state) || this.#moving.has(copy.id)) continue
+      const run = (): Promise<void> => new Mover(this.#parts, copy).run()
+      this.#moving.add(copy.id)
+      // Writes wait for a sealed copy, and a caller for a new database. Neither waits for a turn.
+      void (copy.placement.state === 'arriving' ? this.#movers.run(run, scope) : run())
+        .catch(this.#onProblem)
+        .finally(() => this.#moving.delete(copy.id))
+    }
+    const isDrained = fleet!.config.clusters.some(
+      (it) => it.name === own.name && it.state === 'drained',
+    )
+    const globals = isDrained ? [] : fleet!.config.globals
+    for (const [name, task] of this.#mirrors) {
+      if (globals.includes(name)) continue
+      task.end(STOPPED)
+      this.#mirrors.delete(name)
+    }
+    for (const name of globals.filter((it) => !this.#mirrors.has(it))) {
+      const task = clusters.deadline(Infinity, scope)
+      this.#mirrors.set(name, task)
+      keepMirror({ ...this.#parts, scope: task }, name).catch(this.#onProblem)
+    }
+    for (const copy of copies)
+      if (isMirror(copy) && !globals.includes(copy.name)) await own.discard(copy, deadline)
+  }
+}
+
+/** Enters this cluster into the configuration at the home, which then admits it. */
+async function keepRegistered(
+  { clusters, own, scope }: MoverOptions,
+  self: Seed,
+  onProblem: (error: unknown) => void,
+): Promise<never> {
+  for (;;) {
+    let isJoined = false
+    try {
+      using deadline = clusters.deadline(ANSWER_MS + REGISTER_MS, scope)
+      const { fleet, isConfirmed } = await own.list('none', deadline)
+      isJoined = isConfirmed
+      await assertNameIsFree(clusters, own, self, deadline)
+      await clusters.configure(({ clusters: all }) => {
+        const old = all.find(({ name }) => name === self.name)
+        // New nodes take over the name of a drained cluster.
+        const isNew = !old || (old.state === 'drained' && !fleet)
+        if (!isNew && String(old.addresses) === String(self.addresses)) return undefined
+        const entry: FleetCluster = {
+          ...(isNew ? { state: 'serving', timeline: '' } : old),
+          ...self,
+        }
+        return { clusters: old ? all.with(all.indexOf(old), entry) : [...all, entry] }
+      }, deadline)
+    } catch (error) {
+      // A member needs the home only after a restore of it, and the home reports its own outages.
+      if (!isJoined || hasCode(error, 'INVALID_ARGUMENT')) onProblem(error)
+    }
+    await scope.sleep(isJoined ? REGISTER_MS : RETRY_MS)
+  }
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT if another running cluster has the name of this one */
+async function assertNameIsFree(
+  clusters: Clusters,
+  own: ClusterLink,
+  self: Seed,
+  deadline: Deadline,
+): Promise<void> {
+  await clusters.list(clusters.homeName, 'none', deadline)
+  const old = clusters.describe(self.name)
+  if (!old || old.state === 'drained' || String(old.addresses) === String(self.addresses)) return
+  const [theirs, ours] = await Promise.all([
+    clusters.timelineAt(old.addresses, ANSWER_MS),
+    own.list('none', deadline),
+  ])
+  if (theirs === undefined || theirs === ours.timeline) return
+  const message = `another cluster has the name ${self.name} in the fleet, at ${old.addresses.join(', ')}`
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Give this one another name.' })
+}
+
+function reporter({ clock, onProblem }: AgentOptions, scope: Deadline): (error: unknown) => void {
+  let reported = new Set<string>()
+  let resetAtMs = 0
+  return (error) => {
+    // A compare-and-set that has lost is repeated by the next pass.
+    if (scope.reason || hasCode(error, 'PLACEMENT_CHANGED', 'ABORTED')) return
+    if (clock.nowMs() >= resetAtMs) [reported, resetAtMs] = [new Set(), clock.nowMs() + REPEAT_MS]
+    const message =
+      error instanceof QuorumliteError
+        ? `${error.message}. ${error.hint}`
+        : String((error as Error).stack)
+    if (!reported.has(message)) onProblem(message)
+    reported.add(message)
+  }
+}

@@ -1,0 +1,141 @@
+// The home has the principals and tokens of the fleet, and every other cluster a copy. A change is
+// made at the home, and then the whole principal is copied. That needs no log of changes, and the
+// same step brings a new, restored or returning cluster up to date.
+
+import type { Deadline } from '@quorumlite/client/internal'
+import {
+  ACCESS_ROLES,
+  type AccessChange,
+  type ClientResponseBodies,
+  JOIN_PRINCIPAL,
+  QuorumliteError,
+  toHex,
+} from '@quorumlite/wire'
+import { type ClusterLink, hasCode } from '../clusters/cluster-link.ts'
+import type { Clusters } from '../clusters/clusters.ts'
+
+const BATCH_PRINCIPALS = 200
+const RETRY_MS = 20
+/** A new right waits this long for a cluster that does not answer, and then leaves it for later. */
+const GRANT_PATIENCE_MS = 2_000
+
+/** Gives a cluster these principals as the home has them now. */
+export async function copyPrincipals(
+  home: ClusterLink,
+  target: ClusterLink,
+  all: readonly string[],
+  deadline: Deadline,
+): Promise<void> {
+  for (let at = 0, failures = 0; at < all.length && target !== home;) {
+    const names = all.slice(at, at + BATCH_PRINCIPALS)
+    const { position, principals, tokens } = await exportAccess(home, names, deadline)
+    const source = { timeline: toHex(position.timelineId), revision: position.index }
+    try {
+      const value = { ...source, names, principals, tokens }
+      await target.change({ kind: 'putPrincipals', value }, deadline)
+      at += BATCH_PRINCIPALS
+    } catch (error) {
+      // The cluster has got a later state of the home first, so the principals are read again.
+      if (!hasCode(error, 'PLACEMENT_CHANGED')) throw error
+      await deadline.sleep(failures++ && RETRY_MS).catch(() => deadline.throwIfEnded(error))
+    }
+  }
+}
+
+/** Gives a cluster all principals in which it differs from the home. */
+export async function copyDifferences(
+  home: ClusterLink,
+  target: ClusterLink,
+  deadline: Deadline,
+): Promise<void> {
+  const digestsOf = async (link: ClusterLink): Promise<Map<string, string>> => {
+    const { names, digests } = await exportAccess(link, [], deadline)
+    return new Map(names.map((name, i) => [name, digests[i]!]))
+  }
+  const [wanted, present] = await Promise.all([digestsOf(home), digestsOf(target)])
+  const names = [...new Set([...wanted.keys(), ...present.keys()])]
+  const differing = names.filter((name) => wanted.get(name) !== present.get(name))
+  await copyPrincipals(home, target, differing, deadline)
+}
+
+/** Makes sure that a cluster has no outdated grant for a database that it is about to get. */
+export async function refreshGrantees(
+  clusters: Clusters,
+  target: ClusterLink,
+  grantees: readonly string[] = [],
+  deadline: Deadline,
+): Promise<void> {
+  if (grantees.length > 0)
+    await copyPrincipals(await clusters.home(deadline), target, grantees, deadline)
+}
+
+/**
+ * Changes a right in all clusters.
+ *
+ * @throws QuorumliteError ACCESS_INCOMPLETE if it takes a right away, and a cluster lacks it
+ */
+export async function changeAccess(
+  clusters: Clusters,
+  change: AccessChange,
+  deadline: Deadline,
+): Promise<void> {
+  const home = await clusters.home(deadline)
+  const { principal, takesAway } = await describeChange(home, change, deadline)
+  // A revocation that is repeated after ACCESS_INCOMPLETE finds nothing to revoke at the home. It
+  // must not report that before all clusters have lost the right.
+  const refusal = await home.change({ kind: 'changeFleetAccess', value: change }, deadline).then(
+    () => undefined,
+    (error: unknown) => {
+      if (takesAway && hasCode(error, 'TOKEN_NOT_FOUND', 'GRANT_NOT_FOUND', 'PRINCIPAL_NOT_FOUND'))
+        return error
+      throw error
+    },
+  )
+  // The clusters are read after the change. One that joins later gets it from the controller.
+  await home.list('none', deadline)
+  const lacking: string[] = []
+  let cause: unknown
+  const copyTo = async (name: string): Promise<void> => {
+    using limit = clusters.deadline(takesAway ? Infinity : GRANT_PATIENCE_MS, deadline)
+    try {
+      const { link } = await clusters.list(name, 'none', limit)
+      if (refusal || !principal) await copyDifferences(home, link, limit)
+      else await copyPrincipals(home, link, [principal], limit)
+    } catch (error) {
+      lacking.push(name)
+      cause ??= error
+    }
+  }
+  // A join token belongs to one cluster.
+  if (principal !== JOIN_PRINCIPAL) await Promise.all(clusters.members.slice(1).map(copyTo))
+  if (takesAway && lacking.length > 0) {
+    const message = `the right is still valid in ${lacking.toSorted().join(', ')}: ${(cause as Error).message}`
+    throw new QuorumliteError('ACCESS_INCOMPLETE', message, { cause })
+  }
+  if (refusal) throw refusal
+}
+
+async function describeChange(
+  home: ClusterLink,
+  { kind, value }: AccessChange,
+  deadline: Deadline,
+): Promise<{ principal: string | undefined; takesAway: boolean }> {
+  if (kind === 'revokeToken' || kind === 'claimToken') {
+    const { tokens } = await home.client.ask({ kind: 'listAccess', value: {} }, 'access', deadline)
+    return { principal: tokens.find(({ id }) => id === value.id)?.principal, takesAway: true }
+  }
+  const { principal } = value
+  if (kind !== 'grant') return { principal, takesAway: kind !== 'createToken' }
+  const { principals } = await exportAccess(home, [principal], deadline)
+  const before = principals[0]?.grants.find(({ database }) => database === value.database)
+  const isLower = before && ACCESS_ROLES.indexOf(value.role) <= ACCESS_ROLES.indexOf(before.role)
+  return { principal, takesAway: Boolean(isLower) && value.role !== 'admin' }
+}
+
+function exportAccess(
+  { client }: ClusterLink,
+  names: readonly string[],
+  deadline: Deadline,
+): Promise<ClientResponseBodies['accessExport']> {
+  return client.ask({ kind: 'exportAccess', value: { names } }, 'accessExport', deadline)
+}

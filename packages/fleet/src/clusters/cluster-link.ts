@@ -1,0 +1,161 @@
+import type { Client, OperationOptions } from '@quorumlite/client'
+import {
+  type ClientContext,
+  type Deadline,
+  type RemoteClient,
+  RemoteDatabase,
+} from '@quorumlite/client/internal'
+import {
+  type ChangePlacement,
+  type ClusterLoad,
+  type CreateCopy,
+  type DatabaseState,
+  type ErrorCode,
+  type FleetChange,
+  type FleetState,
+  type LogPosition,
+  type Placement,
+  QuorumliteError,
+  toHex,
+} from '@quorumlite/wire'
+
+/** One copy of a database in one cluster. */
+export interface Copy extends DatabaseState {
+  readonly placement: Placement
+}
+
+/** What a cluster has answered about its copies, linearizably. */
+export interface Listing {
+  readonly link: ClusterLink
+  readonly copies: readonly Copy[]
+  /** Undefined if the cluster is not a part of a fleet. */
+  readonly fleet: FleetState | undefined
+  /** Undefined for a client that may not read all databases. */
+  readonly load: ClusterLoad | undefined
+  readonly databasePagesMax: number
+  readonly position: LogPosition
+  /** The timeline in hexadecimal. */
+  readonly timeline: string
+  /** Whether the cluster is a part of a fleet, and serves its databases. */
+  readonly isConfirmed: boolean
+}
+
+export type Selection = 'all' | 'unsettled' | 'none' | { readonly name: string }
+
+type Conditions = Partial<Pick<ChangePlacement, 'checksum' | 'pagesMax' | 'isUnconfirmed'>>
+
+/** The client of one cluster, with the requests that a fleet sends to it. */
+export class ClusterLink {
+  readonly name: string
+  readonly client: RemoteClient
+  readonly context: ClientContext
+  /** Whether the cluster is known to be the home, or a part of the fleet. */
+  isTrusted = false
+  isDraining = false
+  readonly #onFleet: (fleet: FleetState) => void
+
+  constructor(name: string, client: Client, onFleet: (fleet: FleetState) => void) {
+    this.name = name
+    this.client = client as RemoteClient
+    this.context = RemoteDatabase.contextOf(client)!
+    this.#onFleet = onFleet
+  }
+
+  async list(selection: Selection, deadline: Deadline): Promise<Listing> {
+    const value =
+      typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
+    const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
+    const { fleet, load, databasePagesMax } = list
+    const position = this.context.reads.observe(list.position)
+    const timeline = toHex(position.timelineId)
+    if (fleet) {
+      this.isTrusted = true
+      this.#onFleet(fleet)
+    }
+    // A node of an earlier release ignores the selection, and reports no placements.
+    const copies = list.databases
+      .filter(({ name }) => typeof selection === 'string' || name === selection.name)
+      .map((it) => (it.placement ? (it as Copy) : { ...it, placement: WITHOUT_FLEET }))
+    const isConfirmed = fleet?.unconfirmedIndex === 0
+    return { link: this, copies, fleet, load, databasePagesMax, position, timeline, isConfirmed }
+  }
+
+  change(change: FleetChange, deadline: Deadline): Promise<LogPosition> {
+    return this.client.submit({ kind: 'changeFleet', value: change }, deadline)
+  }
+
+  /** Creates a hidden copy, and returns it as it is afterwards. It may have changed already. */
+  async create(
+    request: Pick<CreateCopy, 'name' | 'sourceRevision'> &
+      Partial<Pick<CreateCopy, 'source' | 'pagesExpected'>>,
+    placement: Omit<Placement, 'revision' | 'changedAtMs'>,
+    deadline: Deadline,
+  ): Promise<Copy> {
+    const value = {
+      source: '',
+      pagesExpected: 0,
+      ...request,
+      placement: { ...UNSET, ...placement },
+    }
+    const { index } = await this.change({ kind: 'createCopy', value }, deadline)
+    const { copies } = await this.list({ name: request.name }, deadline)
+    const copy = copies.find(({ createdIndex }) => createdIndex === index)
+    if (copy) return copy
+    throw new QuorumliteError('PLACEMENT_CHANGED', `the new copy of '${request.name}' is gone`)
+  }
+
+  /**
+   * Changes fields of a copy's placement, and returns the copy with its new revision.
+   *
+   * @throws QuorumliteError PLACEMENT_CHANGED if the copy has another revision by now
+   */
+  async place(
+    copy: Copy,
+    fields: Partial<Placement>,
+    deadline: Deadline,
+    conditions?: Conditions,
+  ): Promise<Copy> {
+    const placement = { ...copy.placement, ...fields }
+    const { index: revision } = await this.#replace(copy, placement, deadline, conditions)
+    return { ...copy, placement: { ...placement, revision } }
+  }
+
+  /** Drops a hidden copy. @throws as `place` */
+  async discard(copy: Copy, deadline: Deadline, conditions?: Conditions): Promise<void> {
+    await this.#replace(copy, undefined, deadline, conditions)
+  }
+
+  #replace(
+    { name, placement: { revision } }: Copy,
+    placement: Placement | undefined,
+    deadline: Deadline,
+    conditions: Conditions | undefined,
+  ): Promise<LogPosition> {
+    const value = { name, revision, placement, checksum: '', isUnconfirmed: false, ...conditions }
+    return this.change({ kind: 'changePlacement', value }, deadline)
+  }
+}
+
+/** The state machine sets these fields. */
+const UNSET = { revision: 0, changedAtMs: 0 }
+const WITHOUT_FLEET: Placement = { state: 'active', identity: '', generation: 0, ...UNSET }
+
+export function hasCode(error: unknown, ...codes: ErrorCode[]): error is QuorumliteError {
+  return error instanceof QuorumliteError && codes.includes(error.code)
+}
+
+/** Returns a handler for `catch` that turns errors with these codes into undefined. */
+export function ignoring(...codes: ErrorCode[]): (error: unknown) => undefined {
+  return (error) => {
+    if (hasCode(error, ...codes)) return undefined
+    throw error
+  }
+}
+
+/** Makes a call of the driver's public API under a deadline. */
+export function within<T>(
+  deadline: Deadline,
+  call: (options: OperationOptions) => Promise<T>,
+): Promise<T> {
+  return deadline.race(call({ timeoutMs: deadline.remainingMs }))
+}

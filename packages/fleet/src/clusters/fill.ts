@@ -1,0 +1,21 @@
+import { type ClusterLoad, DATABASES_MAX } from '@quorumlite/wire'
+
+/** How much of each resource a cluster uses, from 0 to 1. */
+export interface Fill {
+  /** The highest of the three. */
+  readonly fill: number
+  /** The size of the databases, against that and the free disk space of the leader together. */
+  readonly disk: number
+  /** The number of databases, against the 10,000 that a cluster can have. */
+  readonly count: number
+  /** The share of the last 15 minutes in which the leader has run SQL. */
+  readonly busy: number
+}
+
+export type Load = Pick<ClusterLoad, 'databases' | 'pages' | 'roomPages' | 'busy'>
+
+export function fillOf({ databases, pages, roomPages = Infinity, busy }: Load): Fill {
+  const disk = pages / (pages + roomPages) || 0
+  const count = databases / DATABASES_MAX
+  return { fill: Math.max(disk, count, busy), disk, count, busy }
+}

@@ -1,0 +1,123 @@
+import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
+import { CONNECT_RULE, Deadline, RemoteDatabase } from '@quorumlite/client/internal'
+import { AbortScope, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
+import { openLibp2pTransport, type Transport } from '@quorumlite/transport'
+import { checkOptions, OptionError, type QuorumliteError } from '@quorumlite/wire'
+import { ClusterLink } from './clusters/cluster-link.ts'
+import {
+  Clusters,
+  type ClustersOptions,
+  HOME_PATIENCE_MS,
+  notAFleet,
+  type Seed,
+} from './clusters/clusters.ts'
+import { FleetClient } from './fleet-client.ts'
+import type { Fleet } from './fleet-types.ts'
+
+/**
+ * Connects to a fleet without a node in this process. One address of any cluster is enough. With
+ * addresses of several, it can also start while one cluster is down. Clients of the other clusters
+ * are opened when they are first needed, with the same options.
+ *
+ * @throws QuorumliteError UNAVAILABLE if no cluster of a fleet answers in time, and as `connect`
+ * @example
+ * await using fleet = await connectFleet({
+ *   addresses: ['db-0:4100', 'db-3:4100'],
+ *   token: { file: '/etc/service/shop.token' },
+ * })
+ * const rows = await fleet.database('tenant-7').query('select * from invoice')
+ */
+export async function connectFleet(options: ConnectOptions): Promise<Fleet> {
+  checkOptions(options, CONNECT_RULE)
+  if (options.addresses.length === 0)
+    throw new OptionError('addresses', 'needs at least one address')
+  const groups = options.addresses.map((address) => [address])
+  return (await joinFleet(options, groups, [])).fleet
+}
+
+/** The options of the clients of all clusters. */
+export type FleetConnectOptions = Omit<ConnectOptions, 'addresses'>
+type Connect = (options: ConnectOptions) => Promise<Client>
+
+/** Returns the options of `Clusters` for clients that share one transport, which is opened lazily. */
+export function toClustersOptions(
+  { signal: _signal, ...options }: FleetConnectOptions,
+  seeds: readonly Seed[],
+  open: Connect = connect,
+): ClustersOptions {
+  const { clock = systemClock, random = systemRandom } = options
+  let own: Promise<Transport> | undefined
+  return {
+    clock,
+    random,
+    seeds,
+    connect: async (addresses, signal) => {
+      const transport = options.transport ?? (await (own ??= openLibp2pTransport()))
+      return open({ ...options, addresses, signal, transport })
+    },
+    onClosed: async () => (await own)?.close(),
+  }
+}
+
+/**
+ * Returns the client of the fleet that an open client's cluster belongs to. It takes the client
+ * over, and closes it with the others.
+ *
+ * @param open opens the clients of the other clusters
+ */
+export async function fleetAround(
+  client: Client,
+  options: FleetConnectOptions,
+  open?: Connect,
+): Promise<Fleet> {
+  const clusters = new Clusters(toClustersOptions(options, [], open))
+  try {
+    return FleetClient.open(clusters, await enter(clusters, client, options.signal))
+  } catch (error) {
+    await Promise.all([clusters.close(), client.close()])
+    throw error
+  }
+}
+
+/** Connects to the first group of addresses that answers as a cluster of a fleet. */
+export async function joinFleet(
+  options: FleetConnectOptions,
+  groups: readonly (readonly string[])[],
+  seeds: readonly Seed[],
+  ownCluster?: string,
+): Promise<{ fleet: Fleet; clusters: Clusters }> {
+  const clustersOptions = toClustersOptions(options, seeds)
+  const clusters = new Clusters(clustersOptions)
+  using rest = new AbortScope(options.signal)
+  const attempts = groups.map(async (addresses, i) => {
+    await sleep(clusters.clock, i * HOME_PATIENCE_MS, rest.signal)
+    const client = await clustersOptions.connect(addresses, rest.signal)
+    return enter(clusters, client, rest.signal).catch(async (error: unknown) => {
+      await client.close()
+      throw error
+    })
+  })
+  const entry = await Promise.any(attempts).catch((error: AggregateError) => error)
+  rest.abort()
+  await Promise.allSettled(attempts)
+  if (!(entry instanceof AggregateError))
+    return { fleet: FleetClient.open(clusters, entry, ownCluster), clusters }
+  await clusters.close()
+  const errors = entry.errors as QuorumliteError[]
+  throw errors.find(({ retryable }) => !retryable) ?? errors[0]
+}
+
+/** Gives `clusters` a client, once its cluster has said which one of the fleet it is. */
+async function enter(clusters: Clusters, client: Client, signal?: AbortSignal): Promise<Client> {
+  const { timeoutMs } = RemoteDatabase.contextOf(client)!
+  using deadline = new Deadline({ clock: clusters.clock, timeoutMs, signal })
+  const probe = new ClusterLink('', client, (fleet) => clusters.learn(fleet))
+  for (;;) {
+    const { fleet } = await probe.list('none', deadline)
+    if (fleet?.cluster) return clusters.adopt(fleet.cluster, client, true).client
+    // The nodes may have just started, or been restored.
+    await deadline.sleep(HOME_PATIENCE_MS).catch(() => {
+      throw signal?.aborted ? deadline.reason : notAFleet()
+    })
+  }
+}

@@ -1,0 +1,46 @@
+import type { Deadline } from '@quorumlite/client/internal'
+import { isServing } from '@quorumlite/wire'
+import type { Listing } from '../clusters/cluster-link.ts'
+import type { Clusters } from '../clusters/clusters.ts'
+import { Directory, type DirectoryRow, type RowChange } from '../clusters/directory.ts'
+
+/**
+ * Gives each database its row in the directory. Returns the listings of the clusters, and the rows
+ * for which they have no database.
+ */
+export async function rebuildDirectory(
+  clusters: Clusters,
+  list: () => Promise<readonly Listing[]>,
+  deadline: Deadline,
+): Promise<{ listings: readonly Listing[]; orphans: DirectoryRow[] }> {
+  const directory = new Directory(await clusters.home(deadline), deadline)
+  // The rows are read first, so a listing is never older than a row that is still unchanged.
+  const rows = await directory.rows()
+  const listings = await list()
+  const owners = new Map<string, DirectoryRow & { isServing: boolean }>()
+  for (const { link, copies } of listings) {
+    for (const copy of copies) {
+      const { state, identity, generation, peer, superseded } = copy.placement
+      const hasLeft = state === 'released' && !superseded
+      if (!isServing(copy) && !hasLeft) continue
+      const place = hasLeft
+        ? { cluster: peer!, generation: generation + 1 }
+        : { cluster: link.name, generation }
+      const owner = { name: copy.name, identity, ...place, isServing: !hasLeft }
+      const rival = owners.get(copy.name)
+      const isLater = rival?.identity === identity ? owner.generation > rival.generation : !hasLeft
+      if (!rival || isLater) owners.set(copy.name, owner)
+    }
+  }
+  const changes: RowChange[] = []
+  for (const to of owners.values()) {
+    const from = rows.get(to.name)
+    // A copy that has left may be of a database that was dropped since, whose name has a new one.
+    if (from && from.identity !== to.identity && !to.isServing) continue
+    rows.delete(to.name)
+    const isSame = from?.identity === to.identity && from.generation === to.generation
+    if (!isSame || from.cluster !== to.cluster) changes.push({ from, to })
+  }
+  await directory.replace(changes)
+  return { listings, orphans: [...rows.values()] }
+}

@@ -1,0 +1,90 @@
+// Decides who has a database after clusters were recovered or restored. Such a cluster may have a
+// database that has left it in the lost part of its log, and may lack one that has arrived then.
+
+import { isServing } from '@quorumlite/wire'
+import type { Copy } from '../clusters/cluster-link.ts'
+
+export interface PlacedCopy {
+  readonly cluster: string
+  readonly copy: Copy
+}
+
+/**
+ * `keep` saves the content under another name, `retire` hides a copy that serves, `discard` drops a
+ * sealed one, and `activate` makes one the database. They have to be taken in the order of the list.
+ */
+export interface Resolution extends PlacedCopy {
+  readonly action: 'keep' | 'retire' | 'discard' | 'activate'
+}
+
+/**
+ * Returns the steps after which at most one of the copies of a name serves. It is the one that
+ * serves now, or else the one with the latest content. It is a pure function.
+ *
+ * @param unconfirmed for each unconfirmed cluster, the last log index that it has kept
+ */
+export function resolveCopies(
+  all: readonly PlacedCopy[],
+  unconfirmed: ReadonlyMap<string, number>,
+): Resolution[] {
+  const isDoubted = ({ cluster }: PlacedCopy): boolean => unconfirmed.has(cluster)
+  const hasDoubtedPeer = (it: PlacedCopy): boolean =>
+    !isServing(it.copy) && unconfirmed.has(it.copy.placement.peer ?? '')
+  const isLive = (it: PlacedCopy): boolean => !isDoubted(it) && isServing(it.copy)
+  /** Orders the contents of one database: by generation, and then by the log index in it. */
+  const versionOf = (it: PlacedCopy): number[] => {
+    const { state, generation, fence = 0 } = it.copy.placement
+    if (isLive(it)) return [Infinity, generation, 0]
+    if (state === 'sealed') return [generation - 1, fence, 1]
+    return [generation, state === 'released' ? fence : unconfirmed.get(it.cluster)!, 0]
+  }
+  const complete = all
+    .filter((it) => isServing(it.copy) || ['released', 'sealed'].includes(stateOf(it)))
+    .sort((a, b) => compare(versionOf(b), versionOf(a)))
+  // A name that was dropped and created again has several identities, each with a latest copy.
+  const latest = complete.filter(
+    (it) => it === complete.find((other) => identityOf(other) === identityOf(it)),
+  )
+  // A latest copy that a confirmed cluster has taken over was dropped there, or is arriving there.
+  const claims = latest.filter(
+    (it) => stateOf(it) !== 'released' || (hasDoubtedPeer(it) && !it.copy.placement.superseded),
+  )
+  const isUntouched = (it: PlacedCopy): boolean => !isDoubted(it) && !hasDoubtedPeer(it)
+  const rankOf = (it: PlacedCopy): number[] => [
+    Number(isUntouched(it)),
+    it.copy.placement.changedAtMs,
+  ]
+  const [winner] = claims.toSorted((a, b) => compare(rankOf(b), rankOf(a)))
+
+  const steps: Resolution[] = []
+  for (const it of complete) {
+    if (it === winner || isUntouched(it)) continue
+    // The winner has all that an earlier generation of the same database had.
+    const rivalsWinner =
+      winner !== undefined &&
+      isLive(winner) &&
+      isServing(it.copy) &&
+      identityOf(it) === identityOf(winner) &&
+      it.copy.placement.generation >= winner.copy.placement.generation
+    if ((claims.includes(it) || rivalsWinner) && it.copy.pageCount > 1)
+      steps.push({ ...it, action: 'keep' })
+    if (isServing(it.copy)) steps.push({ ...it, action: 'retire' })
+    else if (stateOf(it) === 'sealed') steps.push({ ...it, action: 'discard' })
+  }
+  if (winner && !isUntouched(winner) && stateOf(winner) !== 'active')
+    steps.push({ ...winner, action: 'activate' })
+  return steps
+}
+
+function stateOf({ copy }: PlacedCopy): string {
+  return copy.placement.state
+}
+
+function identityOf({ copy }: PlacedCopy): string {
+  return copy.placement.identity
+}
+
+function compare(a: readonly number[], b: readonly number[]): number {
+  const at = a.findIndex((value, i) => value !== b[i])
+  return at < 0 ? 0 : a[at]! - b[at]!
+}

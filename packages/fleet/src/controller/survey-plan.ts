@@ -1,0 +1,67 @@
+import type { Deadline } from '@quorumlite/client/internal'
+import { type ClusterStatus, clusterOf } from '@quorumlite/cluster'
+import { isServing } from '@quorumlite/wire'
+import type { Listing } from '../clusters/cluster-link.ts'
+import type { Clusters } from '../clusters/clusters.ts'
+import { type PlannedMove, planMoves, type PlannerCluster } from './plan-moves.ts'
+
+/** The balancer moves a database at most once in this time. */
+const REST_MS = 3_600_000
+
+export interface Plan {
+  readonly moves: readonly PlannedMove[]
+  /** A sentence for each cluster that takes part in no move now, with the reason. */
+  readonly obstacles: readonly string[]
+}
+
+/** Plans the moves for the clusters as they have listed all their copies. */
+export async function surveyPlan(
+  clusters: Clusters,
+  listings: readonly Listing[],
+  balances: boolean,
+  deadline: Deadline,
+): Promise<Plan> {
+  const statuses = await deadline.race(
+    Promise.all(
+      listings.map(({ link }) =>
+        clusterOf(link.client)
+          .status()
+          .catch(() => undefined),
+      ),
+    ),
+  )
+  const obstacles: string[] = []
+  const nowMs = clusters.clock.wallMs()
+  const described = listings.map(({ link, copies, load, isConfirmed }, i): PlannerCluster => {
+    const obstacle = isConfirmed ? obstacleOf(statuses[i]) : 'it is not confirmed yet'
+    if (obstacle) obstacles.push(`nothing moves from or to ${link.name}: ${obstacle}`)
+    const databases = copies.flatMap((copy, at) => {
+      const { pinned = false, generation, changedAtMs } = copy.placement
+      const isRecent = generation > 0 && nowMs - changedAtMs < REST_MS
+      const size = { pages: copy.pageCount, busy: load!.busyByDatabase[at]! }
+      return isServing(copy) ? [{ name: copy.name, ...size, isPinned: pinned, isRecent }] : []
+    })
+    // The copies that have left are about to be dropped, and must not make more databases leave.
+    const left = copies.filter(({ placement }) => placement.state === 'released')
+    const pages = left.reduce((sum, { pageCount }) => sum + pageCount, 0)
+    const { roomPages = Infinity } = load!
+    const rest = { pages: load!.pages - pages, roomPages: roomPages + pages }
+    return {
+      name: link.name,
+      isDraining: clusters.describe(link.name)?.state !== 'serving',
+      isHealthy: !obstacle,
+      load: { ...rest, databases: load!.databases - left.length, busy: load!.busy },
+      databases,
+    }
+  })
+  return { moves: planMoves(described, balances), obstacles }
+}
+
+function obstacleOf(status: ClusterStatus | undefined): string | undefined {
+  if (!status?.healthy) return 'it is not healthy'
+  const voters = status.nodes.filter(({ voter }) => voter)
+  // A cluster of one or two voters never tolerates a failure, so it only has to be complete.
+  if (voters.length >= 3 && status.tolerates.nodes < 1) return 'it tolerates no failure now'
+  const releases = new Set(status.nodes.flatMap((node) => node.status?.version ?? []))
+  return releases.size > 1 ? 'it is being upgraded' : undefined
+}

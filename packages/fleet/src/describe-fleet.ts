@@ -1,0 +1,116 @@
+import type { Deadline } from '@quorumlite/client/internal'
+import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
+import { type Clusters, notAFleet } from './clusters/clusters.ts'
+import { fillOf } from './clusters/fill.ts'
+import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
+
+const ANSWER_MS = 3_000
+/** A move that has made no progress for this long is a problem. The alarm has the same limit. */
+const STUCK_MS = 5 * 60_000
+/** Writes wait for a move that is switching, so that may take only this long. */
+const STUCK_SWITCHING_MS = 10_000
+const FILL_MAX = 0.85
+
+export async function describeFleet(
+  clusters: Clusters,
+  deadline: Deadline,
+): Promise<FleetOverview> {
+  await clusters.refresh(deadline)
+  const { config } = clusters
+  if (!config) throw notAFleet()
+  const problems: string[] = []
+  const ask = async ({ name, state }: FleetCluster): Promise<Listing | undefined> => {
+    using limit = clusters.deadline(ANSWER_MS, deadline)
+    if (state === 'drained') return undefined
+    return await clusters.list(name, 'all', limit).catch((error: Error) => {
+      if (deadline.reason || hasCode(error, 'CLOSED')) throw error
+      problems.push(`cluster ${name} does not answer: ${error.message}`)
+      return undefined
+    })
+  }
+  const listings = await Promise.all(config.clusters.map(ask))
+  const answers = listings.filter((it) => it !== undefined)
+  answers.forEach(requireLoad)
+  const described = config.clusters.map((cluster, i) => describeCluster(cluster, listings[i]))
+  const moves = answers.flatMap(({ link, copies }) =>
+    copies.flatMap((copy) => describeMove(link.name, copy) ?? []),
+  )
+  const nowMs = clusters.clock.wallMs()
+  problems.push(
+    ...described.flatMap(problemsOf),
+    ...moves.flatMap((move) => stuckProblemOf(move, nowMs) ?? []),
+    ...answers.flatMap(({ copies }) => copies.flatMap((copy) => keptProblemOf(copy) ?? [])),
+  )
+  const { balance, globals } = config as FleetPolicy & typeof config
+  return { clusters: described, moves, balance, globals, problems }
+}
+
+/** @throws QuorumliteError PERMISSION_DENIED if the cluster has left out what concerns all databases */
+export function requireLoad({ load }: Listing): void {
+  if (load) return
+  throw new QuorumliteError(
+    'PERMISSION_DENIED',
+    "the fleet's state needs the role 'read' for all databases",
+  )
+}
+
+/** Describes the move of which this copy in `cluster` is the target, or the finished source. */
+export function describeMove(cluster: string, copy: Copy): MoveStatus | undefined {
+  const { state, peer, progress, copyOf, reason = '', changedAtMs } = copy.placement
+  const arriving = progress?.index ? 'following' : 'copying'
+  const phase = ({ arriving, sealed: 'switching', released: 'done', failed: 'failed' } as const)[
+    state
+  ]
+  if (!phase || !peer || copyOf) return undefined
+  const [from, to] = state === 'released' ? [cluster, peer] : [peer, cluster]
+  const bytesTotal = copy.pageCount * PAGE_BYTES
+  const isComplete = phase !== 'copying' && phase !== 'failed'
+  const bytes = isComplete ? bytesTotal : (progress?.pages ?? 0) * PAGE_BYTES
+  return { database: copy.name, from, to, phase, bytes, bytesTotal, reason, changedAtMs }
+}
+
+function describeCluster(cluster: FleetCluster, listing: Listing | undefined): FleetClusterStatus {
+  const { name, addresses, timeline } = cluster
+  const isUnconfirmed = listing && !listing.isConfirmed
+  const given = cluster.state as FleetClusterStatus['state']
+  const state =
+    timeline === '' && given !== 'drained' ? 'joining' : isUnconfirmed ? 'unconfirmed' : given
+  if (!listing) return { name, addresses, state }
+  const serving = listing.copies.filter(isServing)
+  const bytes = serving.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
+  return {
+    name,
+    addresses,
+    state,
+    usage: { ...fillOf(listing.load!), databases: serving.length, bytes },
+  }
+}
+
+function problemsOf({ name, state, usage }: FleetClusterStatus): string[] {
+  if (state === 'unconfirmed')
+    return [
+      `cluster ${name} was recovered or restored, and serves nothing until all clusters have answered`,
+    ]
+  if (state === 'joining')
+    return [
+      `cluster ${name} has not joined yet. If that lasts, the log of the home's leader says why`,
+    ]
+  if (!usage || usage.fill < FILL_MAX) return []
+  return [`cluster ${name} is at ${Math.round(100 * usage.fill)} % of its capacity`]
+}
+
+function stuckProblemOf(move: MoveStatus, nowMs: number): string | undefined {
+  const { database, from, to, phase, reason } = move
+  const what = `the move of database '${database}' from ${from} to ${to}`
+  if (phase === 'failed') return `${what} has failed: ${reason}`
+  const idleMs = nowMs - move.changedAtMs
+  if (phase === 'done' || idleMs < (phase === 'switching' ? STUCK_SWITCHING_MS : STUCK_MS))
+    return undefined
+  return `${what} has been ${phase} for ${Math.round(idleMs / 1000)} s. It needs a majority in both clusters`
+}
+
+function keptProblemOf(copy: Copy): string | undefined {
+  if (!isServing(copy) || !copy.placement.identity.endsWith('-kept')) return undefined
+  return `database '${copy.name}' is a copy that has lost its name after a restore. Look at it, and drop it`
+}

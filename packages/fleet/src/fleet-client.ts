@@ -1,0 +1,432 @@
+import type {
+  Client,
+  CopyDatabaseOptions,
+  CreateDatabaseOptions,
+  DatabaseInfo,
+  DropDatabaseOptions,
+  ImportOptions,
+  ImportSource,
+  OperationOptions,
+  SizeLimitOptions,
+  WriteHandle,
+  WriteOutcome,
+} from '@quorumlite/client'
+import {
+  type Deadline,
+  mayBeCommitted,
+  RemoteClient,
+  type RemoteClientOptions,
+  toDatabaseInfo,
+} from '@quorumlite/client/internal'
+import { type ClusterAccess, clusterOf } from '@quorumlite/cluster'
+import { replaceCommitWatch } from '@quorumlite/feed'
+import {
+  type AccessChange,
+  type AccessList,
+  ALL_DATABASES,
+  checkDatabaseName,
+  checkOption,
+  checkOptions,
+  type FleetCluster,
+  isServing,
+  JOIN_PRINCIPAL,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import { changeAccess } from './changes/copy-access.ts'
+import {
+  acceptingCluster,
+  createDatabase,
+  type Creation,
+  settleRow,
+} from './changes/create-database.ts'
+import { awaitCopy, beginMove } from './changes/move-database.ts'
+import { type Copy, ignoring, type Listing, within } from './clusters/cluster-link.ts'
+import { type Clusters, notAFleet } from './clusters/clusters.ts'
+import { Directory } from './clusters/directory.ts'
+import { type Plan, surveyPlan } from './controller/survey-plan.ts'
+import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
+import type {
+  DatabaseLocation,
+  DrainOptions,
+  Fleet,
+  FleetOverview,
+  FleetPolicy,
+  MoveOptions,
+  PlacementOptions,
+} from './fleet-types.ts'
+import { Router } from './routing/router.ts'
+import { watchFleet } from './routing/watch-fleet.ts'
+
+const POLICY_RULE = rule.object<FleetPolicy>({
+  balance: rule.required(rule.oneOf('auto', 'suggest', 'off')),
+})
+const DRAIN_POLL_MS = 1_000
+/** The cleanup after a drop may take this long. The controller does what is left. */
+const CLEANUP_MS = 2_000
+
+/** What a fleet's client and its views have in common. */
+interface Shared {
+  readonly clusters: Clusters
+  readonly router: Router
+  /** The cluster of the node in this process, if there is one. */
+  readonly ownCluster: string | undefined
+}
+
+/**
+ * Implements {@link Fleet}. The driver routes all calls that name an existing database, so this
+ * class has only those that concern several clusters.
+ */
+export class FleetClient extends RemoteClient implements Fleet {
+  readonly #shared: Shared
+  readonly #options: RemoteClientOptions
+
+  /** `entry` is the client of any cluster in `clusters`, whose defaults the fleet's client gets. */
+  static open(clusters: Clusters, entry: Client, ownCluster?: string): FleetClient {
+    const router = new Router(clusters)
+    clusters.entry = entry
+    const options = (entry as RemoteClient).routedBy(router)
+    const fleet = new FleetClient(entry.name, options, { clusters, router, ownCluster })
+    replaceCommitWatch(fleet, (name, listener) =>
+      watchFleet(clusters, router, name, listener, fleet.closeBegun),
+    )
+    return fleet
+  }
+
+  private constructor(
+    name: string,
+    options: RemoteClientOptions,
+    shared: Shared,
+    owner?: FleetClient,
+  ) {
+    super(name, options, owner)
+    this.#options = options
+    this.#shared = shared
+  }
+
+  override forwarding(forwardedFor: string): FleetClient {
+    return new FleetClient(this.name, { ...this.#options, forwardedFor }, this.#shared, this)
+  }
+
+  get access(): ClusterAccess {
+    return clusterOf(this).access
+  }
+
+  override get position(): undefined {
+    return undefined
+  }
+
+  override commits(): never {
+    throw ofOneCluster('commits')
+  }
+
+  override pages(): never {
+    throw ofOneCluster('pages')
+  }
+
+  override createDatabase(
+    name: string,
+    { cluster, ...options }: CreateDatabaseOptions & PlacementOptions = {},
+  ): Promise<void> {
+    return this.#create({ name, cluster }, options)
+  }
+
+  override async copyDatabase(
+    source: string,
+    name: string,
+    { cluster, ...options }: CopyDatabaseOptions & PlacementOptions = {},
+  ): Promise<void> {
+    checkDatabaseName(source)
+    await this.#create({ name, source, cluster }, options)
+  }
+
+  override async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
+    const { clusters } = this.#shared
+    // A cluster that the database has left long ago would report success for `ifExists`.
+    const dropping = super.dropDatabase(name, { ...options, ifExists: false })
+    await (options.ifExists ? dropping.catch(ignoring('DATABASE_NOT_FOUND')) : dropping)
+    using deadline = this.createDeadline({ timeoutMs: CLEANUP_MS }, false)
+    try {
+      const { row } = await new Directory(await clusters.home(deadline), deadline).find(name)
+      if (row) await settleRow(clusters, row, deadline)
+    } catch {
+      // The caller may lack the right, or the home may be down. The name stays taken until it is done.
+    }
+  }
+
+  override async importDatabase(
+    name: string,
+    source: ImportSource,
+    { create = true, ...options }: ImportOptions = {},
+  ): Promise<void> {
+    const call = options.signal && { signal: options.signal }
+    const exists = !create || (await this.locate(name, call).catch(ignoring('DATABASE_NOT_FOUND')))
+    const isNew = !exists && (await this.#tryCreate({ name }, call))
+    try {
+      await super.importDatabase(name, source, { ...options, create: false })
+    } catch (error) {
+      if (isNew && !mayBeCommitted(error)) await this.#dropIfUnused(name).catch(() => undefined)
+      throw error
+    }
+  }
+
+  override async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
+    if ('database' in options) return super.setSizeLimit(bytes, options)
+    using deadline = this.createDeadline(options)
+    // The home is the first, because the controller copies its limit to the others.
+    for (const { link } of await this.#shared.clusters.survey('none', deadline))
+      await within(deadline, (it) => link.client.setSizeLimit(bytes, it))
+  }
+
+  override async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
+    const { clusters, router } = this.#shared
+    using deadline = this.createDeadline(options)
+    const found = new Map<string, { listing: Listing; copy: Copy }>()
+    const moved = new Set<string>()
+    for (const listing of await clusters.survey('all', deadline)) {
+      const { link, fleet, copies, isConfirmed } = listing
+      if (!isConfirmed && (fleet || link.name !== clusters.homeName))
+        throw new QuorumliteError('UNAVAILABLE', `cluster ${link.name} is not confirmed yet`)
+      for (const copy of copies) {
+        const rival = found.get(copy.name)?.copy.placement.generation ?? -1
+        if (copy.placement.state === 'released') moved.add(copy.name)
+        else if (isServing(copy) && copy.placement.generation > rival)
+          found.set(copy.name, { listing, copy })
+      }
+    }
+    // The clusters answer at different times, so a database that moves may be in neither answer.
+    for (const name of [...moved].filter((it) => !found.has(it))) {
+      const listing = await router.findCopy(name, deadline).catch(ignoring('DATABASE_NOT_FOUND'))
+      if (listing) found.set(name, { listing, copy: listing.copy })
+    }
+    return [...found.values()].map(({ listing, copy }) => {
+      router.learn(copy.name, listing.link)
+      return {
+        ...toDatabaseInfo(copy, listing),
+        cluster: listing.link.name,
+        position: listing.position,
+      }
+    })
+  }
+
+  override async outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome> {
+    checkOption('cluster of the handle', handle?.cluster, rule.required(rule.text))
+    return (await this.cluster(handle.cluster!, options)).outcomeOf(handle, options)
+  }
+
+  override async changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
+    const { kind, value } = change
+    if (kind === 'createToken' && value.principal === JOIN_PRINCIPAL)
+      return super.changeAccess(change, options)
+    const { clusters, router } = this.#shared
+    using deadline = this.createDeadline(options)
+    const { link, fleet } = await clusters.list(clusters.homeName, 'none', deadline)
+    if (!fleet) return await link.client.changeAccess(change, options)
+    if (kind !== 'grant' || value.database === ALL_DATABASES)
+      return await changeAccess(clusters, change, deadline)
+    const { copy } = await router.findCopy(value.database, deadline)
+    await changeAccess(clusters, change, deadline)
+    // A drop since the first check has not deleted this grant, which a later database would get.
+    const now = await router
+      .findCopy(value.database, deadline)
+      .catch(ignoring('DATABASE_NOT_FOUND'))
+    if (now?.copy.placement.identity === copy.placement.identity) return
+    await changeAccess(clusters, { kind: 'revokeGrant', value }, deadline).catch(
+      ignoring('GRANT_NOT_FOUND'),
+    )
+    throw new QuorumliteError('DATABASE_NOT_FOUND', `database '${value.database}' was dropped`)
+  }
+
+  override async listAccess(options: OperationOptions = {}): Promise<AccessList> {
+    const home = await this.cluster(this.#shared.clusters.homeName, options)
+    return home.listAccess(options)
+  }
+
+  override async clusterClients(options: OperationOptions): Promise<Client[]> {
+    const clients = this.#shared.clusters.members.map((name) => this.cluster(name, options))
+    return (await Promise.allSettled(clients)).flatMap((it) => ('value' in it ? [it.value] : []))
+  }
+
+  async cluster(name: string, options: OperationOptions = {}): Promise<RemoteClient> {
+    using deadline = this.createDeadline(options)
+    const { client } = await this.#shared.clusters.link(name, deadline)
+    const { forwardedFor } = this.context
+    return forwardedFor ? client.forwarding(forwardedFor) : client
+  }
+
+  async locate(name: string, options: OperationOptions = {}): Promise<DatabaseLocation> {
+    const { clusters, router, ownCluster } = this.#shared
+    checkDatabaseName(name)
+    using deadline = this.createDeadline(options)
+    const { link, copy } = await router.findCopy(name, deadline)
+    const addresses =
+      clusters.describe(link.name)?.addresses ?? link.client.members.flatMap((it) => it.addresses)
+    const isPinned = copy.placement.pinned ?? false
+    return { cluster: link.name, addresses, isLocal: link.name === ownCluster, isPinned }
+  }
+
+  async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {
+    const { clusters, router } = this.#shared
+    const { pin, force, onProgress, ...call } = options
+    checkDatabaseName(name)
+    checkOption('cluster', cluster, rule.required(rule.text))
+    checkOption('pin', pin, rule.boolean)
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...call, ...{ force, onProgress } })
+    // Only the copy itself has no time limit: a cluster that is down must not look like a slow move.
+    using beginning = clusters.deadline(this.context.timeoutMs, deadline)
+    const source = await router.findCopy(name, beginning)
+    if (!source.fleet) throw notAFleet()
+    if (source.link.name === cluster) {
+      if (pin !== undefined) await source.link.place(source.copy, { pinned: pin }, beginning)
+      return
+    }
+    const target = await acceptingCluster(clusters, cluster, beginning)
+    const settings = { reason: 'it was requested', force, pin }
+    const begun = await beginMove(clusters, source, target, settings, beginning)
+    await awaitCopy(clusters, target, begun, deadline, (copy) => {
+      const status = describeMove(cluster, copy)
+      if (status) onProgress?.(status)
+    })
+    router.learn(name, target)
+  }
+
+  async drain(cluster: string, { onProgress, ...options }: DrainOptions = {}): Promise<void> {
+    const { clusters } = this.#shared
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...options, ...{ onProgress } })
+    const list = async (): Promise<Listing | undefined> => {
+      using limit = clusters.deadline(this.context.timeoutMs, deadline)
+      await clusters.refresh(limit)
+      if (clusters.describe(cluster)?.state === 'drained') return undefined
+      const listing = await clusters.list(cluster, 'all', limit)
+      requireLoad(listing)
+      assertNonePinned(listing)
+      return listing
+    }
+    if (!(await list())) return
+    await this.#changeCluster(cluster, deadline, (own, all) => {
+      if (all.some((it) => it !== own && it.state === 'serving' && it.timeline !== ''))
+        return { state: own.state === 'drained' ? own.state : 'draining' }
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        `no other cluster could take the databases of ${cluster}`,
+      )
+    })
+    for (let before = -1; ; await deadline.sleep(DRAIN_POLL_MS)) {
+      const listing = await list().catch((error: QuorumliteError) => {
+        if (deadline.reason || !(error.retryable || error.code === 'AUTHENTICATION_FAILED'))
+          throw error
+        return null
+      })
+      if (listing === null) continue
+      const databases = listing?.copies.filter(isServing).length ?? 0
+      if (!listing || (databases === 0 && cluster === clusters.homeName)) return
+      if (clusters.describe(cluster)?.state === 'serving')
+        throw new QuorumliteError('ABORTED', `the drain of ${cluster} was ended by undrain`)
+      const isStuck = onProgress && databases > 0 && databases === before
+      const plan = isStuck ? await this.plan().catch(() => undefined) : undefined
+      onProgress?.({ databases, obstacles: plan?.obstacles ?? [] })
+      before = databases
+    }
+  }
+
+  async undrain(cluster: string, options: OperationOptions = {}): Promise<void> {
+    using deadline = this.createDeadline(options)
+    // A drained cluster has missed changes of rights, so it joins again.
+    await this.#changeCluster(cluster, deadline, ({ state, timeline }) => ({
+      state: 'serving',
+      timeline: state === 'drained' ? '' : timeline,
+    }))
+  }
+
+  async setGlobal(name: string, isGlobal: boolean, options: OperationOptions = {}): Promise<void> {
+    const { clusters, router } = this.#shared
+    checkDatabaseName(name)
+    checkOption('isGlobal', isGlobal, rule.required(rule.boolean))
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
+    using beginning = clusters.deadline(this.context.timeoutMs, deadline)
+    if (isGlobal) await router.findCopy(name, beginning)
+    await clusters.configure(({ globals }) => {
+      if (globals.includes(name) === isGlobal) return undefined
+      return { globals: isGlobal ? [...globals, name] : globals.filter((it) => it !== name) }
+    }, beginning)
+    const hasIt = (copy: Copy): boolean => isServing(copy) || copy.placement.state === 'mirror'
+    while (isGlobal) {
+      using limit = clusters.deadline(this.context.timeoutMs, deadline)
+      await router.findCopy(name, limit)
+      if ((await clusters.survey({ name }, limit)).every(({ copies }) => copies.some(hasIt))) return
+      await deadline.sleep(DRAIN_POLL_MS / 10)
+    }
+  }
+
+  async setPolicy(policy: FleetPolicy, options: OperationOptions = {}): Promise<void> {
+    checkOptions(policy, POLICY_RULE)
+    using deadline = this.createDeadline(options)
+    await this.#shared.clusters.configure(() => ({ balance: policy.balance }), deadline)
+  }
+
+  async plan(options: OperationOptions = {}): Promise<Plan> {
+    const { clusters } = this.#shared
+    using deadline = this.createDeadline(options)
+    const listings = await clusters.survey('all', deadline)
+    if (!clusters.config) throw notAFleet()
+    listings.forEach(requireLoad)
+    return await surveyPlan(clusters, listings, clusters.config.balance !== 'off', deadline)
+  }
+
+  async overview(options: OperationOptions = {}): Promise<FleetOverview> {
+    using deadline = this.createDeadline(options)
+    return await describeFleet(this.#shared.clusters, deadline)
+  }
+
+  async #create(creation: Creation, options: CreateDatabaseOptions): Promise<void> {
+    if ((await this.#tryCreate(creation, options)) || options.ifNotExists) return
+    throw new QuorumliteError('DATABASE_EXISTS', `database '${creation.name}' exists`)
+  }
+
+  /** Resolves with false if the name is taken. */
+  async #tryCreate(creation: Creation, options: OperationOptions = {}): Promise<boolean> {
+    checkDatabaseName(creation.name)
+    checkOption('cluster', creation.cluster, rule.text)
+    using deadline = this.createDeadline(options)
+    return await createDatabase(this.#shared.clusters, this.#shared.router, creation, deadline)
+  }
+
+  async #dropIfUnused(name: string): Promise<void> {
+    using deadline = this.createDeadline({})
+    const { copy } = await this.#shared.router.findCopy(name, deadline)
+    if (copy.sequence === 0) await this.dropDatabase(name)
+  }
+
+  #changeCluster(
+    name: string,
+    deadline: Deadline,
+    change: (own: FleetCluster, all: readonly FleetCluster[]) => Partial<FleetCluster>,
+  ): Promise<void> {
+    return this.#shared.clusters.configure(({ clusters }) => {
+      const own = clusters.find((it) => it.name === name)
+      if (!own) throw new QuorumliteError('INVALID_ARGUMENT', `the fleet has no cluster '${name}'`)
+      return {
+        clusters: clusters.with(clusters.indexOf(own), { ...own, ...change(own, clusters) }),
+      }
+    }, deadline)
+  }
+}
+
+function assertNonePinned({ link, copies }: Listing): void {
+  const pinned = copies.filter((it) => isServing(it) && it.placement.pinned).map(({ name }) => name)
+  if (pinned.length === 0) return
+  const names = pinned.slice(0, 10).join(', ') + (pinned.length > 10 ? ', ...' : '')
+  throw new QuorumliteError(
+    'INVALID_ARGUMENT',
+    `cluster ${link.name} has pinned databases: ${names}`,
+    {
+      hint: "Move them first, or unpin them: 'quorumlite fleet move --help'.",
+    },
+  )
+}
+
+function ofOneCluster(method: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', `a fleet has no common log for ${method}()`, {
+    hint: `Call it on the client of one cluster: (await fleet.cluster('c1')).${method}().`,
+  })
+}

@@ -1,0 +1,46 @@
+import type { Deadline } from '@quorumlite/client/internal'
+import { isServing } from '@quorumlite/wire'
+import { type ClusterLink, hasCode } from '../clusters/cluster-link.ts'
+import { type Clusters, HOME_PATIENCE_MS, NO_LONGER_NEEDED } from '../clusters/clusters.ts'
+import { Directory } from '../clusters/directory.ts'
+
+/**
+ * Returns the cluster to ask for a database. That is the one in the directory, or without a row the
+ * home, which may have it from before the fleet. While the home is silent, all clusters are asked.
+ */
+export async function locate(
+  clusters: Clusters,
+  name: string,
+  deadline: Deadline,
+): Promise<ClusterLink> {
+  using scope = clusters.deadline(Infinity, deadline)
+  const askHome = async (): Promise<ClusterLink> => {
+    for (;;) {
+      let home: ClusterLink | undefined
+      try {
+        home = await clusters.home(scope)
+        const { row } = await new Directory(home, scope).find(name)
+        return row ? await clusters.link(row.cluster, scope) : home
+      } catch (error) {
+        if (home && hasCode(error, 'WRONG_CLUSTER')) clusters.reopen(home)
+        else if (scope.reason || !hasCode(error, 'UNAVAILABLE')) throw error
+        await scope.sleep(HOME_PATIENCE_MS).catch(() => scope.throwIfEnded(error))
+      }
+    }
+  }
+  const askOther = async (cluster: string): Promise<ClusterLink> => {
+    for (;;) {
+      await scope.sleep(HOME_PATIENCE_MS)
+      const listing = await clusters.list(cluster, { name }, scope).catch(() => undefined)
+      if (listing?.isConfirmed && listing.copies.some(isServing)) return listing.link
+    }
+  }
+  const fromHome = askHome()
+  // Only the home's failure ends the search, since the others fail only when the scope has ended.
+  const fromOthers = clusters.members.slice(1).map((it) => askOther(it).catch(() => fromHome))
+  try {
+    return await Promise.race([fromHome, ...fromOthers])
+  } finally {
+    scope.end(NO_LONGER_NEEDED)
+  }
+}

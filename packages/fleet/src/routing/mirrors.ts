@@ -1,0 +1,99 @@
+import type { Deadline, RoutedOptions } from '@quorumlite/client/internal'
+import { backoffMs } from '@quorumlite/runtime'
+import { type CopyProgress, isServing, QuorumliteError } from '@quorumlite/wire'
+import type { ClusterLink, Copy, Listing } from '../clusters/cluster-link.ts'
+import type { Clusters } from '../clusters/clusters.ts'
+
+/** The copy that serves a name, with the answer of its cluster. */
+export interface Found extends Listing {
+  readonly copy: Copy
+}
+
+/** In a request, this id stands for the newest mirror, or for the database itself. */
+const ANY_MIRROR = 0
+const BACKOFF = { firstMs: 2, maxMs: 100 }
+
+/**
+ * Finds the mirrors for a read that attaches global databases. It asks the cluster of each for its
+ * latest commit, and waits until the mirror has that. So writes never wait for a mirror.
+ */
+export class Mirrors {
+  readonly #clusters: Clusters
+  readonly #findCopy: (name: string, deadline: Deadline) => Promise<Found>
+  /** The mirrors that each cluster has last reported, by name. A mirror never goes back. */
+  readonly #known = new WeakMap<ClusterLink, Map<string, Copy | undefined>>()
+
+  constructor(clusters: Clusters, findCopy: (name: string, deadline: Deadline) => Promise<Found>) {
+    this.#clusters = clusters
+    this.#findCopy = findCopy
+  }
+
+  /** Returns the id of the mirror in `link` for each attached database that is global. */
+  async find(
+    link: ClusterLink,
+    { attach = {} }: RoutedOptions,
+    isStale: boolean,
+    deadline: Deadline,
+  ): Promise<Map<string, number>> {
+    const names = Object.values(attach).filter((it) => this.#clusters.config?.globals.includes(it))
+    const find = async (name: string): Promise<[string, number]> => [
+      name,
+      isStale ? ANY_MIRROR : await this.#awaitCurrent(link, name, deadline),
+    ]
+    return new Map(await Promise.all(names.map(find)))
+  }
+
+  /**
+   * Called after a cluster has not found an attached database. Returns if another attempt may work.
+   *
+   * @throws QuorumliteError DATABASES_APART, DATABASE_NOT_FOUND
+   */
+  async checkAttachable(
+    name: string,
+    link: ClusterLink,
+    { attach = {} }: RoutedOptions,
+    deadline: Deadline,
+  ): Promise<void> {
+    this.#known.delete(link)
+    await this.#clusters.refresh(deadline)
+    for (const attached of Object.values(attach)) {
+      const { link: other } = await this.#findCopy(attached, deadline)
+      if (other === link || this.#clusters.config?.globals.includes(attached)) continue
+      const message = `database '${name}' is in cluster ${link.name}, and the attached database '${attached}' in ${other.name}`
+      throw new QuorumliteError('DATABASES_APART', message)
+    }
+  }
+
+  async #awaitCurrent(link: ClusterLink, name: string, deadline: Deadline): Promise<number> {
+    const known = this.#known.get(link) ?? new Map<string, Copy | undefined>()
+    this.#known.set(link, known)
+    let source = await this.#findCopy(name, deadline)
+    for (let attempts = 0; source.link !== link; attempts++) {
+      const mirror = known.get(name)
+      const progress = mirror?.placement.progress
+      const isOfSource = progress && follows(progress, source)
+      if (isOfSource && progress.sequence >= source.copy.sequence) return mirror!.id
+      if (attempts > 0) {
+        const message = `the mirror of database '${name}' in cluster ${link.name} is behind`
+        await deadline
+          .sleep(backoffMs(attempts, BACKOFF))
+          .catch(() => deadline.throwIfEnded(new QuorumliteError('UNAVAILABLE', message)))
+        // The database may have moved, and its mirrors then follow the new copy.
+        if (!isOfSource) source = await this.#findCopy(name, deadline)
+      }
+      const { copies } = await link.list({ name }, deadline)
+      known.set(
+        name,
+        copies.findLast((it) => it.placement.state === 'mirror'),
+      )
+      if (copies.some(isServing)) source = await this.#findCopy(name, deadline)
+    }
+    // No mirror has this id. If the database leaves now, the read fails here and begins again.
+    return source.copy.id
+  }
+}
+
+/** Whether a copy with this progress is one of `source`. */
+export function follows({ timeline, database }: CopyProgress, source: Found): boolean {
+  return timeline === source.timeline && database === source.copy.id
+}

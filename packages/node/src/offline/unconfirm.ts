@@ -1,0 +1,23 @@
+import type { ReplicatedState } from '@quorumlite/wire'
+
+type FleetParts = Pick<ReplicatedState, 'databases' | 'fleet'>
+
+/**
+ * Returns the fleet's parts of a state for a new timeline that continues it. Any database may have
+ * moved away in the part of the log that is lost, so none is served until the controller has
+ * compared them with the other clusters.
+ */
+export function unconfirm({
+  databases,
+  fleet,
+  appliedIndex,
+}: FleetParts & Pick<ReplicatedState, 'appliedIndex'>): FleetParts {
+  if (!fleet) return { databases }
+  return {
+    fleet: { ...fleet, unconfirmedIndex: fleet.unconfirmedIndex || appliedIndex },
+    // Stored cursors of the change feed may be ahead of this state, so they lose their validity.
+    databases: databases.map((it) =>
+      it.placement ? { ...it, placement: { ...it.placement, feedIdentity: undefined } } : it,
+    ),
+  }
+}

@@ -1,0 +1,117 @@
+import { type Clock, sleep } from '@quorumlite/runtime'
+import { QuorumliteError, stateOf } from '@quorumlite/wire'
+import type { Database } from '../state-machine/database-catalog.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { CommitProposer } from './commit-proposer.ts'
+
+/** A database that stays frozen for this long is active again, because its mover may be gone. */
+const FROZEN_MS_MAX = 2_000
+/** How long a freeze waits for transactions, and then for writes. */
+const DRAIN_MS_MAX = 1_000
+const DRAIN_POLL_MS = 1
+
+export interface PlacementGateOptions {
+  readonly state: StateMachine
+  readonly commits: CommitProposer
+  readonly clock: Clock
+}
+
+/** Tells whether work that has begun in a database still runs. */
+export interface RunningWork {
+  readonly hasTransactions: () => boolean
+  readonly hasWrites: () => boolean
+}
+
+/** Makes the writes of one database wait on the leader during the last steps of its move. */
+export class PlacementGate {
+  readonly #options: PlacementGateOptions
+  /** The databases that are about to be frozen, by name. Each refuses BEGIN already. */
+  readonly #draining = new Map<string, { holdsWrites: boolean }>()
+  /** When this leader first saw each frozen copy, by the revision of its placement. */
+  #frozenSinceMs = new Map<number, number>()
+
+  constructor(options: PlacementGateOptions) {
+    this.#options = options
+  }
+
+  holdsWrites(name: string): boolean {
+    const { fleet, databases } = this.#options.state
+    if (!fleet) return false
+    if (this.#draining.get(name)?.holdsWrites) return true
+    const serving = databases.find(name)
+    if (serving) return stateOf(serving) === 'frozen'
+    return !databases.isUnconfirmed && databases.copiesOf(name).some(isSealed)
+  }
+
+  /** Returns a retryable error if no transaction may begin in the database now. */
+  beginRefusal(name: string): QuorumliteError | undefined {
+    if (!this.#draining.has(name) && !this.holdsWrites(name)) return undefined
+    return new QuorumliteError('UNAVAILABLE', `database '${name}' is moving to another cluster`)
+  }
+
+  /**
+   * Waits for the transactions of a database while other writes continue, and then holds new writes
+   * back and waits for those in flight. They stay held until the returned function is called.
+   *
+   * @throws QuorumliteError DATABASE_BUSY if they take too long, unless `force` is set
+   */
+  async drain(name: string, work: RunningWork, force: boolean): Promise<() => void> {
+    const busy = (what: string): QuorumliteError =>
+      new QuorumliteError('DATABASE_BUSY', `database '${name}' is busy with ${what}`)
+    if (this.#draining.has(name)) throw busy('another move')
+    const phase = { holdsWrites: false }
+    this.#draining.set(name, phase)
+    const reopen = (): void => void this.#draining.delete(name)
+    const isIdle = (await this.#ends(work.hasTransactions)) || force
+    phase.holdsWrites = isIdle
+    if (isIdle && ((await this.#ends(work.hasWrites)) || force)) return reopen
+    reopen()
+    throw busy(isIdle ? 'a long write' : 'a transaction')
+  }
+
+  /** Thaws the databases that have been frozen for too long. Called at each tick of the leader. */
+  tick(): void {
+    const { state, commits, clock } = this.#options
+    if (!state.fleet || state.databases.isUnconfirmed) return
+    const nowMs = clock.nowMs()
+    const sinceMs = new Map<number, number>()
+    for (const { name, placement } of state.databases.unsettled) {
+      if (placement?.state !== 'frozen') continue
+      const { revision } = placement
+      const frozenAtMs = this.#frozenSinceMs.get(revision) ?? nowMs
+      if (nowMs - frozenAtMs < FROZEN_MS_MAX) {
+        sinceMs.set(revision, frozenAtMs)
+        continue
+      }
+      const active = { ...placement, state: 'active', peer: undefined }
+      const value = { name, revision, placement: active, checksum: '', isUnconfirmed: false }
+      const change = { kind: 'changePlacement', value } as const
+      commits.proposeInternal(
+        { kind: 'changeFleet', value: { ...INTERNAL, change } },
+        { onApplied: () => undefined },
+      )
+    }
+    this.#frozenSinceMs = sinceMs
+  }
+
+  async #ends(isRunning: () => boolean): Promise<boolean> {
+    const { clock } = this.#options
+    const endMs = clock.nowMs() + DRAIN_MS_MAX
+    while (isRunning()) {
+      if (clock.nowMs() >= endMs) return false
+      await sleep(clock, DRAIN_POLL_MS)
+    }
+    return true
+  }
+}
+
+const NO_BYTES = new Uint8Array(0)
+const INTERNAL = {
+  request: { session: 0, sequenceNumber: 0, lowWatermark: 0 },
+  page1: NO_BYTES,
+  checksum: NO_BYTES,
+}
+
+function isSealed(database: Database): boolean {
+  return stateOf(database) === 'sealed'
+}

@@ -1,0 +1,159 @@
+// Answers the requests with which the package `fleet` reads the state of a cluster.
+
+import { createHash } from 'node:crypto'
+import {
+  type AccessExport,
+  type ClientRequestBodies,
+  CLUSTER_FAMILY_BYTES,
+  type DatabaseList,
+  type DatabaseState,
+  DIRECTORY_DATABASE,
+  encodeParameters,
+  encodeStatement,
+  type ListDatabasesRequest,
+  PAGE_BYTES,
+  toHex,
+} from '@quorumlite/wire'
+import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
+import type { Replica } from '../replica/replica.ts'
+import {
+  type AccessTable,
+  encodePrincipal,
+  isJoinToken,
+} from '../replica/state-machine/access-table.ts'
+import type { Database } from '../replica/state-machine/database-catalog.ts'
+
+/** The time that SQL has taken counts half as much after about ten minutes. */
+const DECAY_MS = 15 * 60_000
+
+export class FleetHandler {
+  readonly #replica: Replica
+  /** For each database that has run SQL on this node: the share of the time, as of `atMs`. */
+  readonly #busy = new WeakMap<Database, { share: number; atMs: number }>()
+  #digests: { revision: object; byName: Map<string, string>; all: string } | undefined
+
+  constructor(replica: Replica) {
+    this.#replica = replica
+    replica.sql.on('sqlTime', ({ times }) => {
+      if (!replica.state.fleet) return
+      const atMs = replica.clock.nowMs()
+      for (const { database: id, ms } of times) {
+        const database = replica.state.databases.get(id)
+        if (database)
+          this.#busy.set(database, { share: this.#busyOf(database, atMs) + ms / DECAY_MS, atMs })
+      }
+    })
+  }
+
+  /** Returns the parts of the answer to a `listDatabases` that has the field `copies`. */
+  listCopies({
+    copies,
+    name,
+  }: ListDatabasesRequest): Pick<DatabaseList, 'databases' | 'fleet' | 'load'> {
+    const { state, clock } = this.#replica
+    const { databases, access, fleet } = state
+    const candidates = name
+      ? databases.copiesOf(name)
+      : copies === 'all'
+        ? [...databases.all()]
+        : copies === 'unsettled'
+          ? [...databases.unsettled]
+          : []
+    const listed = candidates.filter((it) => !it.provisional && it.name !== DIRECTORY_DATABASE)
+    const nowMs = clock.nowMs()
+    const { diskFreeBytes, diskReserveBytes } = this.#replica.status({
+      withoutDatabases: true,
+    }).storage
+    // A request for one name precedes each read that attaches a mirror, so it skips the sums.
+    const all = name ? [] : [...databases.all()]
+    const load = {
+      databases: databases.size,
+      pages: databases.pageCount,
+      roomPages:
+        diskFreeBytes === undefined
+          ? undefined
+          : Math.max(0, Math.floor((diskFreeBytes - diskReserveBytes) / PAGE_BYTES)),
+      busy: all.reduce(
+        (sum, it) => sum + (databases.isHidden(it) ? 0 : this.#busyOf(it, nowMs)),
+        0,
+      ),
+      busyByDatabase: listed.map((it) => this.#busyOf(it, nowMs)),
+      accessDigest: name ? '' : this.#digestsOf(access).all,
+      grantees: name ? access.granteesOf(name) : [],
+    }
+    return { databases: listed.map((it) => this.#withPlacement(it)), fleet, load }
+  }
+
+  exportAccess(names: readonly string[]): AccessExport {
+    const { state, reads } = this.#replica
+    const { access } = state
+    const wanted = new Set(names)
+    const digests = names.length === 0 ? this.#digestsOf(access).byName : new Map<string, string>()
+    return {
+      position: reads.positionAt(state.appliedIndex),
+      principals: names.flatMap((name) => access.principal(name) ?? []).map(encodePrincipal),
+      tokens: [...access.tokens()].filter((it) => wanted.has(it.principal) && !isJoinToken(it)),
+      names: [...digests.keys()],
+      digests: [...digests.values()],
+    }
+  }
+
+  /** Gives a database from before the fleet a placement, whose identity survives a restore. */
+  #withPlacement(database: Database): DatabaseState {
+    if (database.placement) return { ...database }
+    const family = toHex(this.#replica.state.clusterId.subarray(-CLUSTER_FAMILY_BYTES))
+    const identity = `${family}-${database.id}`
+    const placement = { state: 'active', identity, generation: 0, revision: 0, changedAtMs: 0 }
+    return { ...database, placement }
+  }
+
+  #busyOf(database: Database, nowMs: number): number {
+    const busy = this.#busy.get(database)
+    return busy ? busy.share * Math.exp((busy.atMs - nowMs) / DECAY_MS) : 0
+  }
+
+  /** The digests of the principals and of all together. They do not depend on any order. */
+  #digestsOf(access: AccessTable): { byName: Map<string, string>; all: string } {
+    if (this.#digests?.revision === access.revision) return this.#digests
+    const sums = new Map<string, bigint>()
+    for (const principal of access.principals()) {
+      const { id, name, grants } = principal
+      const describe = (): unknown => [id, name, [...grants].map(String).toSorted()]
+      sums.set(name, hashOf(principal, describe))
+    }
+    for (const token of access.tokens()) {
+      const { id, principal, expiresAtMs } = token
+      const sum = sums.get(principal)
+      if (sum !== undefined)
+        sums.set(principal, sum ^ hashOf(token, () => [id, principal, expiresAtMs]))
+    }
+    const all = [...sums.values()].reduce((a, b) => a ^ b, 0n).toString(36)
+    const byName = new Map([...sums].map(([name, sum]) => [name, sum.toString(36)]))
+    this.#digests = { revision: access.revision, byName, all }
+    return this.#digests
+  }
+}
+
+/** Principals and tokens are immutable, so each is hashed only once. */
+const HASHES = new WeakMap<object, bigint>()
+
+function hashOf(record: object, describe: () => unknown): bigint {
+  const hash =
+    HASHES.get(record) ??
+    createHash('sha256').update(JSON.stringify(describe())).digest().readBigUInt64LE()
+  HASHES.set(record, hash)
+  return hash
+}
+
+/**
+ * Returns the query of the directory that answers a `locate`. The client has a role only for the
+ * database that it names, and so cannot send the query itself.
+ *
+ * @throws QuorumliteError UNAVAILABLE while the directory may be outdated
+ */
+export function toLocateQuery({ state }: Replica, name: string): ClientRequestBodies['query'] {
+  if (state.databases.isUnconfirmed) throw state.databases.whyAbsent(name)
+  const sql = 'select identity, cluster, generation from placement where name = ?'
+  const statement = encodeStatement({ sql, parameters: encodeParameters([name]) })
+  return { ...LINEARIZABLE, database: DIRECTORY_DATABASE, statement, window: 0 }
+}

@@ -1,0 +1,19 @@
+// quorumlite/fleet: a client of several clusters that share their databases. See docs/guides/fleet.md.
+
+export {
+  connectFleet,
+  type DatabaseLocation,
+  type DrainOptions,
+  type DrainProgress,
+  type Fill,
+  type Fleet,
+  type FleetClusterStatus,
+  type FleetOverview,
+  type FleetPlan,
+  type FleetPolicy,
+  type MoveOptions,
+  type MoveStatus,
+  type PlacementOptions,
+  type PlannedMove,
+} from '@quorumlite/fleet'
+export type { FleetOptions } from './fleet/fleet-layout.ts'

@@ -1,0 +1,236 @@
+// What `open` does for its option `fleet`. It imports this file only if that option is given.
+
+import { join } from 'node:path'
+import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import { Clusters, type Fleet, FleetClient, joinFleet, toClustersOptions } from '@quorumlite/fleet'
+import {
+  type NodeHealth,
+  type NodeInfo,
+  type ReadMetrics,
+  resolveStopOptions,
+  SECRET_FILE,
+  type StopOptions,
+} from '@quorumlite/node'
+import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
+import { isSameTimeline, OptionError, QuorumliteError } from '@quorumlite/wire'
+import { createLocalDatabase } from '../local/local-database.ts'
+import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
+import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
+import { archiveUrlOf, type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
+import type { AgentTask } from './leader-agent.ts'
+import { superviseAgent } from './supervise-agent.ts'
+
+/**
+ * Starts the node, and resolves when it is ready. Outside the home it also resolves when the node
+ * has to wait, for example for its two partners, and another cluster answers.
+ */
+export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Promise<Quorumlite> {
+  const layout = await resolveLayout(fleet, options)
+  const { own, seeds } = layout
+  const isHome = own.name === seeds[0]!.name
+  if (!isHome && options.secret === undefined)
+    throw new OptionError('secret', 'is needed, because all clusters of a fleet have the same one')
+  const secret = options.secret ?? { file: join(options.dataDir, SECRET_FILE) }
+  const clientOptions = { ...options.client, secret, database: options.database ?? 'main' }
+  const starting = new AbortScope(options.signal)
+  const routing = new AbortScope(starting.signal)
+  let resolve!: (routing: Routing) => void
+  const routed = new Promise<Routing>((settle) => (resolve = settle))
+  let joining: Promise<Routing | undefined> | undefined
+  let reason = 'the node is starting'
+  const onWaiting = (latest: string): void => {
+    reason = latest
+    options.onWaiting?.(latest)
+    joining ??= isHome ? undefined : joinAsRouter()
+  }
+  const joinAsRouter = async (): Promise<Routing | undefined> => {
+    const groups = seeds.filter(({ name }) => name !== own.name).map(({ addresses }) => addresses)
+    while (!routing.signal.aborted) {
+      const joined = await joinFleet(
+        { ...clientOptions, signal: routing.signal },
+        groups,
+        seeds,
+        own.name,
+      ).catch(() => sleep(systemClock, JOIN_RETRY_MS, routing.signal).then(() => undefined))
+      if (!joined) continue
+      resolve(joined)
+      return joined
+    }
+    return undefined
+  }
+  const opening = openEmbedded({
+    ...options,
+    ...layout.node,
+    ...(options.archive && {
+      archive: { ...options.archive, url: archiveUrlOf(options.archive.url, own.name) },
+    }),
+    // Without a callback, the node warns by itself when it waits for long.
+    ...(!isHome && { onWaiting }),
+    signal: starting.signal,
+  })
+  const failure = await Promise.race([opening, routed]).then(
+    () => undefined,
+    (error: unknown) => ({ error }),
+  )
+  routing.abort()
+  const joined = await joining
+  if (failure) {
+    await joined?.fleet.close()
+    throw failure.error
+  }
+  starting.detach()
+  const clusters = joined?.clusters ?? new Clusters(toClustersOptions(clientOptions, seeds))
+  const node = joined ? undefined : await opening
+  const client = joined?.fleet ?? FleetClient.open(clusters, node!.client, own.name)
+  const parts = { layout, options, secret, clusters, starting, opening, waitsFor: () => reason }
+  return new FleetMember(client, node, parts)
+}
+
+const JOIN_RETRY_MS = 1_000
+
+interface Routing {
+  readonly fleet: Fleet
+  readonly clusters: Clusters
+}
+
+interface MemberParts {
+  readonly layout: FleetLayout
+  readonly options: OpenOptions
+  readonly secret: OpenOptions['secret']
+  readonly clusters: Clusters
+  /** Aborts the start of the node. */
+  readonly starting: AbortScope
+  readonly opening: Promise<EmbeddedNode>
+  readonly waitsFor: () => string
+}
+
+/** A process of a fleet. Its client is that of the fleet, and its node may still be waiting. */
+class FleetMember implements Quorumlite {
+  readonly fleet: Fleet
+  readonly client: Fleet
+  readonly db: EmbeddedDatabase
+  readonly failed: Promise<Error>
+  readonly #parts: MemberParts
+  readonly #databases = new Map<string, EmbeddedDatabase>()
+  readonly #stop = new AbortScope()
+  #node: EmbeddedNode | undefined
+  #failure: Error | undefined
+  #agent: Promise<void> | undefined
+  #closing: Promise<CloseResult> | undefined
+
+  constructor(fleet: Fleet, node: EmbeddedNode | undefined, parts: MemberParts) {
+    this.fleet = this.client = fleet
+    this.#parts = parts
+    this.db = this.database(fleet.name)
+    if (node) this.#attach(node)
+    this.failed = parts.opening.then(
+      (opened) => (node ? opened : this.#attach(opened)).failed,
+      (cause: Error) =>
+        this.#stop.signal.aborted ? new Promise(() => undefined) : (this.#failure = cause),
+    )
+  }
+
+  get cluster(): Cluster {
+    // Rights are changed for the whole fleet.
+    return Object.assign(clusterOf(this.#started.client), { access: this.fleet.access })
+  }
+
+  get node(): NodeInfo {
+    return this.#started.node
+  }
+
+  get http(): Quorumlite['http'] {
+    return this.#node?.http
+  }
+
+  get metrics(): ReadMetrics {
+    return this.#started.metrics
+  }
+
+  health(): NodeHealth {
+    const reason = this.#failure?.message ?? this.#parts.waitsFor()
+    return this.#node?.health() ?? { live: !this.#failure, ready: false, leader: false, reason }
+  }
+
+  database(name: string): EmbeddedDatabase {
+    const database = this.#databases.get(name) ?? this.#createDatabase(name)
+    this.#databases.set(name, database)
+    return database
+  }
+
+  async close(options?: StopOptions): Promise<CloseResult> {
+    this.#closing ??= this.#close(resolveStopOptions(options))
+    return this.#closing
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  get #started(): EmbeddedNode {
+    if (this.#node) return this.#node
+    const message = `the node of this process has not started: ${this.health().reason}`
+    throw new QuorumliteError('UNAVAILABLE', message, {
+      hint: 'Calls through `fleet` and `db` work meanwhile.',
+    })
+  }
+
+  #attach(node: EmbeddedNode): EmbeddedNode {
+    const { layout, options, secret, clusters } = this.#parts
+    this.#node = node
+    clusters.adopt(layout.own.name, node.client, false)
+    const createTask = (): AgentTask => {
+      const addresses = node.node.members.flatMap((member) => member.addresses)
+      // A cluster that has bootstrapped has no option `peers`.
+      const own = layout.own.addresses.length > 0 ? layout.own : { ...layout.own, addresses }
+      return { own, seeds: layout.seeds, addresses, secret }
+    }
+    this.#agent = superviseAgent({
+      createTask,
+      isLeader: () => node.health().leader,
+      isInline: options.threads === 'inline',
+      signal: this.#stop.signal,
+      onProblem: (message) => node.emit({ kind: 'fleetProblem', message }),
+    })
+    return node
+  }
+
+  #createDatabase(name: string): EmbeddedDatabase {
+    const remote = this.fleet.database(name)
+    const own = (): EmbeddedNode => {
+      if (this.#started.localDatabases.has?.(name) ?? true) return this.#started
+      const message = `the node of this process does not have database '${name}'`
+      throw new QuorumliteError('DATABASE_MOVED', message)
+    }
+    const local = createLocalDatabase({
+      name,
+      databases: {
+        connect: (database) => own().localDatabases.connect(database),
+        touch: (owner) => this.#started.localDatabases.touch?.(owner),
+        close: () => undefined,
+      },
+      integers: this.#parts.options.client?.integers,
+      assertReadable: () => own().assertLocalReads(),
+      waitFor: async (position, options = {}) => {
+        // A position of another cluster says nothing here, so the node waits for the present state.
+        const { client, node } = this.#started
+        const isOwn = position && client.position && isSameTimeline(position, client.position)
+        const recency = isOwn ? ({ consistency: 'session', position } as const) : {}
+        await client
+          .database(name)
+          .query('select 1', [], { ...options, ...recency, readFrom: node.nodeId })
+      },
+    })
+    return Object.assign(remote, { local })
+  }
+
+  async #close(options: Required<StopOptions>): Promise<CloseResult> {
+    this.#node?.announceStop()
+    this.#stop.abort()
+    this.#parts.starting.abort()
+    await this.fleet.close({ drainMs: options.drainMs })
+    const node = await this.#parts.opening.catch(() => undefined)
+    await this.#agent
+    return (await node?.close(options)) ?? {}
+  }
+}

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+import { InlineFleet } from '../../support/inline-fleet.ts'
+import { startFleet, useFleet } from './start-fleet.ts'
+
+test('a cluster with data becomes a fleet while its clients go on writing', async () => {
+  const home = await InlineCluster.start({ seed: 1 })
+  const client = await home.connect()
+  await home.run(client.createDatabase('old'))
+  await home.run(client.database('old').execute('create table t (v)'))
+  let [written, isWriting] = [0, true]
+  const writing = (async () => {
+    for (; isWriting; written++) await client.database('old').execute('insert into t values (1)')
+  })()
+  const world = new InlineFleet(home, { seed: 1, nodes: 1 })
+  await world.awaitConfirmed()
+  await world.addCluster()
+  isWriting = false
+  await home.run(writing)
+  const { fleet, run, codeOf } = await useFleet(world)
+  expect(await run(fleet.database('old').query('select count(*) n from t'))).toEqual([
+    { n: written },
+  ])
+  expect(await codeOf(fleet.createDatabase('old', { cluster: 'c2' }))).toBe('DATABASE_EXISTS')
+  expect(await codeOf(client.createDatabase('other'))).toBe('FLEET_REQUIRED')
+  await run(fleet.move('old', 'c2'))
+  expect(await codeOf(client.database('old').query('select 1'))).toBe('DATABASE_MOVED')
+  expect((await run(fleet.databases())).map(({ name, cluster }) => [name, cluster]).sort()).toEqual(
+    [
+      ['main', 'c1'],
+      ['old', 'c2'],
+    ],
+  )
+})
+
+test('new databases spread over the clusters, also as copies of a template', async () => {
+  const { fleet, run, create } = await startFleet({ clusters: 3 })
+  await create('template', 'c1')
+  await run(fleet.database('template').execute('insert into t values (randomblob(100000))'))
+  for (let i = 0; i < 12; i++) await run(fleet.copyDatabase('template', `tenant-${i}`))
+  const tenants = (await run(fleet.databases())).filter(({ name }) => name.startsWith('tenant'))
+  expect(new Set(tenants.map(({ cluster }) => cluster))).toEqual(new Set(['c1', 'c2', 'c3']))
+  const read = (name: string): Promise<unknown> =>
+    run(fleet.database(name).query('select hex(v) from t'))
+  for (const { name } of tenants) expect(await read(name)).toEqual(await read('template'))
+})
+
+test('of several creations of one name, one succeeds, and a dropped name is free again', async () => {
+  const { world, fleet, run, codeOf, copiesOf } = await startFleet({ clusters: 3 })
+  const creations = ['c1', 'c2', 'c3'].map((cluster) => fleet.createDatabase('a', { cluster }))
+  const outcomes = await run(Promise.allSettled(creations))
+  expect(outcomes.map((it) => ('reason' in it ? it.reason.code : 'ok')).sort()).toEqual([
+    'DATABASE_EXISTS',
+    'DATABASE_EXISTS',
+    'ok',
+  ])
+  expect(copiesOf('a')).toHaveLength(1)
+  const other = await world.connect()
+  for (const cluster of ['c2', 'c3', 'c1']) {
+    await run(other.database('a').execute('create table t (v)'))
+    await run(fleet.dropDatabase('a'))
+    expect(await codeOf(other.database('a').query('select 1'))).toBe('DATABASE_NOT_FOUND')
+    await run(fleet.createDatabase('a', { cluster }))
+    expect((await run(other.locate('a'))).cluster).toBe(cluster)
+  }
+})
+
+test('without the home, databases elsewhere work, even for a new client', async () => {
+  const { world, fleet, run, codeOf, create } = await startFleet()
+  await create('a', 'c2')
+  world.home.crash(0)
+  await run(fleet.database('a').execute('insert into t values (1)'))
+  const late = await world.connect()
+  expect(await run(late.database('a').query('select v from t'))).toEqual([{ v: 1 }])
+  expect(await codeOf(fleet.createDatabase('b'))).toMatch(/TIMEOUT|NO_LEADER|UNAVAILABLE/)
+  await world.home.startNode(0)
+  await run(fleet.createDatabase('b'))
+})
+
+test('a global database can be attached anywhere, and shows every acknowledged write', async () => {
+  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({ clusters: 3 })
+  await create('plans', 'c1')
+  await create('a', 'c2')
+  const reader = await world.connect()
+  const count = (): Promise<unknown> =>
+    reader.database('a').query('select count(*) n from app.t', [], { attach: { app: 'plans' } })
+  expect(await codeOf(count())).toBe('DATABASES_APART')
+  await run(fleet.setGlobal('plans', true))
+  let n = 0
+  for (const cluster of ['c1', 'c3', 'c2', 'c1']) {
+    await run(fleet.move('plans', cluster))
+    for (const bytes of [1, 3_000_000, 1]) {
+      await run(fleet.database('plans').execute('insert into t values (randomblob(?))', [bytes]))
+      expect(await run(count())).toEqual([{ n: ++n }])
+    }
+  }
+  await run(fleet.setGlobal('plans', false))
+  await world.until(() => copiesOf('plans').length === 1, 'end of the mirrors', 300_000)
+  expect(await codeOf(count())).toBe('DATABASES_APART')
+  expect(world.problems).toEqual([])
+})
