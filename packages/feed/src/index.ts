@@ -18,6 +18,13 @@ export {
   liveQuery,
   type LiveQueryOptions,
 } from './live/live-query.ts'
+export {
+  deliverMessages,
+  type MessageDelivery,
+  type MessageDeliveryOptions,
+} from './outbox/deliver-messages.ts'
+export type { MessageEffect, MessageHandlers } from './outbox/deliver-oldest.ts'
+export { message, OUTBOX_SCHEMA } from './outbox/message.ts'
 export { valueToJson } from './value-json.ts'
 export {
   type ChangeSettings,

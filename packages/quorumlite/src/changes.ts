@@ -1,6 +1,6 @@
 /**
- * Everything that follows the commits of a database: the change feed, webhooks, changesets and live
- * queries. See docs/guides/changes.md and docs/guides/live-queries.md.
+ * Everything that follows the commits of a database: the change feed, webhooks, changesets, live
+ * queries and the outbox. See changes.md, live-queries.md and outbox.md in docs/guides.
  *
  * @module quorumlite/changes
  */
@@ -31,6 +31,7 @@ export {
   type ColumnInfo,
   type Cursor,
   type DeleteChange,
+  deliverMessages,
   deliverWebhook,
   disableChanges,
   enableChanges,
@@ -41,6 +42,12 @@ export {
   type LiveQuery,
   liveQuery,
   type LiveQueryOptions,
+  message,
+  type MessageDelivery,
+  type MessageDeliveryOptions,
+  type MessageEffect,
+  type MessageHandlers,
+  OUTBOX_SCHEMA,
   type ReloadChange,
   removeWebhook,
   type ResetChange,

@@ -314,6 +314,16 @@ export const ERROR_CODES = {
     hint: 'Check the receiver: it has to answer with a status from 200 to 299 in time. The message is sent again until it does.',
   },
 
+  // The outbox.
+  MESSAGE_PARKED: {
+    retryable: false,
+    hint: 'Later messages are delivered. Remove the cause, and set `error` of this row in quorumlite_outbox to null to try again. Or delete the row.',
+  },
+  MESSAGES_DELAYED: {
+    retryable: true,
+    hint: 'Nothing is lost, and the delivery is tried again. If this lasts, remove the cause that the message names, or delete the oldest row without `error` from quorumlite_outbox.',
+  },
+
   // Nodes and their disks.
   DISK_FULL: {
     retryable: false,

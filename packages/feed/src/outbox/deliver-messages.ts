@@ -1,0 +1,217 @@
+// Decides when a process looks into which outbox: into all at the start, and later into those that
+// a notice names. Each database with messages has a task, and the tasks take turns.
+//
+// Processes need no lease, because a race is harmless (see deliver-oldest.ts). To save the work of
+// racing, a process that has lost its last race gives the others a head start.
+
+import type { Client, Database } from '@quorumlite/client'
+import { Deadline, originOf, Semaphore } from '@quorumlite/client/internal'
+import { backoffMs } from '@quorumlite/runtime'
+import {
+  checkOption,
+  checkOptions,
+  type Duration,
+  durationMsOf,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import { watchAllCommits } from '../commit-watch.ts'
+import { deliverOldest, type DeliveryParts, type MessageHandlers } from './deliver-oldest.ts'
+
+export interface MessageDeliveryOptions {
+  /**
+   * How long a target remembers a message: milliseconds, a text such as `90 days`, or `forever`. A
+   * source that is restored to an older state than this may repeat a message. Default: `45 days`,
+   * which outlasts the default of the archive.
+   */
+  readonly keep?: Duration | undefined
+  /**
+   * Called with MESSAGE_PARKED for a message that has failed, with MESSAGES_DELAYED after each
+   * attempt that will be repeated, and with the error that ends the delivery. Default: they go to
+   * `process.emitWarning`, except for repeated delays of one database.
+   */
+  readonly onError?: ((error: QuorumliteError) => void) | undefined
+}
+
+export interface MessageDelivery extends AsyncDisposable {
+  /**
+   * Resolves with the error that has ended the delivery, such as CLOSED with the client, or
+   * AUTHENTICATION_FAILED for a revoked token. Failed messages and outages do not end it.
+   */
+  readonly failed: Promise<QuorumliteError>
+  /**
+   * Waits for the messages that are being delivered, and leaves the rest to other processes.
+   * Closing again has no further effect.
+   *
+   * @example
+   * const delivery = await deliverMessages(client, {})
+   * process.once('SIGTERM', () => void delivery.close())
+   */
+  close(): Promise<void>
+}
+
+type Databases = Pick<Client, 'database' | 'databases'>
+
+const OPTIONS_RULE = rule.object<MessageDeliveryOptions>({
+  keep: rule.where("a duration of at least '1h'", (it) => durationMsOf(it) >= 3_600_000),
+  onError: rule.callback,
+})
+/** How many databases a process serves at once. As many again may be repeating a failed attempt. */
+const CONCURRENCY = 16
+const HEAD_START_MS = 500
+const BACKOFF = { firstMs: 250, maxMs: 30_000 }
+/** The name of the task that lists the databases. No database can have this name. */
+const SCAN = '*'
+
+/**
+ * Delivers the messages (see `message`) of all databases that the client may read. Each takes effect
+ * exactly once, in the order of its source. Call it in every process of a service. It needs the
+ * role `write` for sources and targets. Resolves when it has listed the databases, and delivers
+ * until it is closed.
+ *
+ * @throws OptionError
+ * @throws QuorumliteError NO_LEADER, TIMEOUT, CLOSED
+ * @example
+ * await using delivery = await deliverMessages(client, {
+ *   memberAdded: ({ email }: { email: string }, from) => ({
+ *     database: 'main',
+ *     statements: [sql`insert into login values (${email}, ${from})`],
+ *   }),
+ * })
+ */
+export async function deliverMessages<Messages = Record<string, unknown>>(
+  client: Pick<Client, 'database' | 'databases'>,
+  handlers: MessageHandlers<Messages>,
+  options: MessageDeliveryOptions = {},
+): Promise<MessageDelivery> {
+  checkOption('handlers', handlers, rule.anyObject)
+  for (const [kind, handler] of Object.entries(handlers))
+    checkOption(`handlers.${kind}`, handler, rule.required(rule.callback))
+  checkOptions(options, OPTIONS_RULE)
+  const delivery = new Delivery(client, handlers as MessageHandlers, options)
+  try {
+    await delivery.scan()
+    return delivery
+  } catch (error) {
+    await delivery.close()
+    throw error
+  }
+}
+
+class Delivery implements MessageDelivery {
+  readonly failed: Promise<QuorumliteError>
+  readonly #client: Databases
+  readonly #parts: DeliveryParts
+  readonly #onError: MessageDeliveryOptions['onError']
+  readonly #lifetime: Deadline
+  readonly #turns = new Semaphore(CONCURRENCY)
+  /** Repeated attempts have their own turns, because each may last until its time limit. */
+  readonly #retryTurns = new Semaphore(CONCURRENCY)
+  readonly #tasks = new Map<string, Promise<void>>()
+  /** The databases that may have a message which their task has not seen. */
+  readonly #due = new Set<string>()
+  /** The checksums from the last scan, of the databases that have had no message since. */
+  #checksums = new Map<string, string>()
+  #hasLostLastRace = false
+
+  constructor(client: Databases, handlers: MessageHandlers, options: MessageDeliveryOptions) {
+    this.#client = client
+    this.#onError = options.onError
+    this.#parts = {
+      database: (name) => inBackground(client.database(name)),
+      handlers,
+      keepMs: Math.min(durationMsOf(options.keep ?? '45 days'), Number.MAX_SAFE_INTEGER),
+      onParked: (error) => this.#report(error, true),
+    }
+    this.#lifetime = new Deadline({ clock: originOf(client.database('main')).clock })
+    let fail!: (error: QuorumliteError) => void
+    this.failed = new Promise((resolve) => (fail = resolve))
+    const notices = watchAllCommits(client as Client, {
+      notice: ({ kind, name, tables }) => {
+        if (kind !== 'dropped' && (tables?.includes('quorumlite_outbox') ?? true)) this.#wake(name)
+      },
+      gap: () => this.#wake(SCAN),
+      failed: (cause) => {
+        const error =
+          cause instanceof QuorumliteError ? cause : new QuorumliteError('INTERNAL', String(cause))
+        this.#lifetime.end(error)
+        fail(error)
+        // CLOSED deserves no report: a service closes its client when it stops.
+        if (error.code !== 'CLOSED') this.#report(error, true)
+      },
+    })
+    this.#lifetime.onEnd(() => notices[Symbol.dispose]())
+  }
+
+  async close(): Promise<void> {
+    this.#lifetime.end(new QuorumliteError('CLOSED', 'the delivery was closed'))
+    await Promise.all(this.#tasks.values())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** Wakes the databases that have changed since the last scan, and all of them the first time. */
+  async scan(): Promise<void> {
+    const listed = await this.#client.databases()
+    for (const { name, checksum } of listed)
+      if (this.#checksums.get(name) !== checksum) this.#wake(name)
+    this.#checksums = new Map(listed.map(({ name, checksum }) => [name, checksum]))
+  }
+
+  #wake(name: string): void {
+    if (this.#lifetime.reason) return
+    this.#due.add(name)
+    if (!this.#tasks.has(name)) this.#tasks.set(name, this.#runTask(name))
+  }
+
+  /** Works on a database until its outbox is empty. It never rejects. */
+  async #runTask(name: string): Promise<void> {
+    let failures = 0
+    let shouldWait = this.#hasLostLastRace
+    do {
+      try {
+        if (failures > 0) await this.#lifetime.sleep(backoffMs(failures, BACKOFF))
+        else if (shouldWait) await this.#lifetime.sleep(HEAD_START_MS)
+        const turns = failures > 0 ? this.#retryTurns : this.#turns
+        shouldWait = await turns.run(() => this.#takeTurn(name), this.#lifetime)
+        failures = 0
+      } catch (cause) {
+        if (this.#lifetime.reason) break
+        this.#due.add(name)
+        const subject = name === SCAN ? 'all databases' : `database '${name}'`
+        const text = `the messages of ${subject} are delayed: ${(cause as Error).message}`
+        this.#report(new QuorumliteError('MESSAGES_DELAYED', text, { cause }), ++failures === 1)
+      }
+    } while (this.#due.has(name) && !this.#lifetime.reason)
+    this.#tasks.delete(name)
+  }
+
+  /** Delivers at most one message, and resolves with whether another process was faster. */
+  async #takeTurn(name: string): Promise<boolean> {
+    this.#due.delete(name)
+    if (name === SCAN) return this.scan().then(() => false)
+    const outcome = await deliverOldest(name, this.#parts)
+    if (outcome === 'empty') return false
+    this.#due.add(name)
+    // A restore could bring the listed checksum back, together with this message.
+    this.#checksums.delete(name)
+    this.#hasLostLastRace = outcome === 'lost'
+    return outcome === 'lost'
+  }
+
+  #report(error: QuorumliteError, isNews: boolean): void {
+    try {
+      if (this.#onError) this.#onError(error)
+      else if (isNews) process.emitWarning(error.message, { code: error.code, detail: error.hint })
+    } catch (thrown) {
+      process.emitWarning(`onError of deliverMessages has thrown ${String(thrown)}`)
+    }
+  }
+}
+
+/** A handle whose reads leave the report of a recovery to the application's own next call. */
+function inBackground(db: Database): Database {
+  return originOf(db).background.database(db.name)
+}
