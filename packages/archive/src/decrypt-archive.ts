@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { AbortScope } from '@quorumlite/runtime'
-import { checkOptions, QuorumliteError } from '@quorumlite/wire'
+import { archiveUrlOf, checkOptions, HOME_CLUSTER, QuorumliteError } from '@quorumlite/wire'
 import type { DecryptOptions } from './api/options.ts'
 import type { RewriteProgress } from './api/results.ts'
 import { RULES } from './check-options.ts'
@@ -10,7 +10,7 @@ import { README, README_KEY } from './encryption/readme-object.ts'
 import { listEncryptedKeys } from './encryption/stored-headers.ts'
 import { keyInDirectory, NODES_FOLDER } from './objects/object-layout.ts'
 import { DirectoryStore } from './stores/directory-store.ts'
-import { openStore } from './stores/open-store.ts'
+import { openStores } from './fleet-stores.ts'
 import { mapAhead } from './waiting.ts'
 
 /**
@@ -29,23 +29,34 @@ export async function decryptArchive(
 ): Promise<RewriteProgress> {
   checkOptions(options, RULES.decrypt)
   using scope = new AbortScope(options.signal)
-  const source = await requireEncrypted(openStore(url, options, scope.signal))
-  const target = new DirectoryStore(resolve(directory), scope.signal, { singleArchiver: true })
-  for await (const _ of target.list('')) {
+  const stores = await openStores(url, options, scope.signal)
+  await requireEncrypted(stores[0].store)
+  const open = (cluster = HOME_CLUSTER): DirectoryStore =>
+    new DirectoryStore(archiveUrlOf(resolve(directory), cluster), scope.signal, {
+      singleArchiver: true,
+    })
+  for await (const _ of open().list('')) {
     const hint = 'Name a new or empty directory.'
     throw new QuorumliteError('INVALID_ARGUMENT', `${directory} is not empty`, { hint })
   }
-  await target.create(README_KEY, README)
-  const copier = new ObjectCopier(source, target, options.onProgress)
-  const copy = async (key: string): Promise<void> => {
-    if (!key.startsWith(NODES_FOLDER)) await copier.copy(key, keyInDirectory(key))
+  const totals = { objects: 0, bytes: 0 }
+  const copiers: ObjectCopier[] = []
+  for (const { store, cluster } of stores) {
+    const [source, target] = [await requireEncrypted(store), open(cluster)]
+    await target.create(README_KEY, README)
+    const copier = new ObjectCopier(source, target, totals, options.onProgress)
+    copiers.push(copier)
+    const copy = async (key: string): Promise<void> => {
+      if (!key.startsWith(NODES_FOLDER)) await copier.copy(key, keyInDirectory(key))
+    }
+    // Catalogs are listed before the other objects, so the copy has every object that a copied
+    // catalog refers to.
+    for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
   }
-  // Catalogs are listed before the other objects, so the copy has every object that a copied
-  // catalog refers to.
-  for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
-  copier.checkDamage(
-    `the copy in ${directory} is incomplete`,
-    "It has all other objects. 'quorumlite archive verify' on the copy shows what can be restored.",
-  )
-  return copier.totals
+  for (const copier of copiers)
+    copier.checkDamage(
+      `the copy in ${directory} is incomplete`,
+      "It has all other objects. 'quorumlite archive verify' on the copy shows what can be restored.",
+    )
+  return totals
 }

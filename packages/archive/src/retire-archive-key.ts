@@ -10,7 +10,7 @@ import type { EncryptedStore } from './encryption/encrypted-store.ts'
 import { requireEncrypted } from './encryption/check-keys.ts'
 import { ObjectCopier } from './encryption/object-copier.ts'
 import { listEncryptedKeys, readHeader } from './encryption/stored-headers.ts'
-import { openStore } from './stores/open-store.ts'
+import { openStores } from './fleet-stores.ts'
 import { mapAhead, pause } from './waiting.ts'
 
 /**
@@ -46,19 +46,24 @@ export async function retireArchiveKey(
   const { file } = options.keys
   await findOldKey(file, keyId)
   using scope = new AbortScope(options.signal)
-  const store = await requireEncrypted(openStore(url, options, scope.signal))
-  await store.seal.renew()
+  const stores: EncryptedStore[] = []
+  for (const { store } of await openStores(url, options, scope.signal))
+    stores.push(await requireEncrypted(store))
+  for (const { seal } of stores) await seal.renew()
   await pause(WRITERS_SETTLE_MS, options.clock ?? systemClock, scope.signal)
-  const copier = new ObjectCopier(store, store, options.onProgress)
-  for (let pass = 1; (await encryptAgain(store, keyId, copier)) > 0; pass++) {
-    copier.checkDamage(
-      `the key ${keyId} was not retired`,
-      'Bring these objects back from an earlier version, or delete them. Then repeat the command.',
-    )
-    if (pass < PASSES_MAX) continue
-    const message = `the key ${keyId} was not retired, because something keeps writing with it`
-    const hint = `Give all nodes and archivers ${file}, with its keys in this order. Then repeat the command.`
-    throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+  const totals = { objects: 0, bytes: 0 }
+  for (const store of stores) {
+    const copier = new ObjectCopier(store, store, totals, options.onProgress)
+    for (let pass = 1; (await encryptAgain(store, keyId, copier)) > 0; pass++) {
+      copier.checkDamage(
+        `the key ${keyId} was not retired`,
+        'Bring these objects back from an earlier version, or delete them. Then repeat the command.',
+      )
+      if (pass < PASSES_MAX) continue
+      const message = `the key ${keyId} was not retired, because something keeps writing with it`
+      const hint = `Give all nodes and archivers ${file}, with its keys in this order. Then repeat the command.`
+      throw new QuorumliteError('ARCHIVE_REFUSED', message, { hint })
+    }
   }
   // The key is moved to a file of its own, because copies of the archive and earlier versions of
   // its objects still need it.
@@ -66,7 +71,7 @@ export async function retireArchiveKey(
   const retiredFile = `${file}.retired-${keyId}`
   await createPrivateFile(retiredFile, encodeKeyFile([key]))
   await replacePrivateFile(file, encodeKeyFile(others))
-  return { ...copier.totals, retiredFile }
+  return { ...totals, retiredFile }
 }
 
 /** Encrypts all objects that use the key again, with the newest key. Resolves with their number. */

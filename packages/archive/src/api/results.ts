@@ -82,6 +82,8 @@ export interface BackupResult extends ArchivedState {
 }
 
 export interface ArchivedTimeline {
+  /** In the archive of a fleet, the name of the cluster. */
+  readonly cluster?: string
   /**
    * The timeline's folder: `CLUSTER-TIMELINE`. For a history that has diverged from an earlier one,
    * it ends with `-2`, `-3` and so on.
@@ -99,9 +101,10 @@ export interface ArchivedTimeline {
   readonly databases: readonly ArchivedDatabase[]
 }
 
-export interface ArchivedDatabase {
+export interface ArchivedDatabase extends Pick<StoredDatabase, 'placement'> {
   readonly id: number
   readonly name: string
+  /** Also true if it has moved to another cluster of a fleet, which `placement.peer` names. */
   readonly dropped: boolean
   /** The restorable ranges of the timeline during which the database existed. */
   readonly ranges: readonly RestorableRange[]

@@ -11,21 +11,20 @@ export class ObjectCopier {
   readonly #source: ObjectStore
   readonly #target: ObjectStore
   readonly #onProgress: ((progress: RewriteProgress) => void) | undefined
-  readonly #totals = { objects: 0, bytes: 0 }
+  readonly #totals: { objects: number; bytes: number }
   readonly #damaged: string[] = []
 
+  /** It adds what it has copied to `totals`. */
   constructor(
     source: ObjectStore,
     target: ObjectStore,
+    totals: { objects: number; bytes: number },
     onProgress: ((progress: RewriteProgress) => void) | undefined,
   ) {
     this.#source = source
     this.#target = target
+    this.#totals = totals
     this.#onProgress = onProgress
-  }
-
-  get totals(): RewriteProgress {
-    return { ...this.#totals }
   }
 
   /** Copies one object. An object that retention has deleted since it was listed is skipped. */
@@ -34,7 +33,7 @@ export class ObjectCopier {
       const options = { ...(await this.#optionsFor(key)), replace: true }
       await this.#target.create(targetKey, this.#counted(key), options)
       this.#totals.objects++
-      this.#onProgress?.(this.totals)
+      this.#onProgress?.({ ...this.#totals })
     } catch (error) {
       if (!isDamage(error)) throw error
       if (!isMissing(error)) this.#damaged.push(key)
@@ -65,7 +64,7 @@ export class ObjectCopier {
   async *#counted(key: string): AsyncGenerator<Uint8Array> {
     for await (const chunk of this.#source.read(key)) {
       this.#totals.bytes += chunk.length
-      this.#onProgress?.(this.totals)
+      this.#onProgress?.({ ...this.#totals })
       yield chunk
     }
   }

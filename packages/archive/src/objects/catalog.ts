@@ -27,6 +27,7 @@ import {
   MOMENT,
   NAME,
   PAGE_COUNT,
+  PLACEMENT,
   TIME,
 } from './json-document.ts'
 import { TIME_MS_MAX, type CatalogName, type Layout } from './object-layout.ts'
@@ -120,12 +121,12 @@ export interface Base extends Pick<StoredDatabase, 'sequence' | 'pageCount' | 'c
   readonly firstIncrementMs?: number | undefined
 }
 
-export interface Lifetime {
+export interface Lifetime extends Pick<StoredDatabase, 'placement'> {
   readonly id: number
   readonly name: string
   readonly pageCount: number
   readonly created: Moment
-  /** For a dropped database, the last state in which it existed. */
+  /** For a database that was dropped or has moved away, the last state in which it was here. */
   readonly last?: Moment | undefined
 }
 
@@ -252,6 +253,7 @@ const CATALOG = refine(
         pageCount: PAGE_COUNT,
         created: MOMENT,
         last: optional(MOMENT),
+        placement: optional(PLACEMENT),
       }),
       LISTED_MAX,
     ),

@@ -109,7 +109,7 @@ export const NAME: Shape<string> = shape.where('a valid name', (it) =>
 export const MOMENT: Shape<Moment> = shape.object<Moment>({ index: COUNT, timeMs: TIME })
 
 /** A restored cluster continues no copying, so it needs only these fields. */
-const PLACEMENT = shape.object<
+export const PLACEMENT: Shape<Placement> = shape.object<
   Pick<
     Placement,
     'state' | 'identity' | 'generation' | 'revision' | 'changedAtMs' | 'peer' | 'fence' | 'pinned'

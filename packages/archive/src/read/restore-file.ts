@@ -8,6 +8,7 @@ import { ArchiveError } from '../api/archive-error.ts'
 import type { RestoreFileOptions } from '../api/options.ts'
 import { describeMoment } from '../api/parse-time.ts'
 import type { ArchivedDatabase, RestorableRange, RestoredDatabase } from '../api/results.ts'
+import { isTenant } from '../objects/lifetimes.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { PageFile } from './page-file.ts'
 import type { PastState, Target } from './past-state.ts'
@@ -91,7 +92,7 @@ function notFound(
   { moment, databases }: PastState,
   namesakes: readonly ArchivedDatabase[],
 ): ArchiveError {
-  const names = [...databases.values()].filter((it) => !it.provisional).map((it) => it.name)
+  const names = [...databases.values()].filter(isTenant).map((it) => it.name)
   const others = names.slice(0, 10).join(', ') + (names.length > 10 ? ', ...' : '')
   const withId = id === undefined ? '' : ` with the id ${id}`
   const message = `there was no database '${name}'${withId} at ${describeMoment(moment)}`

@@ -1,7 +1,7 @@
 // Which timelines an archive has, and which of them a restore means.
 
 import { isDate } from 'node:util/types'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { DIRECTORY_DATABASE, PAGE_BYTES } from '@quorumlite/wire'
 import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
@@ -198,16 +198,17 @@ export async function describeTimeline(reader: TimelineReader): Promise<Archived
   const ranges = clip(catalog.ranges.with(-1, last), { index, timeMs })
   const withFiles = new Set(catalog.databases.map(({ id }) => id))
   const databases: ArchivedDatabase[] = []
-  for (const { id, name, pageCount, created, last } of lifetimesOf(catalog, events).values()) {
+  for (const lifetime of lifetimesOf(catalog, events).values()) {
+    const { id, name, pageCount, created, last, placement } = lifetime
     if (state.databases.get(id)?.provisional && (await state.describe(id)).provisional) continue
-    if (last && isStaged(name)) continue
+    if ((last && isStaged(name)) || name === DIRECTORY_DATABASE) continue
     const own = clip(ranges, created, last)
     const path = withFiles.has(id) && !last ? layout.database({ id, name }) : undefined
     // Litestream cannot read an encrypted archive.
     const litestreamUrl = path && !layout.store.authenticate ? layout.store.urlOf(path) : undefined
     const bytes = pageCount * PAGE_BYTES
-    if (own.length > 0)
-      databases.push({ id, name, dropped: !!last, ranges: own, bytes, litestreamUrl })
+    const described = { id, name, dropped: !!last, ranges: own, bytes, litestreamUrl }
+    if (own.length > 0) databases.push({ ...described, ...(placement && { placement }) })
   }
   databases.sort((a, b) => (a.name === b.name ? a.id - b.id : a.name < b.name ? -1 : 1))
   return {

@@ -5,6 +5,7 @@ import type { BackupOptions } from '../api/options.ts'
 import type { BackupResult } from '../api/results.ts'
 import { DEFAULT_KEEP, RULES } from '../check-options.ts'
 import type { ArchiveCatalog } from '../objects/catalog.ts'
+import { isTenant } from '../objects/lifetimes.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
 import { openStore } from '../stores/open-store.ts'
@@ -83,7 +84,7 @@ export async function backup(
     index,
     timeMs,
     databases: databases
-      .filter(({ provisional }) => !provisional)
+      .filter(isTenant)
       .map(({ base: _base, created: _created, ...database }) => database),
     bytesWritten: written.bytes,
   }

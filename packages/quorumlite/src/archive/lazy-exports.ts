@@ -4,6 +4,7 @@
 
 import type * as base from '@quorumlite/archive'
 import type { Client } from '@quorumlite/client'
+import type { Fleet } from '@quorumlite/fleet'
 import type { Archive } from './archive-types.ts'
 
 /**
@@ -38,7 +39,7 @@ export async function runArchiver(client: Client, options: base.ArchiverOptions)
  * Adds the present state of all databases to an archive, and ends. It has every write that was
  * acknowledged before the call. Only pages that the archive lacks are uploaded. It succeeds only
  * after it has read back all that a restore of this state needs, and has written again what was
- * damaged.
+ * damaged. For a fleet it backs up all clusters, and reports the position of the home.
  *
  * @throws QuorumliteError ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED, ARCHIVE_DAMAGED, DISK_FULL,
  *   TIMEOUT; PERMISSION_DENIED without the role `admin` for all databases
@@ -50,5 +51,7 @@ export async function backup(
   url: string,
   options?: base.BackupOptions,
 ): Promise<base.BackupResult> {
+  if ((client as Partial<Fleet> | undefined)?.overview)
+    return (await import('./backup-fleet.ts')).backupFleet(client as Fleet, url, options)
   return (await import('@quorumlite/archive')).backup(client, url, options)
 }

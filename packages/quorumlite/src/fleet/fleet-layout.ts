@@ -11,7 +11,7 @@ import {
   toMultiaddr,
   withoutPeer,
 } from '@quorumlite/transport'
-import { checkOption, OptionError, rule, throwIfAborted } from '@quorumlite/wire'
+import { checkOption, HOME_CLUSTER, OptionError, rule, throwIfAborted } from '@quorumlite/wire'
 
 /** Give either `peers`, or `home` and `cluster`. An empty object makes this cluster the home. */
 export interface FleetOptions {
@@ -35,15 +35,14 @@ export interface FleetLayout {
   readonly node: Pick<NodeOptions, 'peers' | 'size'>
 }
 
-const HOME = 'c1'
 const CLUSTER_SIZE = 3
 const RETRY_MS = 1_000
 const FLEET_RULE = rule.object<FleetOptions>({
   peers: rule.array(ADDRESS_RULE),
   home: rule.array(ADDRESS_RULE),
   cluster: rule.where(
-    `up to 32 letters, digits and dashes, and not ${HOME}`,
-    (it) => typeof it === 'string' && /^[a-z\d][a-z\d-]{0,31}$/i.test(it) && it !== HOME,
+    `up to 32 letters, digits and dashes, and not ${HOME_CLUSTER}`,
+    (it) => typeof it === 'string' && /^[a-z\d][a-z\d-]{0,31}$/i.test(it) && it !== HOME_CLUSTER,
   ),
 })
 
@@ -53,8 +52,8 @@ export async function resolveLayout(fleet: FleetOptions, node: NodeOptions): Pro
   const { peers, home, cluster } = fleet
   if (!peers) {
     if (!home?.length !== !cluster) throw new OptionError('fleet', 'needs both home and cluster')
-    const own = { name: cluster ?? HOME, addresses: node.peers ?? [] }
-    return { own, seeds: [home?.length ? { name: HOME, addresses: home } : own], node: {} }
+    const own = { name: cluster ?? HOME_CLUSTER, addresses: node.peers ?? [] }
+    return { own, seeds: [home?.length ? { name: HOME_CLUSTER, addresses: home } : own], node: {} }
   }
   if (home || cluster || node.peers || node.bootstrap || node.size)
     throw new OptionError(
@@ -110,11 +109,4 @@ async function findOwnEntry(peers: readonly string[], node: NodeOptions): Promis
     await sleep(systemClock, RETRY_MS, node.signal)
     throwIfAborted(node.signal)
   }
-}
-
-/** The URL of a cluster's archive. That of the home stays where it was before the fleet. */
-export function archiveUrlOf(url: string, cluster: string): string {
-  if (cluster === HOME || typeof url !== 'string') return url
-  const at = url.includes('://') && url.includes('?') ? url.indexOf('?') : url.length
-  return `${url.slice(0, at).replace(/\/+$/, '')}/clusters/${cluster}${url.slice(at)}`
 }

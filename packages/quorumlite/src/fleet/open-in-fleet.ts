@@ -12,11 +12,11 @@ import {
   type StopOptions,
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
-import { isSameTimeline, OptionError, QuorumliteError } from '@quorumlite/wire'
+import { archiveUrlOf, isSameTimeline, OptionError, QuorumliteError } from '@quorumlite/wire'
 import { createLocalDatabase } from '../local/local-database.ts'
 import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
-import { archiveUrlOf, type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
+import { type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
 import type { AgentTask } from './leader-agent.ts'
 import { superviseAgent } from './supervise-agent.ts'
 

@@ -1,5 +1,10 @@
 import type { Command } from '@commander-js/extra-typings'
-import type { ArchivedTimeline, ArchiverStatus, RestorableRange } from '@quorumlite/archive'
+import type {
+  ArchivedDatabase,
+  ArchivedTimeline,
+  ArchiverStatus,
+  RestorableRange,
+} from '@quorumlite/archive'
 import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -174,7 +179,13 @@ function logChanges(json: boolean, io: CommandIo): (status: ArchiverStatus) => v
   }
 }
 
-function describeTimeline({ id, ranges, databases }: ArchivedTimeline, withUrls: boolean): string {
+function describeEnd({ dropped, placement }: ArchivedDatabase): string {
+  if (placement?.state !== 'released') return dropped ? 'dropped' : ''
+  return placement.peer ? `moved to ${placement.peer}` : 'superseded'
+}
+
+function describeTimeline(timeline: ArchivedTimeline, withUrls: boolean): string {
+  const { id, cluster, ranges, databases } = timeline
   const describeRange = ({ from, to }: RestorableRange): string =>
     `  ${describeMoment(from)} to ${describeMoment(to)}`
   const time = (timeMs: number | undefined): string =>
@@ -185,13 +196,13 @@ function describeTimeline({ id, ranges, databases }: ArchivedTimeline, withUrls:
     toMib(database.bytes),
     time(database.ranges[0]?.from.timeMs),
     time(database.ranges.at(-1)?.to.timeMs),
-    database.dropped ? 'dropped' : '',
+    describeEnd(database),
   ])
   const more = (count: number, what: string): string[] =>
     count > ROWS_MAX ? [`and ${count - ROWS_MAX} ${what}`] : []
   const urls = withUrls ? databases.flatMap(({ litestreamUrl }) => litestreamUrl ?? []) : []
   return [
-    `timeline ${printable(id)} can be restored`,
+    `timeline ${printable(id)}${cluster ? ` of cluster ${cluster}` : ''} can be restored`,
     ...ranges.slice(-ROWS_MAX).map(describeRange),
     ...more(ranges.length, 'earlier ranges: --json shows all'),
     '',
