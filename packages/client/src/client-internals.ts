@@ -56,7 +56,10 @@ export function accessRequestsOf(
 }
 
 /** The client that a database handle belongs to, with that client's settings. */
-export interface DatabaseOrigin extends Pick<ClientContext, 'clock' | 'integers' | 'timeoutMs'> {
+export interface DatabaseOrigin extends Pick<
+  ClientContext,
+  'clock' | 'integers' | 'timeoutMs' | 'fleet'
+> {
   readonly client: Client
   /** The client itself, or the view of it from `forwarding` that has made the handle. */
   readonly view: Client
@@ -78,7 +81,7 @@ export function originOf(database: Database): DatabaseOrigin {
     const message = 'expected a database of open() or connect(), such as ql.db or a client'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
-  const { clock, integers, timeoutMs, forwardedFor } = context
+  const { clock, integers, timeoutMs, forwardedFor, fleet } = context
   const view = forwardedFor ? client.forwarding(forwardedFor) : client
   return {
     client,
@@ -88,6 +91,7 @@ export function originOf(database: Database): DatabaseOrigin {
     clock,
     integers,
     timeoutMs,
+    fleet,
   }
 }
 

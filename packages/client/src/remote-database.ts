@@ -117,6 +117,12 @@ export interface DatabaseRouter {
     deadline: Deadline,
     call: (cluster: ClientContext, options: Options) => Promise<T>,
   ): Promise<T>
+  /**
+   * Returns the client of the cluster that has the database now.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND
+   */
+  clientOf(name: string, deadline: Deadline): Promise<Database>
   close(): Promise<void>
 }
 

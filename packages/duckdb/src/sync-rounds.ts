@@ -226,7 +226,7 @@ export class SyncRounds {
     this.#versions = new Map(
       listed
         .filter(({ name }) => this.#isSelected(name))
-        .map(({ name, id, sequence }) => [name, versionOf(client.position!, id, sequence)]),
+        .map((it) => [it.name, versionOf(it.position ?? client.position!, it.id, it.sequence)]),
     )
     for (const name of [...this.#versions.keys(), ...stored.keys(), ...this.#named]) {
       const version = this.#versions.get(name)

@@ -205,6 +205,7 @@ export class FleetClient extends RemoteClient implements Fleet {
         ...toDatabaseInfo(copy, listing),
         cluster: listing.link.name,
         position: listing.position,
+        identity: copy.placement.identity,
       }
     })
   }

@@ -6,7 +6,8 @@ test('moves under writes, transactions and reads fail no call and double nothing
   const { world, fleet, run, create, copiesOf } = await startFleet({ nodes: 3 })
   await create('a', 'c1')
   const db = (await world.connect()).database('a')
-  await run(db.execute('insert into t values (randomblob(3000000))'))
+  await run(db.execute('insert into t values (randomblob(1000000))'))
+  world.network.setDelay({ minMs: 2, maxMs: 6 })
   let [written, isRunning] = [0, true]
   const repeat = async (work: () => Promise<unknown>): Promise<void> => {
     while (isRunning) await work()
@@ -46,7 +47,8 @@ test('a change feed and a live query follow a database through its moves', async
   let latest: unknown
   const following = Promise.all([
     (async () => {
-      for await (const batch of feed) for (const change of batch.changes) seen.push(change)
+      for await (const batch of feed)
+        for (const change of batch.changes) if (change.op === 'insert') seen.push(change.after['v'])
     })(),
     (async () => {
       for await (const rows of live) latest = rows[0]!['v']
@@ -57,16 +59,14 @@ test('a change feed and a live query follow a database through its moves', async
     await run(fleet.database('a').execute('insert into t values (?)', [v]))
     await world.until(() => latest === v && seen.length >= v, 'the change', 2_000)
   }
-  expect(seen).toMatchObject([1, 2, 3, 4, 5, 6].map((v) => ({ after: { v } })))
+  expect(seen).toEqual([1, 2, 3, 4, 5, 6])
   await run(Promise.all([feed.close(), live.close(), following]))
 })
 
 test('a move waits for a transaction, and only `force` ends it', async () => {
-  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({
-    node: { limits: { transactionMs: 600_000, idleTransactionMs: 600_000 } },
-  })
+  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet()
   await create('a', 'c1')
-  const tx = await run(fleet.database('a').begin())
+  const tx = await run(fleet.database('a').begin({ timeoutMs: 600_000 }))
   await run(tx.execute('insert into t values (1)'))
   expect(await codeOf(fleet.move('a', 'c2'))).toBe('MOVE_FAILED')
   expect(copiesOf('a')).toEqual(['c1:active', 'c2:failed'])

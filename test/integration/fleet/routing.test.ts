@@ -8,6 +8,7 @@ test('a cluster with data becomes a fleet while its clients go on writing', asyn
   const client = await home.connect()
   await home.run(client.createDatabase('old'))
   await home.run(client.database('old').execute('create table t (v)'))
+  home.network.setDelay({ minMs: 10, maxMs: 20 })
   let [written, isWriting] = [0, true]
   const writing = (async () => {
     for (; isWriting; written++) await client.database('old').execute('insert into t values (1)')

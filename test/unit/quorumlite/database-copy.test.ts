@@ -33,7 +33,7 @@ function databaseWith(fills: Record<number, number>): PageBatch {
 
 function load(copy: DatabaseCopy, ...batches: PageBatch[]): Promise<void> {
   const catalog: Partial<Catalog> = { databases: batches.map(({ database }) => database) }
-  return copy.load(catalog as Catalog, Readable.from(batches), ignore)
+  return copy.load(catalog as Catalog, Readable.from(batches), true, ignore)
 }
 
 function createCopy(): DatabaseCopy {

@@ -249,7 +249,10 @@ export interface DatabaseInfo {
   readonly hasOwnLimit: boolean
   /** The XOR of the hashes of all pages, as 16 hex digits. */
   readonly checksum: string
-  /** In the list of a fleet: the cluster that has the database, and the position of its list. */
+  /** In the list of a fleet: the cluster that has the database. `id` and `sequence` are its own. */
   readonly cluster?: string
+  /** In the list of a fleet: the position at which that cluster has answered. */
   readonly position?: LogPosition
+  /** In the list of a fleet: tells the database from earlier ones of its name, also after a move. */
+  readonly identity?: string
 }

@@ -1,3 +1,4 @@
+import type { Client } from '@quorumlite/client'
 import {
   type ClientContext,
   type DatabaseRouter,
@@ -83,6 +84,10 @@ export class Router implements DatabaseRouter {
         await within(deadline, (options) => db.query('select 1', [], options))
       }
     })
+  }
+
+  async clientOf(name: string, deadline: Deadline): Promise<Client> {
+    return (await this.findCopy(name, deadline)).link.client
   }
 
   /** Notes that a cluster has reported the database, so that no `session` read goes back. */

@@ -14,7 +14,7 @@ export interface MigrateAllOptions extends OperationOptions {
    * migration.
    */
   readonly databases?: readonly string[] | ((name: string) => boolean)
-  /** How many databases are migrated at a time. Default: 4. */
+  /** How many databases are migrated at a time, in each cluster of a fleet. Default: 4. */
   readonly concurrency?: number
   /** No further database is begun when this many have failed. Default: no limit. */
   readonly stopAfterFailures?: number
@@ -106,14 +106,14 @@ export async function migrateAll(
   if (options.baseline !== undefined) upTo(options.baseline, migrations)
 
   const outcomes = new Map<string, MigratedDatabase | FailedDatabase>()
-  const seen = new Set<number | string>()
-  const waiting: string[] = []
+  const seen = new Set<string>()
+  const queues = new Map<string | undefined, string[]>()
   const errors: unknown[] = []
   let done = 0
   let failures = 0
 
   const mayContinue = (): boolean => failures < stopAfterFailures && errors.length === 0
-  async function work(): Promise<void> {
+  async function work(waiting: string[]): Promise<void> {
     while (waiting.length > 0 && mayContinue()) {
       const name = waiting.shift()!
       const outcome = await migrateOne(client, name, migrations, options)
@@ -128,17 +128,22 @@ export async function migrateAll(
   }
 
   while (mayContinue()) {
-    for (const { id, name } of await select(client, options)) {
-      if (!seen.has(id)) waiting.push(name)
+    queues.clear()
+    for (const { id, name, cluster } of await select(client, options)) {
+      if (seen.has(id)) continue
+      if (!queues.has(cluster)) queues.set(cluster, [])
+      queues.get(cluster)!.push(name)
       seen.add(id)
     }
     // The databases are listed again until no new one appears, even after a pass that has applied
     // nothing: a database may have been copied from its template before another process migrated
     // that.
-    if (waiting.length === 0) break
+    if (queues.size === 0) break
     // All workers end before an error is thrown, so that nothing runs after the call.
     await Promise.all(
-      Array.from({ length: concurrency }, () => work().catch((e) => errors.push(e))),
+      [...queues.values()].flatMap((waiting) =>
+        Array.from({ length: concurrency }, () => work(waiting).catch((e) => errors.push(e))),
+      ),
     )
     if (errors.length > 0) throw errors[0]
   }
@@ -147,7 +152,7 @@ export async function migrateAll(
   return {
     migrated: sorted.filter((it) => 'version' in it),
     failed: sorted.filter((it) => 'error' in it),
-    skipped: waiting.toSorted(),
+    skipped: [...queues.values()].flat().toSorted(),
   }
 }
 
@@ -158,15 +163,16 @@ export async function migrateAll(
 async function select(
   client: Client,
   { databases = () => true, signal }: MigrateAllOptions,
-): Promise<{ id: number | string; name: string }[]> {
+): Promise<{ id: string; name: string; cluster?: string }[]> {
   if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))
   const all = await client.databases({ ...(signal && { signal }) })
-  return all.filter(({ name }) => {
+  const selected = all.filter(({ name }) => {
     const answer: unknown = !isCopyOfDryRun(name) && databases(name)
     // Any promise would count as true, and so select all databases, including `main`.
     if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
     return answer
   })
+  return selected.map((it) => ({ ...it, id: `${it.name}/${it.identity ?? it.id}` }))
 }
 
 async function migrateOne(

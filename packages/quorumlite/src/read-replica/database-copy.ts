@@ -84,23 +84,25 @@ export class DatabaseCopy implements LocalDatabases {
   /**
    * Brings the copy to the state of a catalog. `batches` has the changed pages of the database that
    * the copy has already, and all pages of any other. Readers see the new state in one synchronous
-   * step at the end, in which `onLoaded` is called.
+   * step at the end, in which `onLoaded` is called. The ids of another cluster than before mean
+   * other databases, so `isSameCluster` has to be false then.
    */
   async load(
     { databases }: Catalog,
     batches: AsyncIterable<PageBatch>,
+    isSameCluster: boolean,
     onLoaded: () => void,
   ): Promise<void> {
     for (const { pageCount } of databases) this.#checkSize(pageCount)
     const state = databases.find(({ draftOf }) => draftOf === undefined)
-    const kept = state?.id === this.#database?.id ? this.#database : undefined
+    const kept = isSameCluster && state?.id === this.#database?.id ? this.#database : undefined
     this.#dropDrafts()
     const engine = this.#engine ?? (await this.#createEngine())
     try {
       using changes = kept && new StagedPages(kept.store)
       const stores = await this.#receive(engine, batches, kept?.id, changes)
       if (state) changes?.apply(state.pageCount, state.checksum)
-      if (!kept) this.#dropDatabase()
+      if (!kept) this.dropDatabase()
       for (const { id, draftOf, provisional } of databases) {
         const store = stores.get(id) ?? kept!.store
         if (draftOf === undefined) this.#database = { id, store, isProvisional: provisional }
@@ -129,6 +131,12 @@ export class DatabaseCopy implements LocalDatabases {
       this.#engine!.evictPages(this.#options.bytesMax)
       return this.#apply(event)
     }
+  }
+
+  dropDatabase(): void {
+    this.#dropDrafts()
+    this.#database?.store[Symbol.dispose]()
+    this.#database = undefined
   }
 
   /** Discards all pages. The next `load` needs all of them. */
@@ -162,7 +170,7 @@ export class DatabaseCopy implements LocalDatabases {
         for (const id of event.draftIds) this.#dropDraft(id)
         break
       case 'dropped':
-        if (event.database.id === own?.id) this.#dropDatabase()
+        if (event.database.id === own?.id) this.dropDatabase()
         break
       case 'settings':
         if (own && event.database?.id === own.id) own.isProvisional = event.database.provisional
@@ -231,7 +239,7 @@ export class DatabaseCopy implements LocalDatabases {
 
   #add({ id, draftOf, provisional }: StoredDatabase, store: PageStore): void {
     if (draftOf !== undefined) return void this.#drafts.set(id, store)
-    this.#dropDatabase()
+    this.dropDatabase()
     this.#database = { id, store, isProvisional: provisional }
   }
 
@@ -250,12 +258,6 @@ export class DatabaseCopy implements LocalDatabases {
     const store = id === this.#database?.id ? this.#database.store : this.#drafts.get(id)
     if (store) return store
     throw diverged(`it has no database ${id}`)
-  }
-
-  #dropDatabase(): void {
-    this.#dropDrafts()
-    this.#database?.store[Symbol.dispose]()
-    this.#database = undefined
   }
 
   #dropDrafts(): void {

@@ -7,11 +7,17 @@ import type { LogPosition } from '@quorumlite/wire'
  * before `position`.
  */
 export interface Probe {
-  /** Probes are numbered from 1, in the order in which they have begun. */
+  /** The probes of all clusters are numbered from 1, in the order in which they have begun. */
   readonly number: number
   /** When the probe began, on the monotonic clock of the client. */
   readonly atMs: number
   readonly position: LogPosition
+}
+
+let begun = 0
+
+export function nextProbeNumber(): number {
+  return ++begun
 }
 
 export interface ProbeListener {
@@ -34,7 +40,6 @@ export class LeaderProbe {
   readonly #reads: DatabaseOrigin['background']
   readonly #clock: Clock
   readonly #listeners = new Set<ProbeListener>()
-  #begun = 0
   #requested = 0
   /** Ends the wait for the next probe. */
   readonly #request: Wakeup
@@ -64,7 +69,7 @@ export class LeaderProbe {
    * this call.
    */
   request(): number {
-    this.#requested = this.#begun + 1
+    this.#requested = begun + 1
     this.#request.wake()
     return this.#requested
   }
@@ -72,7 +77,7 @@ export class LeaderProbe {
   async #run(signal: AbortSignal): Promise<void> {
     const clock = this.#clock
     while (!signal.aborted) {
-      const [number, atMs] = [++this.#begun, clock.nowMs()]
+      const [number, atMs] = [nextProbeNumber(), clock.nowMs()]
       const position = await this.#ask(signal)
       if (signal.aborted) return
       let intervalMs = Infinity

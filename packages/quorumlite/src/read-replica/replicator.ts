@@ -10,6 +10,7 @@ import {
   checkCallOptions,
   type DatabaseOrigin,
   Deadline,
+  originOf,
   Semaphore,
 } from '@quorumlite/client/internal'
 import { backoffMs } from '@quorumlite/runtime'
@@ -17,19 +18,21 @@ import { ClosedError, PageStoreError } from '@quorumlite/sqlite'
 import {
   type ErrorCode,
   isSameTimeline,
+  isServing,
   type LogPosition,
   PAGE_BYTES,
   QuorumliteError,
 } from '@quorumlite/wire'
 import { type DatabaseCopy, notFound } from './database-copy.ts'
-import { LeaderProbe, type Probe } from './leader-probe.ts'
+import { LeaderProbe, nextProbeNumber, type Probe } from './leader-probe.ts'
 import type { ReadReplicaOptions } from './read-replica-types.ts'
 import { type Follower, SharedCommits } from './shared-commits.ts'
 
 type LoadOptions = Pick<ReadReplicaOptions, 'onProgress'> & { readonly timeoutMs: number }
 
-/** What the replicas of one client share. */
+/** What the replicas of one client of a cluster share. */
 interface Shared {
+  readonly reads: DatabaseOrigin['background']
   readonly commits: SharedCommits
   readonly probe: LeaderProbe
   readonly loads: Semaphore
@@ -56,11 +59,16 @@ const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
   'AUTHENTICATION_FAILED',
   'WRONG_CLUSTER',
 ])
+/** A cluster of a fleet answers so after it was drained or restored. */
+const FORMER_CLUSTER_CODES: ReadonlySet<ErrorCode> = new Set([
+  'AUTHENTICATION_FAILED',
+  'WRONG_CLUSTER',
+])
 
 /**
  * Keeps the copy of a read replica current, and knows how current it is. It loads the pages, and
  * then follows the commits. Whenever following ends, it loads again: the changed pages, or all
- * pages if the copy cannot be trusted.
+ * pages if the copy cannot be trusted, or the database has moved to another cluster of a fleet.
  */
 export class Replicator implements Follower {
   readonly name: string
@@ -69,7 +77,9 @@ export class Replicator implements Follower {
   readonly #origin: DatabaseOrigin
   readonly #copy: DatabaseCopy
   readonly #maxStalenessMs: number
-  readonly #shared: Shared
+  /** The cluster from which the copy was loaded. */
+  #shared: Shared
+  #stopProbes: (() => void) | undefined
   /** Ends when the replica does. Its reason is the error that later reads throw. */
   readonly #lifetime: Deadline
   readonly #waiters = new Set<() => void>()
@@ -88,6 +98,7 @@ export class Replicator implements Follower {
     this.#shared = sharedOf(origin)
     this.#lifetime = new Deadline({ clock: origin.clock, parent: origin.closing })
     this.#lifetime.onEnd(() => copy.close())
+    this.#lifetime.onEnd(() => this.#stopProbes?.())
     this.failed = new Promise((resolve) => {
       this.#lifetime.onEnd(() => this.#isClosed || resolve(this.#lifetime.reason!))
     })
@@ -115,9 +126,6 @@ export class Replicator implements Follower {
       await this.#loadFirst(scope, options)
       scope.throwIfEnded()
       if (!this.#copy.exists) throw notFound(this.name)
-      const intervalMs = Math.min(PROBE_INTERVAL_MS, this.#maxStalenessMs / 4)
-      const onProbe = (probe: Probe): void => this.#onProbe(probe)
-      this.#lifetime.onEnd(this.#shared.probe.subscribe({ intervalMs, onProbe }))
       void this.#run()
       await this.sync({ timeoutMs: options.timeoutMs, ...(signal && { signal }) })
     } catch (error) {
@@ -138,7 +146,13 @@ export class Replicator implements Follower {
   }
 
   async waitFor(given: LogPosition | undefined, options: OperationOptions = {}): Promise<void> {
-    const { client } = this.#origin
+    const { client, fleet } = this.#origin
+    if (fleet) {
+      // Only a position of the database's present cluster can be compared with that of the copy.
+      checkCallOptions({ position: given })
+      const isReached = (): boolean => given !== undefined && this.#has(given)
+      return this.#untilProbed(isReached, options)
+    }
     const position = given ?? client.position ?? this.position
     checkCallOptions({ position })
     checkCallOptions(options)
@@ -157,13 +171,13 @@ export class Replicator implements Follower {
     throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }
 
-  async sync(options: OperationOptions = {}): Promise<void> {
-    checkCallOptions(options)
-    const number = this.#shared.probe.request()
-    await this.#until(() => this.#reached.number >= number, options)
+  sync(options: OperationOptions = {}): Promise<void> {
+    return this.#untilProbed(() => false, options)
   }
 
   apply(event: CommitEvent): void {
+    // The positions of this cluster say nothing about a database that is elsewhere, or may be soon.
+    if (this.#origin.fleet && hasLeft(event)) throw isGone()
     if (this.#copy.apply(event)) return this.advance(event.position)
     throw new QuorumliteError('UNAVAILABLE', 'the database was created as a copy of another')
   }
@@ -184,7 +198,8 @@ export class Replicator implements Follower {
       // PERMISSION_DENIED is not final here: the shared stream serves several databases, and the
       // error may be about another one. The next load finds out.
       await this.#shared.commits.follow(this, lifetime).catch((error: unknown) => {
-        if (codeOf(error) === 'PERMISSION_DENIED') this.#error = error
+        const isLeft = this.#origin.fleet && FORMER_CLUSTER_CODES.has(codeOf(error)!)
+        if (isLeft || codeOf(error) === 'PERMISSION_DENIED') this.#error = error
         else this.#onError(error)
       })
       if (clock.nowMs() - startedMs > RETRY_BACKOFF.maxMs) attempts = 0
@@ -227,29 +242,34 @@ export class Replicator implements Follower {
         const cause = error instanceof StreamError ? error.cause : undefined
         const isLost =
           cause instanceof QuorumliteError && cause.retryable && cause.code !== 'TIMEOUT'
-        if (!isLost || attempt === OPEN_ATTEMPTS) throw error
+        if (!(isLost || codeOf(error) === 'DATABASE_MOVED') || attempt === OPEN_ATTEMPTS)
+          throw error
       }
     }
   }
 
-  #load(scope: Deadline, { timeoutMs, onProgress }: LoadOptions): Promise<void> {
+  async #load(scope: Deadline, { timeoutMs, onProgress }: LoadOptions): Promise<void> {
     const copy = this.#copy
-    return this.#shared.loads.run(async () => {
+    const shared = await this.#findCluster(scope, timeoutMs)
+    const isSame = shared === this.#shared
+    await shared.loads.run(async () => {
       if (!copy.isLoaded) copy.close()
       const { databaseId } = copy
       const { position } = this
-      const since = databaseId !== undefined && new Map([[databaseId, position.index]])
+      const since = isSame && databaseId !== undefined && new Map([[databaseId, position.index]])
       const changed =
         since && ({ since, unlisted: 'all', consistency: 'session', position } as const)
       const options = { database: this.name, timeoutMs, ...changed }
-      await using stream = this.#origin.background.pages(options)
+      await using stream = shared.reads.pages(options)
       const unsubscribe = scope.onEnd(() => void stream.close())
       try {
         scope.throwIfEnded()
         const catalog = await stream.catalog()
-        await copy.load(catalog, reporting(stream, onProgress), () =>
-          this.advance(catalog.position),
-        )
+        if (this.#origin.fleet && catalog.databases.length === 0) throw isGone()
+        await copy.load(catalog, reporting(stream, onProgress), isSame, () => {
+          if (!isSame || !this.#stopProbes) this.#startProbes(shared)
+          this.advance(catalog.position)
+        })
       } catch (error) {
         throw scope.reason ?? explainRefusal(error, this.name)
       } finally {
@@ -258,6 +278,34 @@ export class Replicator implements Follower {
         if (this.#lifetime.reason) copy.close()
       }
     }, scope)
+  }
+
+  async #findCluster(scope: Deadline, timeoutMs: number): Promise<Shared> {
+    const { fleet, clock } = this.#origin
+    if (!fleet) return this.#shared
+    const asked = { number: nextProbeNumber(), atMs: clock.nowMs() }
+    using deadline = new Deadline({ clock, timeoutMs, parent: scope })
+    try {
+      return sharedOf(originOf(await fleet.clientOf(this.name, deadline)))
+    } catch (error) {
+      if (codeOf(error) !== 'DATABASE_NOT_FOUND') throw error
+      // This answer is linearizable, so it counts as a probe.
+      this.#copy.dropDatabase()
+      this.#reached = asked
+      for (const check of this.#waiters) check()
+      throw error
+    }
+  }
+
+  #startProbes(shared: Shared): void {
+    if (this.#lifetime.reason) return
+    this.#stopProbes?.()
+    this.#shared = shared
+    this.#ahead = []
+    const intervalMs = Math.min(PROBE_INTERVAL_MS, this.#maxStalenessMs / 4)
+    const onProbe = (probe: Probe): void => this.#onProbe(probe)
+    this.#stopProbes = shared.probe.subscribe({ intervalMs, onProbe })
+    if (this.#waiters.size > 0) shared.probe.request()
   }
 
   #onProbe(probe: Probe): void {
@@ -270,6 +318,13 @@ export class Replicator implements Follower {
 
   #has(position: LogPosition): boolean {
     return position.index <= this.position.index && isSameTimeline(position, this.position)
+  }
+
+  /** Waits until the copy has all writes that were acknowledged before, or until `isEnough`. */
+  async #untilProbed(isEnough: () => boolean, options: OperationOptions): Promise<void> {
+    checkCallOptions(options)
+    const number = isEnough() ? 0 : this.#shared.probe.request()
+    await this.#until(() => isEnough() || this.#reached.number >= number, options)
   }
 
   /** Waits until `isReached` holds, and reads do not throw STALE or UNAVAILABLE. */
@@ -312,6 +367,7 @@ export class Replicator implements Follower {
 
 function sharedOf(origin: DatabaseOrigin): Shared {
   const shared = SHARED.get(origin.client) ?? {
+    reads: origin.background,
     commits: new SharedCommits(origin),
     probe: new LeaderProbe(origin),
     loads: new Semaphore(LOADS_MAX),
@@ -332,6 +388,16 @@ async function* reporting(
     bytes += batch.holes.reduce((sum, { count }) => sum + count, batch.pages.length) * PAGE_BYTES
     onProgress?.({ bytes, bytesTotal })
   }
+}
+
+function hasLeft(event: CommitEvent): boolean {
+  const database = 'database' in event ? event.database : undefined
+  if (!database || database.draftOf !== undefined) return false
+  return event.kind === 'dropped' || !isServing(database)
+}
+
+function isGone(): QuorumliteError {
+  return new QuorumliteError('DATABASE_MOVED', 'the database was dropped, or has moved')
 }
 
 function codeOf(error: unknown): ErrorCode | undefined {
