@@ -77,8 +77,8 @@ describe('the codecs', () => {
     fc.assert(
       fc.property(entryPayload, (payload) => {
         const { logClockMs, body } = payload
-        // Its nested oneof has another shape.
-        fc.pre(body.kind !== 'changeAccess')
+        // The nested oneofs of these entries have another shape.
+        fc.pre(body.kind !== 'changeAccess' && body.kind !== 'changeFleet')
         const expected = referenceEncode('EntryPayload', { logClockMs, [body.kind]: body.value })
         expect(Buffer.from(encodeEntryPayload(payload))).toEqual(Buffer.from(expected))
       }),

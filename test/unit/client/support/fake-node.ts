@@ -222,6 +222,7 @@ export class FakeStream {
       return this.record(id, log.execute(request, [`setSizeLimit ${pagesMax} ${database}`]))
     }
     if (operation.kind === 'changeAccess') throw new Error('the fake node has no principals')
+    if (operation.kind === 'changeFleet') throw new Error('the fake node is in no fleet')
     if (operation.kind === 'configureChanges' || operation.kind === 'trimChanges')
       throw new Error('the fake node has no change feed')
     if (operation.kind !== 'import') {

@@ -10,7 +10,6 @@ import {
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { AccessTable } from '../../../../packages/node/src/replica/state-machine/access-table.ts'
-import { DatabaseCatalog } from '../../../../packages/node/src/replica/state-machine/database-catalog.ts'
 
 const DAY_MS = 24 * 3_600_000
 const NOW_MS = Date.UTC(2030, 0)
@@ -34,13 +33,13 @@ test('a full table can be listed, allows lower roles, and accepts tokens again w
     tokens: Array.from({ length: ACCESS_RECORDS_MAX - 2 }, (_, n) => token(n + 1)),
   })
   const apply = (change: AccessChange): string | undefined =>
-    table.apply(change, 2, new DatabaseCatalog())?.code
+    table.apply(change, 2, () => false)?.code
   const frame = encodeClientResponse({ id: 1, body: { kind: 'access', value: table.list() } })
   expect(frame.length).toBeLessThan(FRAME_BYTES_MAX)
   expect(Buffer.from(frame).includes(Buffer.from(KEY))).toBe(false)
   expect(decodeClientResponse(frame).body.kind).toBe('access')
 
-  const refusal = table.apply({ kind: 'createToken', value: token(0) }, 2, new DatabaseCatalog())
+  const refusal = table.apply({ kind: 'createToken', value: token(0) }, 2, () => false)
   // Replicas of 0.2.0 record the same.
   expect(refusal).toMatchObject({
     code: 'TOO_MANY_ACCESS_RECORDS',

@@ -17,6 +17,7 @@ import { encodeWrite } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
 import { accessChange, accessList } from './access.ts'
 import { bytes, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
+import { fleetChange, principalsWithTokens } from './fleet.ts'
 import {
   closeSession,
   confState,
@@ -57,6 +58,8 @@ const write: Arbitrary<WriteRequest> = fc.record({
     import: fc.record({ database: text, upload: natural, create: flag }),
     executeUploaded: fc.record({ upload: natural }),
     changeAccess: accessChange,
+    changeFleet: fleetChange,
+    putCommit: fc.record({ name: text, revision: natural, pages: bytes, isChecked: flag }),
     setSizeLimit: fc.record({ database: text, pagesMax: natural }),
     configureChanges: fc.record({
       database: text,
@@ -141,6 +144,8 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     outcome: fc.record({ request }),
     cancel: fc.record({ requestId: natural }),
     listAccess: fc.constant({}),
+    locate: fc.record({ database: text }),
+    exportAccess: fc.record({ names: list(text) }),
     listDatabases: fc.constant({}),
     metrics: fc.constant({}),
     status: fc.record({
@@ -253,6 +258,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     rows,
     begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
     access: accessList,
+    accessExport: fc.record({ position, digests: list(text), ...principalsWithTokens }),
     activity: fc.record({ records: list(activityRecord), omitted: natural }),
     cancelOutcome: fc.record({ outcome: text }),
     tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),

@@ -11,6 +11,7 @@ import type {
 import fc, { type Arbitrary } from 'fast-check'
 import { accessChange, principalState, sessionOwner, tokenState } from './access.ts'
 import { bytes, bytesOf, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
+import { fleetChange } from './fleet.ts'
 
 export const confState: Arbitrary<ConfState> = fc.record({
   voters: list(natural),
@@ -138,6 +139,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
       ifNotExists: flag,
     }),
     changeAccess: fc.record({ change: accessChange, request }),
+    changeFleet: fc.record({ change: fleetChange, request, page1: bytes, checksum: bytes }),
     dropDatabase: fc.record({ name: text, request, ifExists: flag }),
     copyDatabase: fc.record({ source: text, name: text, request, ifNotExists: flag }),
     setSizeLimit: fc.record({ database: text, pagesMax: natural, request }),
