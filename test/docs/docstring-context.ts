@@ -9,6 +9,7 @@ import type * as core from 'quorumlite'
 import type { Cluster } from 'quorumlite/admin'
 import type { Archive } from 'quorumlite/archive'
 import type { ChangesetTarget, Cursor } from 'quorumlite/changes'
+import type { Fleet } from 'quorumlite/fleet'
 import type { DuckDBSync } from '@quorumlite/duckdb'
 import type { PrismaQuorumlite } from '@quorumlite/prisma'
 
@@ -18,6 +19,7 @@ declare global {
   const client: core.Client
   const cluster: Cluster
   const db: core.Database
+  const fleet: Fleet
   const node: core.Quorumlite
   const ql: core.Quorumlite
   const replica: core.ReadReplica

@@ -10,6 +10,7 @@ const ENTRY_POINTS = [
   'quorumlite/admin',
   'quorumlite/archive',
   'quorumlite/changes',
+  'quorumlite/fleet',
   'quorumlite/http',
   'quorumlite/testing',
   '@quorumlite/drizzle',

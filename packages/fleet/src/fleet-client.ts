@@ -268,11 +268,12 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {
     const { clusters, router } = this.#shared
-    const { pin, force, onProgress, ...call } = options
+    const { pin, ...call } = options
+    const { force, onProgress } = call
     checkDatabaseName(name)
     checkOption('cluster', cluster, rule.required(rule.text))
     checkOption('pin', pin, rule.boolean)
-    using deadline = this.createDeadline({ timeoutMs: Infinity, ...call, ...{ force, onProgress } })
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...call })
     // Only the copy itself has no time limit: a cluster that is down must not look like a slow move.
     using beginning = clusters.deadline(this.context.timeoutMs, deadline)
     const source = await router.findCopy(name, beginning)
@@ -291,9 +292,10 @@ export class FleetClient extends RemoteClient implements Fleet {
     router.learn(name, target)
   }
 
-  async drain(cluster: string, { onProgress, ...options }: DrainOptions = {}): Promise<void> {
+  async drain(cluster: string, options: DrainOptions = {}): Promise<void> {
+    const { onProgress } = options
     const { clusters } = this.#shared
-    using deadline = this.createDeadline({ timeoutMs: Infinity, ...options, ...{ onProgress } })
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
     const list = async (): Promise<Listing | undefined> => {
       using limit = clusters.deadline(this.context.timeoutMs, deadline)
       await clusters.refresh(limit)

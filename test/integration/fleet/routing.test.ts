@@ -26,12 +26,8 @@ test('a cluster with data becomes a fleet while its clients go on writing', asyn
   expect(await codeOf(client.createDatabase('other'))).toBe('FLEET_REQUIRED')
   await run(fleet.move('old', 'c2'))
   expect(await codeOf(client.database('old').query('select 1'))).toBe('DATABASE_MOVED')
-  expect((await run(fleet.databases())).map(({ name, cluster }) => [name, cluster]).sort()).toEqual(
-    [
-      ['main', 'c1'],
-      ['old', 'c2'],
-    ],
-  )
+  const listed = await run(fleet.databases())
+  expect(listed.map(({ name, cluster }) => `${cluster} ${name}`)).toEqual(['c1 main', 'c2 old'])
 })
 
 test('new databases spread over the clusters, also as copies of a template', async () => {
@@ -50,7 +46,7 @@ test('of several creations of one name, one succeeds, and a dropped name is free
   const { world, fleet, run, codeOf, copiesOf } = await startFleet({ clusters: 3 })
   const creations = ['c1', 'c2', 'c3'].map((cluster) => fleet.createDatabase('a', { cluster }))
   const outcomes = await run(Promise.allSettled(creations))
-  expect(outcomes.map((it) => ('reason' in it ? it.reason.code : 'ok')).sort()).toEqual([
+  expect(outcomes.map((it) => ('reason' in it ? String(it.reason.code) : 'ok')).sort()).toEqual([
     'DATABASE_EXISTS',
     'DATABASE_EXISTS',
     'ok',

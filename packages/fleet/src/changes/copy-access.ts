@@ -20,7 +20,7 @@ const RETRY_MS = 20
 const GRANT_PATIENCE_MS = 2_000
 
 /** Gives a cluster these principals as the home has them now. */
-export async function copyPrincipals(
+async function copyPrincipals(
   home: ClusterLink,
   target: ClusterLink,
   all: readonly string[],

@@ -7,7 +7,7 @@ import { Directory } from '../clusters/directory.ts'
  * A hidden copy that has done its job is kept for this long. Reads that have begun on a released
  * one finish meanwhile, and lists of databases do not miss one that moves.
  */
-export const KEEP_MS = 60_000
+const KEEP_MS = 60_000
 
 /** Records finished moves in the directory, and drops the hidden copies that nobody needs any more. */
 export class Leftovers {
