@@ -123,11 +123,11 @@ export interface Fleet extends Client {
    */
   overview(options?: OperationOptions): Promise<FleetOverview>
   /**
-   * Returns the client of one cluster, for its members, upgrades and streams. The fleet closes it.
+   * Returns the client of one cluster, for its members and streams. The fleet closes it.
    *
    * @throws QuorumliteError INVALID_ARGUMENT for an unknown name, TIMEOUT
    * @example
-   * const { healthy } = await clusterOf(await fleet.cluster('c2')).status()
+   * const { members, leaderId } = await fleet.cluster('c2')
    */
   cluster(name: string, options?: OperationOptions): Promise<Client>
 }
