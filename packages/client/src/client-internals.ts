@@ -1,7 +1,7 @@
 // Functions through which the other packages of quorumlite reach the methods of `RemoteClient` that
 // the public interface `Client` does not have. internal.ts exports them.
 
-import { QuorumliteError } from '@quorumlite/wire'
+import { type FleetState, QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Client } from './api/client.ts'
 import type { Database } from './api/database.ts'
@@ -36,6 +36,14 @@ export function forwarding(client: Client, forwardedFor: string): Client {
 export function sharedClientOf(client: Client): Client {
   const context = RemoteDatabase.contextOf(client)
   return (context && RemoteClient.ownerOf(context)) ?? client
+}
+
+/**
+ * What the client's cluster has last reported of its fleet; undefined if it is in none. The client
+ * learns that when it connects, and with each refresh of the members.
+ */
+export function fleetStateOf(client: Client): FleetState | undefined {
+  return asRemote(client).fleetState
 }
 
 /** Requests to one given node, or to the leader. For @quorumlite/cluster. */

@@ -14,6 +14,7 @@ export {
   accessRequestsOf,
   administer,
   type DatabaseOrigin,
+  fleetStateOf,
   forwarding,
   nodeRequestsOf,
   originOf,

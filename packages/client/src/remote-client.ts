@@ -7,6 +7,7 @@ import {
   type ClientResponseBodies,
   DATABASE_PAGES_MAX,
   type DatabaseState,
+  type FleetState,
   type Member,
   type NodeMetrics,
   type NodeStatus,
@@ -116,6 +117,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   get members(): readonly Member[] {
     return this.#options.topology.members
+  }
+
+  get fleetState(): FleetState | undefined {
+    return this.#options.topology.fleet
   }
 
   get leaderId(): number | undefined {

@@ -1,5 +1,5 @@
 import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
-import { CONNECT_RULE, Deadline, RemoteDatabase } from '@quorumlite/client/internal'
+import { CONNECT_RULE, Deadline, fleetStateOf, RemoteDatabase } from '@quorumlite/client/internal'
 import { AbortScope, sleep, systemClock, systemRandom } from '@quorumlite/runtime'
 import { openLibp2pTransport, type Transport } from '@quorumlite/transport'
 import { checkOptions, OptionError, type QuorumliteError } from '@quorumlite/wire'
@@ -61,7 +61,7 @@ export function toClustersOptions(
 
 /**
  * Returns the client of the fleet that an open client's cluster belongs to. It takes the client
- * over, and closes it with the others.
+ * over, and closes it with the others. If the client knows of the fleet, this needs no leader.
  *
  * @param open opens the clients of the other clusters
  */
@@ -71,8 +71,11 @@ export async function fleetAround(
   open?: Connect,
 ): Promise<Fleet> {
   const clusters = new Clusters(toClustersOptions(options, [], open))
+  const known = fleetStateOf(client)
   try {
-    return FleetClient.open(clusters, await enter(clusters, client, options.signal))
+    if (!known) return FleetClient.open(clusters, await enter(clusters, client, options.signal))
+    clusters.learn(known)
+    return FleetClient.open(clusters, clusters.adopt(known.cluster, client, true).client)
   } catch (error) {
     await Promise.all([clusters.close(), client.close()])
     throw error

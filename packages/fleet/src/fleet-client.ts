@@ -268,7 +268,7 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   async move(name: string, cluster: string, options: MoveOptions = {}): Promise<void> {
     const { clusters, router } = this.#shared
-    const { pin, ...call } = options
+    const { pin, wait = true, ...call } = options
     const { force, onProgress } = call
     checkDatabaseName(name)
     checkOption('cluster', cluster, rule.required(rule.text))
@@ -285,6 +285,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     const target = await acceptingCluster(clusters, cluster, beginning)
     const settings = { reason: 'it was requested', force, pin }
     const begun = await beginMove(clusters, source, target, settings, beginning)
+    if (!wait) return
     await awaitCopy(clusters, target, begun, deadline, (copy) => {
       const status = describeMove(cluster, copy)
       if (status) onProgress?.(status)
@@ -292,7 +293,7 @@ export class FleetClient extends RemoteClient implements Fleet {
     router.learn(name, target)
   }
 
-  async drain(cluster: string, options: DrainOptions = {}): Promise<void> {
+  async drain(cluster: string, { wait = true, ...options }: DrainOptions = {}): Promise<void> {
     const { onProgress } = options
     const { clusters } = this.#shared
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
@@ -314,6 +315,7 @@ export class FleetClient extends RemoteClient implements Fleet {
         `no other cluster could take the databases of ${cluster}`,
       )
     })
+    if (!wait) return
     for (let before = -1; ; await deadline.sleep(DRAIN_POLL_MS)) {
       const listing = await list().catch((error: QuorumliteError) => {
         if (deadline.reason || !(error.retryable || error.code === 'AUTHENTICATION_FAILED'))

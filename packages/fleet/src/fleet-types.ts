@@ -157,10 +157,14 @@ export interface MoveOptions extends OperationOptions {
    * the move tries again for about a minute, and then fails.
    */
   readonly force?: boolean | undefined
+  /** With false, the call resolves when the move has begun. `overview` then shows how it goes on. */
+  readonly wait?: boolean | undefined
   readonly onProgress?: ((move: MoveStatus) => void) | undefined
 }
 
 export interface DrainOptions extends OperationOptions {
+  /** With false, the call resolves when the drain has begun. */
+  readonly wait?: boolean | undefined
   /** Called about once a second with the number of databases left, and with what keeps them. */
   readonly onProgress?: ((progress: DrainProgress) => void) | undefined
 }

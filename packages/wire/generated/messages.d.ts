@@ -1160,8 +1160,8 @@ export interface NodeStatus {
    * `withoutDatabases`.
    */
   readonly caller?: PrincipalState | undefined
-  /** The `changedIndex` of the cluster's FleetState; absent unless it is a part of a fleet. */
-  readonly fleetIndex?: number | undefined
+  /** Absent unless the cluster is a part of a fleet. */
+  readonly fleet?: FleetState | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>

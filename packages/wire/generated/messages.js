@@ -7583,6 +7583,7 @@ export const NodeStatus = {
     voterTarget: 0,
     limits: [],
     caller: undefined,
+    fleet: undefined,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -7706,13 +7707,7 @@ export const NodeStatus = {
     if (m.archiveCheck != null)
       ArchiveCheck.encode(m.archiveCheck, w.uint32(2730).fork(), q + 1).ldelim()
     if (m.caller != null) PrincipalState.encode(m.caller, w.uint32(2802).fork(), q + 1).ldelim()
-    if (
-      m.fleetIndex != null &&
-      (typeof m.fleetIndex === 'object'
-        ? m.fleetIndex.low || m.fleetIndex.high
-        : m.fleetIndex !== 0)
-    )
-      w.uint32(3360).uint64(m.fleetIndex)
+    if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(3362).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7967,9 +7962,9 @@ export const NodeStatus = {
           continue
         }
         case 420: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fleetIndex = v
-          else delete m.fleetIndex
+          if (u !== 2) break
+          m.fleet = FleetState.decode(r, r.size(), undefined, q + 1, m.fleet)
+
           continue
         }
       }

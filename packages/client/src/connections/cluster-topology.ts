@@ -1,6 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import { withoutPeer, withPeer } from '@quorumlite/transport'
-import { type Member, type NodeStatus, type QuorumliteError, type Timeline } from '@quorumlite/wire'
+import type { FleetState, Member, NodeStatus, QuorumliteError, Timeline } from '@quorumlite/wire'
 import { AVOID_READER_MS, SUSPICION_MS } from '../limits.ts'
 
 /** Something that the client can dial: a member, or a configured address that may belong to one. */
@@ -23,6 +23,8 @@ export class ClusterTopology {
    * rejected.
    */
   timeline: Timeline
+  /** What the cluster has last reported of its fleet; undefined if it is in none. */
+  fleet: FleetState | undefined
   readonly #clock: Clock
   readonly #seeds: readonly string[]
   #members = new Map<number, Member>()
@@ -95,6 +97,7 @@ export class ClusterTopology {
     if (sameTimeline && status.appliedIndex < this.#membersIndex) return
     this.#timelineId = status.timelineId.slice()
     this.#membersIndex = status.appliedIndex
+    this.fleet = status.fleet
     this.#voters = [...status.confState.voters]
     this.#members = new Map(status.members.map((member) => [member.nodeId, member]))
   }

@@ -76,12 +76,12 @@ class Agent {
         using deadline = clusters.deadline(STEP_MS, scope)
         // A status is answered without a majority, so an idle agent costs the cluster nothing.
         const request = { kind: 'status', value: { withoutDatabases: true } } as const
-        const { fleetIndex } = await within(deadline, (it) =>
+        const { fleet } = await within(deadline, (it) =>
           own.client.requestLeader(request, 'status', it),
         )
-        if (fleetIndex !== this.#seenIndex)
+        if (fleet?.changedIndex !== this.#seenIndex)
           await this.#start(await own.list('unsettled', deadline), deadline)
-        this.#seenIndex = fleetIndex
+        this.#seenIndex = fleet?.changedIndex
       } catch (error) {
         this.#onProblem(error)
         await scope.sleep(RETRY_MS)

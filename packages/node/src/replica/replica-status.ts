@@ -62,7 +62,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     roleSettings: roleSettingsOf(state.members, sources.timing),
     roleChanges: withoutDatabases ? [] : state.members.roleChanges,
     databases: withoutDatabases ? [] : state.databases.list(),
-    ...(state.fleet && { fleetIndex: state.fleet.changedIndex }),
+    ...(state.fleet && { fleet: state.fleet }),
     databasePagesMax: state.databases.defaultPagesMax,
     peers: peers
       .filter((peer) => peer.id !== id)

@@ -6,6 +6,7 @@ import {
   type DatabaseList,
   type DatabaseState,
   type ErrorCode,
+  type FleetState,
   type NodeStatus,
 } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
@@ -48,17 +49,21 @@ function redactList(
   principal: Principal,
 ): DatabaseList {
   const databases = readable(list.databases, principal)
-  if (!fleet) return { ...list, databases }
+  return { ...list, databases, fleet: fleet && redactFleet(fleet, principal) }
+}
+
+function redactFleet(fleet: FleetState, principal: Principal): FleetState {
   const globals = fleet.config.globals.filter((name) => hasRole(principal, 'read', name))
-  return { ...list, databases, fleet: { ...fleet, config: { ...fleet.config, globals } } }
+  return { ...fleet, config: { ...fleet.config, globals } }
 }
 
 function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
-  const { failure, integrity } = status
+  const { failure, integrity, fleet } = status
   const databases = readable(status.databases, principal)
   return {
     ...status,
     databases,
+    fleet: fleet && redactFleet(fleet, principal),
     limits: [],
     archive: undefined,
     archiveCheck: undefined,
