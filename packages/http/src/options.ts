@@ -72,6 +72,12 @@ export interface GatewayLogger {
 
 /** The settings that are the same for all ways to start a gateway. */
 export interface GatewaySettings {
+  /**
+   * In a fleet: the addresses of its home. A token logs in there if the gateway's own cluster does
+   * not accept it, for example because that has not joined yet, or is drained. Default: none, or
+   * those of the node's option `fleet`.
+   */
+  readonly homeAddresses?: readonly string[] | undefined
   /** The database at the root of the gateway. Others are under `/d/NAME/`. Default: `main`. */
   readonly database?: string | undefined
   /**
@@ -125,6 +131,7 @@ const ORIGIN_RULE = rule.where(
 )
 
 export const SETTINGS_RULES: OptionRules<GatewaySettings> = {
+  homeAddresses: rule.array(ADDRESS_RULE),
   database: DATABASE_NAME_RULE,
   console: rule.boolean,
   trustProxy: rule.boolean,

@@ -9,7 +9,6 @@ import {
   type LocalAccess,
   type LocalDatabases,
   type MonitoredNode,
-  type NodeEvent,
   type NodeHealth,
   type NodeInfo,
   openNode,
@@ -26,8 +25,15 @@ import { InProcessTransport } from './in-process-transport.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 
-/** Implements `open` for one cluster. The options must have been checked. */
-export async function openEmbedded(options: OpenOptions): Promise<EmbeddedNode> {
+/**
+ * Implements `open` for one cluster. The options must have been checked.
+ *
+ * @param gatewayArchive the archive that the gateway reads, which in a fleet is that of all clusters
+ */
+export async function openEmbedded(
+  options: OpenOptions,
+  gatewayArchive: OpenOptions['archive'] = options.archive,
+): Promise<EmbeddedNode> {
   const { database: _database, client: _client, local: _local, fleet: _fleet, ...rest } = options
   const { http, archive, ...nodeOptions } = rest
   // The code of the archive and of the gateway is loaded only if their option is given.
@@ -35,7 +41,10 @@ export async function openEmbedded(options: OpenOptions): Promise<EmbeddedNode> 
     archive &&
     (await import('./archive/prepare-node-archive.ts')).prepareNodeArchive(archive, options)
   const gateway =
-    http && (await (await import('./gateway/node-gateway.ts')).serveNodeGateway(http, options))
+    http &&
+    (await (
+      await import('./gateway/node-gateway.ts')
+    ).serveNodeGateway(http, { ...options, archive: gatewayArchive }))
   const opening = openNode(nodeOptions, nodeArchive?.beforeFounding)
   // The client's identity is created while the node's workers start. An error of that is thrown
   // below, where the node can be stopped.
@@ -221,8 +230,8 @@ export class EmbeddedNode implements Quorumlite {
     this.#node.announceStop()
   }
 
-  emit(event: NodeEvent): void {
-    this.#node.emit(event)
+  get inner(): MonitoredNode {
+    return this.#node
   }
 
   #createDatabase(name: string): EmbeddedDatabase {

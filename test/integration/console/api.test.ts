@@ -8,6 +8,7 @@ import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Resources } from '../../../packages/console/src/api/types.ts'
+import { ServedFleet } from '../../support/served-fleet.ts'
 import { type ServedNode, serveNode } from './served-node.ts'
 
 interface Operation {
@@ -35,9 +36,14 @@ afterAll(async () => {
 })
 
 /** Returns the body, which has to fit the description; or the status and code of an error. */
-async function call<T = unknown>(token: string, request: string, body?: object): Promise<T> {
+async function call<T = unknown>(
+  token: string,
+  request: string,
+  body?: object,
+  url = node.url,
+): Promise<T> {
   const [method = '', path = ''] = request.split(' ')
-  const response = await fetch(`${node.url}/api${path}`, {
+  const response = await fetch(`${url}/api${path}`, {
     method,
     headers: { authorization: `Bearer ${token}` },
     body: body instanceof Uint8Array ? body : body ? JSON.stringify(body) : null,
@@ -105,7 +111,12 @@ test('a token is created, sees only its own, and gets 401 everywhere after its r
   const created = await call(admin, 'POST /tokens', { principal: 'bob', expiresAt })
   const { id, token } = created as { id: string; token: string }
   const grants = [{ database: 'main', role: 'write' }]
-  expect(await call(token, 'GET /me')).toEqual({ name: 'bob', grants, hasArchive: true })
+  expect(await call(token, 'GET /me')).toEqual({
+    name: 'bob',
+    grants,
+    fleet: null,
+    hasArchive: true,
+  })
   expect(await call(token, 'GET /databases')).toMatchObject({ databases: [{ name: 'main' }] })
   const hidden = ['/cluster/figures', '/slow-statements', '/principals', '/tokens', '/archive']
   for (const path of hidden) expect(await call(token, `GET ${path}`)).toBe(DENIED)
@@ -182,6 +193,33 @@ test('streams of events fit their description', async () => {
   expect(
     await call(admin, 'POST /databases/followed/live', { sql: 'select * from note' }),
   ).toMatchObject({ rows: [['first']] })
+})
+
+test('a fleet is described and changed, and its archive has the databases of all clusters', async () => {
+  await using world = await ServedFleet.prepare()
+  const archive = { url: join(world.directory, 'archive'), every: '100ms' }
+  for (const cluster of ['c1', 'c2']) await world.open(cluster, { archive })
+  await world.untilServing(2)
+  const token = await world.tokenFor('admin', '*')
+  const ask = <T>(request: string, body?: object) =>
+    call<T>(token, request, body, world.urlOf('c2'))
+  const entries = async () =>
+    (await ask<Resources['archive']>('GET /archive')).databases.filter(
+      ({ name }) => name === 'shop',
+    )
+  const states = async () => (await entries()).map(({ state }) => state).toSorted()
+  await world.create('shop', 'c1')
+  await expect.poll(states).toEqual(['current'])
+  expect(await ask('POST /fleet/moves', { database: 'shop', to: 'c2' })).toEqual({})
+  await expect.poll(states).toEqual(['current', 'moved'])
+  const { id } = (await entries()).find(({ state }) => state === 'moved')!
+  expect(await ask('POST /archive/restores', { id, as: 'earlier' })).toHaveProperty('at')
+  expect(await world.fleet.database('earlier').query('select * from t')).toEqual([])
+
+  expect(await ask('PUT /fleet/policy', { balance: 'off' })).toEqual({})
+  expect(await ask('PUT /fleet/clusters/c2', { state: 'serving' })).toEqual({})
+  expect(await ask('GET /fleet')).toMatchObject({ balance: 'off', moves: [{ database: 'shop' }] })
+  expect(await ask('GET /fleet/plan')).toEqual({ moves: [], obstacles: [] })
 })
 
 test('the tests above have called every operation', () => {

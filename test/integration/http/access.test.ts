@@ -82,6 +82,7 @@ beforeAll(async () => {
   const values: Record<string, string> = {
     database: 'shop',
     principal: 'victim',
+    cluster: 'c1',
     id,
     file: 'index.html',
   }
@@ -143,6 +144,9 @@ function bodiesOf(route: string, file: Buffer): unknown[] {
     'POST /api/tokens': [{ principal: 'victim' }],
     'POST /api/archive/restores': [{ id: 'any', as: 'stolen' }],
     'PUT /api/cluster/leader': [{ nodeId: fixture.ql.node.nodeId }],
+    'POST /api/fleet/moves': [{ database: 'shop', to: 'c2' }],
+    'PUT /api/fleet/clusters/:cluster': [{ state: 'draining' }],
+    'PUT /api/fleet/policy': [{ balance: 'off' }],
     'POST /api/databases': [{ name: 'stolen', copyOf: 'shop' }],
     'PUT /api/databases/:database/file': [file],
     'POST /api/databases/:database/live': [

@@ -13,6 +13,10 @@ const Principal = v.object({
 export const Me = v.object({
   ...Principal.entries,
   hasArchive: described(v.boolean(), 'Whether this gateway can read the archive.'),
+  fleet: described(
+    v.nullable(v.object({ cluster: v.string(), clusters: v.array(v.string()) })),
+    'In a fleet: the cluster that the token has logged in to, and all that have joined and are not drained.',
+  ),
 })
 
 export const PrincipalList = v.object({ principals: v.array(Principal) })
@@ -42,9 +46,18 @@ export const ACCESS_ENDPOINTS = [
       result: Me,
     },
     async ({ client, signal, gateway }) => {
-      const caller = (await anyStatus(client, signal)).caller!
+      const { caller, fleet } = await anyStatus(client, signal)
       const hasArchive = gateway.options.archive !== undefined
-      return { name: caller.name, grants: [...caller.grants], hasArchive }
+      const clusters = (fleet?.config.clusters ?? [])
+        .filter(({ state, timeline }) => state !== 'drained' && timeline !== '')
+        .map(({ name }) => name)
+      const { name, grants } = caller!
+      return {
+        name,
+        grants: [...grants],
+        hasArchive,
+        fleet: fleet ? { cluster: fleet.cluster, clusters } : null,
+      }
     },
   ),
   endpoint(

@@ -39,6 +39,7 @@ export const ACTIVITY_ENDPOINTS = [
       operationId: 'listActivity',
       summary: 'Statements and transactions, the oldest first; then clients',
       needs: 'any token for its own; `admin` for those of a database; `read` for all databases',
+      isOfCluster: true,
       result: ActivityList,
     },
     async ({ cluster, signal }) => {
@@ -61,6 +62,7 @@ export const ACTIVITY_ENDPOINTS = [
       operationId: 'cancelActivity',
       summary: 'Cancels a statement, a transaction or a client',
       needs: 'any token for its own; `admin` for those of a database',
+      isOfCluster: true,
       result: v.object({
         outcome: described(
           v.picklist(['cancelled', 'finished', 'pending']),

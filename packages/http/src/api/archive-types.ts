@@ -9,7 +9,7 @@ interface Moment {
  * object store.
  */
 export interface GatewayArchive {
-  list(options: { readonly timeline: string; readonly signal: AbortSignal }): Promise<
+  list(options: { readonly timeline?: string; readonly signal: AbortSignal }): Promise<
     readonly {
       readonly id: string
       readonly clusterId: string
@@ -18,6 +18,8 @@ export interface GatewayArchive {
         readonly id: number
         readonly name: string
         readonly dropped: boolean
+        /** In a fleet. The state is `released` if the database has moved away. */
+        readonly placement?: { readonly state: string } | undefined
         readonly ranges: readonly { readonly from: Moment; readonly to: Moment }[]
       }[]
     }[]

@@ -6,10 +6,10 @@
 // - Only a token with `admin` for all databases may use the archive, as for a backup. A role for
 //   one database is not enough: its name, or the database itself, may have belonged to another
 //   tenant before.
-// - Only timelines of the token's cluster are visible, since several clusters may share one archive
+// - Only timelines of the token's cluster or fleet are visible, since others may share the archive
 //   URL.
 
-import { checkDatabaseName } from '@quorumlite/wire'
+import { checkDatabaseName, toHex } from '@quorumlite/wire'
 import * as v from 'valibot'
 import { HttpError } from '../exchange/http-error.ts'
 import { anyStatus } from './any-status.ts'
@@ -21,8 +21,8 @@ export const ArchiveList = v.object({
       id: described(v.string(), 'Tells databases apart that had the same name.'),
       name: v.string(),
       state: described(
-        v.picklist(['current', 'dropped', 'earlier timeline']),
-        'A recovery of the cluster begins a new timeline.',
+        v.picklist(['current', 'dropped', 'moved', 'earlier timeline']),
+        'A recovery of the cluster begins a new timeline. In a fleet, each move begins a new entry.',
       ),
       ranges: described(
         v.array(v.object({ from: Time, to: Time })),
@@ -40,14 +40,16 @@ export const ARCHIVE_ENDPOINTS = [
       method: 'GET',
       path: '/archive',
       operationId: 'listArchive',
-      summary: 'The databases of this cluster in the archive, also dropped ones',
+      summary: 'The databases of this cluster or fleet in the archive, also dropped ones',
       needs,
       result: ArchiveList,
     },
     async (call) => {
       const { entries } = await openAsAdministrator(call)
       const databases = entries.map(({ id, database, isCurrentTimeline }) => {
-        const state = database.dropped ? ('dropped' as const) : ('current' as const)
+        const end =
+          database.placement?.state === 'released' ? ('moved' as const) : ('dropped' as const)
+        const state = database.dropped ? end : ('current' as const)
         return {
           id,
           name: database.name,
@@ -105,20 +107,20 @@ async function openAsAdministrator({ client, cluster, gateway, signal }: Call<un
     const hint = 'Start it with --archive URL, or give it the option archive.'
     throw new HttpError(404, 'NO_ARCHIVE', 'this gateway has no archive', hint)
   }
-  const status = await anyStatus(client, signal)
-  const clusterId = Buffer.from(status.clusterId).toString('hex')
-  const timelineId = Buffer.from(status.timelineId).toString('hex')
-  const timelines = await archive.list({ timeline: clusterId, signal })
+  const { clusterId, timelineId, fleet } = await anyStatus(client, signal)
+  const timelines = await archive.list({ ...(!fleet && { timeline: toHex(clusterId) }), signal })
+  const present = [toHex(timelineId), ...(fleet?.config.clusters ?? []).map((it) => it.timeline)]
   // A timeline has several folders if its nodes were started from older copies of their disks.
-  const current = timelines.findLast((timeline) => timeline.timelineId === timelineId)
+  const current = present.map((id) => timelines.findLast((it) => it.timelineId === id))
+  const clusterIds = [toHex(clusterId), ...current.map((it) => it?.clusterId)]
   const entries = timelines
-    .filter((timeline) => timeline.clusterId === clusterId)
+    .filter((timeline) => clusterIds.includes(timeline.clusterId))
     .toReversed()
     .flatMap((timeline) =>
       timeline.databases.map((database) => ({
-        id: `${timeline.id.slice(clusterId.length + 1)}-${database.id}`,
+        id: `${timeline.id.slice(timeline.clusterId.length + 1)}-${database.id}`,
         timeline: timeline.id,
-        isCurrentTimeline: timeline === current,
+        isCurrentTimeline: current.includes(timeline),
         database,
       })),
     )

@@ -97,6 +97,7 @@ export const CLUSTER_ENDPOINTS = [
       operationId: 'getCluster',
       summary: 'The members, their roles and lag, and problems. Needs no leader',
       needs: 'any token',
+      isOfCluster: true,
       result: ClusterState,
     },
     async ({ client, cluster, signal }) => {
@@ -130,6 +131,7 @@ export const CLUSTER_ENDPOINTS = [
       operationId: 'measureFigures',
       summary: 'Measures for a second what `quorumlite top` shows. null: not known, or no requests',
       needs: '`read` for all databases',
+      isOfCluster: true,
       result: FigureList,
     },
     async (call) => {
@@ -149,6 +151,7 @@ export const CLUSTER_ENDPOINTS = [
       operationId: 'transferLeadership',
       summary: 'Transfers the leadership; by default to the voter with the most recent log',
       needs: '`admin` for all databases',
+      isOfCluster: true,
       body: v.strictObject({ nodeId: v.optional(v.pipe(Count, v.minValue(1))) }),
       result: Done,
     },
@@ -164,6 +167,7 @@ export const CLUSTER_ENDPOINTS = [
       operationId: 'listSlowStatements',
       summary: 'The slow statements of all members, by their total time',
       needs: '`read` for all databases',
+      isOfCluster: true,
       result: SlowStatementList,
     },
     async (call) => {

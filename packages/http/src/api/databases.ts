@@ -10,6 +10,7 @@ export const DatabaseList = v.object({
       bytes: Count,
       bytesMax: described(Count, 'Its size limit, or that of the cluster.'),
       commits: Count,
+      cluster: described(v.optional(v.string()), 'In a fleet: the cluster that has it.'),
     }),
   ),
 })
@@ -26,11 +27,12 @@ export const DATABASE_ENDPOINTS = [
     },
     async ({ client, signal }) => {
       const all = await client.databases({ signal })
-      const databases = all.map(({ name, pageCount, pagesMax, sequence }) => ({
+      const databases = all.map(({ name, pageCount, pagesMax, sequence, cluster }) => ({
         name,
         bytes: pageCount * PAGE_BYTES,
         bytesMax: pagesMax * PAGE_BYTES,
         commits: sequence,
+        cluster,
       }))
       return { databases: databases.sort((a, b) => (a.name < b.name ? -1 : 1)) }
     },

@@ -3,12 +3,13 @@
 
 import type { Client, OperationOptions } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import type { Fleet } from '@quorumlite/fleet'
 import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
 import * as v from 'valibot'
 import type { BodyReader } from '../exchange/body-reader.ts'
 import type { GatewayContext, RequestContext } from '../route-context.ts'
 import type { Exchange } from '../exchange/exchange.ts'
-import { badRequest } from '../exchange/http-error.ts'
+import { badRequest, HttpError } from '../exchange/http-error.ts'
 import { validate } from '../json/validate.ts'
 import { JSON_TYPE, toBodyStream } from '../exchange/respond.ts'
 import { type OpenEvents, respondEvents } from './server-sent-events.ts'
@@ -45,10 +46,12 @@ export interface Description<Body = Schema, Query = QuerySchema, Result = AnyRes
   /** The role that the token needs, as text for the OpenAPI document. */
   readonly needs: string
   /**
-   * Set if the role `read` for the database in the path is enough. Otherwise the gateway reads a
-   * JSON body only if the token has `admin` for all databases.
+   * Set if the role `read` is enough: for the database in the path, or without one for all.
+   * Otherwise the gateway reads a JSON body only if the token has `admin` for all databases.
    */
   readonly isForReaders?: boolean
+  /** Set if it concerns the members of one cluster. It then has the query parameter `cluster`. */
+  readonly isOfCluster?: boolean
   readonly query?: Query
   readonly body?: Body | typeof FILE
   readonly result: Result
@@ -93,16 +96,19 @@ export function endpoint<
   const answer: Endpoint['answer'] = async (c, gateway) => {
     const { exchange } = c.env
     if (description.isForReaders) {
-      const database = c.req.param('database')!
-      checkDatabaseName(database)
-      await c.var.caller.authorize(exchange, { role: 'read', database })
+      const database = c.req.param('database')
+      if (database !== undefined) checkDatabaseName(database)
+      await c.var.caller.authorize(exchange, { role: 'read', database: database ?? ALL_DATABASES })
     } else if (typeof body === 'object')
       await c.var.caller.authorize(exchange, { role: 'admin', database: ALL_DATABASES })
     const parsedQuery = validate(query, c.req.query())
+    const { signal } = c.req.raw
+    const name = description.isOfCluster && c.req.query('cluster')
+    const client = name ? await fleetOf(c.var.client).cluster(name, { signal }) : c.var.client
     const result = await handle({
-      client: c.var.client,
-      cluster: clusterOf(c.var.client),
-      signal: c.req.raw.signal,
+      client,
+      cluster: clusterOf(client),
+      signal,
       timeLimit: { timeoutMs: gateway.limits.timeoutMs },
       param: (name) => c.req.param(name)!,
       header: (name) => c.req.header(name),
@@ -122,7 +128,18 @@ export function endpoint<
     if (description.method === 'GET') exchange.hold(2 * text.length)
     return c.body(text, 200, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
   }
-  return { ...description, answer }
+  return { ...description, ...(description.isOfCluster && { query: CLUSTER_QUERY }), answer }
+}
+
+const CLUSTER_QUERY = v.object({
+  cluster: described(v.optional(v.string()), 'In a fleet. Default: the cluster that `/me` names.'),
+})
+
+/** @throws HttpError 404 unless this is the client of a fleet */
+export function fleetOf(client: Client): Fleet {
+  if ('overview' in client) return client as Fleet
+  const hint = 'See docs/guides/fleet.md.'
+  throw new HttpError(404, 'NO_FLEET', 'the cluster is not a part of a fleet', hint)
 }
 
 export function described<S extends Schema>(schema: S, text: string) {

@@ -26,7 +26,10 @@ const Parameter = v.union([Value, v.boolean()])
 const Result = v.object({
   columns: v.array(v.string()),
   rows: v.array(v.array(Value)),
-  index: described(Count, 'The position in the log.'),
+  index: described(
+    Count,
+    'The position in the log. After a move in a fleet, it is that of another log.',
+  ),
 })
 
 export const LIVE_QUERY_ENDPOINTS = [

@@ -7,10 +7,12 @@ import { ARCHIVE_ENDPOINTS } from './archive.ts'
 import { CHANGES_ENDPOINTS } from './changes.ts'
 import { CLUSTER_ENDPOINTS } from './cluster.ts'
 import { DATABASE_ENDPOINTS } from './databases.ts'
+import { FLEET_ENDPOINTS } from './fleet.ts'
 import { LIVE_QUERY_ENDPOINTS } from './live-query.ts'
 
 const ENDPOINTS = {
   cluster: CLUSTER_ENDPOINTS,
+  fleet: FLEET_ENDPOINTS,
   activity: ACTIVITY_ENDPOINTS,
   databases: DATABASE_ENDPOINTS,
   live: LIVE_QUERY_ENDPOINTS,

@@ -44,6 +44,8 @@ export async function logIn(
   const caller = clients.find(token) ?? (await clients.login(token, exchange))
   caller.addUser(exchange)
   exchange.onEnd(() => caller.removeUser(exchange))
+  const entering = caller.followFleet()
+  if (entering) await entering
   if (caller.verification) await caller.verification
   if (caller.endedBy) throw caller.endedBy
   exchange.logIn(caller.principal)

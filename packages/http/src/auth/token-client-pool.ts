@@ -147,8 +147,8 @@ export class TokenClientPool {
   }
 
   async #connect(token: string, { address }: Exchange): Promise<TokenClient> {
-    const { addresses, createTransport, database = 'main' } = this.#options
-    const transport = await createTransport?.()
+    const { addresses, homeAddresses, createTransport, database = 'main' } = this.#options
+    let transport: Dialer | undefined
     const login = new AbortController()
     const abort = (): void => login.abort()
     const timer = systemClock.setTimer(LOGIN_TIMEOUT_MS, abort)
@@ -158,9 +158,9 @@ export class TokenClientPool {
       if (cause.code === 'AUTHENTICATION_FAILED') this.#refused.set(token, cause)
       if (this.#clients.get(token)?.endedBy) this.#remove(token, ENDED_DRAIN_MS)
     }
-    try {
+    const connectTo = (nodes: readonly string[]): Promise<TokenClient> => {
       const options = {
-        addresses: typeof addresses === 'function' ? addresses() : addresses,
+        addresses: nodes,
         token,
         database,
         integers: 'mixed',
@@ -169,7 +169,17 @@ export class TokenClientPool {
         signal: login.signal,
         ...(transport && { transport }),
       } as const
-      const entry = await TokenClient.connect(options, address, this.#budget, onEnd)
+      return TokenClient.connect(options, address, this.#budget, onEnd)
+    }
+    const connectToCluster = async (): Promise<TokenClient> => {
+      transport = await createTransport?.()
+      return connectTo(typeof addresses === 'function' ? addresses() : addresses)
+    }
+    try {
+      const entry = await connectToCluster().catch((error: unknown) => {
+        if (!homeAddresses) throw error
+        return connectTo(homeAddresses)
+      })
       if (transport) this.#transports.set(entry, transport)
       if (!entry.endedBy) return entry
       await entry.close(0)

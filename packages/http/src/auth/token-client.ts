@@ -1,5 +1,10 @@
 import type { Client, ConnectOptions } from '@quorumlite/client'
-import { connectWithHooks, forwarding, type ResultMeter } from '@quorumlite/client/internal'
+import {
+  connectWithHooks,
+  fleetStateOf,
+  forwarding,
+  type ResultMeter,
+} from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { ACCESS_ROLES, type AccessRole, ALL_DATABASES, QuorumliteError } from '@quorumlite/wire'
@@ -10,7 +15,7 @@ import type { Exchange } from '../exchange/exchange.ts'
 import { endsClient, tooLittleMemory } from '../exchange/http-error.ts'
 import { ROW_COPIES } from '../json/encode-rows.ts'
 
-/** A role for a database, which a route requires before it reads a request body. */
+/** A role for a database or for `*`, which a route requires before it reads a request body. */
 export type Right =
   | { readonly role: 'read' | 'write'; readonly database: string }
   | { readonly role: 'admin'; readonly database: typeof ALL_DATABASES }
@@ -66,8 +71,11 @@ export class TokenClient {
   readonly #results: Holding
   readonly #users = new Map<TokenUser, Right | undefined>()
   #client: Client | undefined
+  /** Replaces `#client` by the client of its fleet. Undefined once that has begun. */
+  #enterFleet: (() => Promise<Client>) | undefined
+  #entering: Promise<void> | undefined
   #grants = new Map<string, AccessRole>()
-  readonly #views = new WeakMap<ClientAddress, Client>()
+  #views = new WeakMap<ClientAddress, Client>()
   /**
    * The IP address of the latest request, which the client reports to the nodes when it connects.
    * Cleared when a connection to a node closes.
@@ -93,12 +101,16 @@ export class TokenClient {
     const entry = new TokenClient(budget, onEnd)
     entry.#token = options.token
     entry.#lastIp = ip
+    const hooks = {
+      forwardedFor: () => entry.#lastIp || 'unknown',
+      meter: entry.#createMeter(),
+      onConnectionClosed: () => entry.#verify(),
+    }
+    const open = (each: ConnectOptions): Promise<Client> => connectWithHooks(each, hooks)
     try {
-      entry.#client = await connectWithHooks(options, {
-        forwardedFor: () => entry.#lastIp || 'unknown',
-        meter: entry.#createMeter(),
-        onConnectionClosed: () => entry.#verify(),
-      })
+      const client = (entry.#client = await open(options))
+      entry.#enterFleet = async () =>
+        (await import('@quorumlite/fleet')).fleetAround(client, options, open)
       await entry.#readRights(options.signal)
       return entry
     } catch (error) {
@@ -115,6 +127,23 @@ export class TokenClient {
 
   get isIdle(): boolean {
     return this.#users.size === 0
+  }
+
+  /**
+   * Makes the client one of the whole fleet, if its cluster is a part of one. Each request calls
+   * this, because a cluster can become a fleet while the token is in use.
+   */
+  followFleet(): Promise<void> | undefined {
+    const enter = this.#enterFleet
+    if (enter && fleetStateOf(this.#client!)) {
+      this.#enterFleet = undefined
+      this.#entering = enter().then((fleet) => {
+        this.#client = fleet
+        this.#views = new WeakMap()
+        this.#entering = undefined
+      })
+    }
+    return this.#entering
   }
 
   /** Returns a view of the client whose requests tell the nodes that they come from `address`. */
@@ -165,6 +194,7 @@ export class TokenClient {
     this.#isClosed = true
     this.#retry?.cancel()
     try {
+      await this.#entering
       await this.#client?.close({ drainMs })
     } finally {
       this.#results.close()
@@ -180,6 +210,8 @@ export class TokenClient {
     const client = this.clientFor(exchange.address)
     const options = { signal: exchange.signal }
     if (right.role === 'admin') await clusterOf(client).access.principals(options)
+    else if (right.database === ALL_DATABASES)
+      await client.metrics((await anyStatus(client, exchange.signal)).nodeId, options)
     else if (right.role === 'read')
       await client.database(right.database).query('select 1', [], options)
     else await (await client.database(right.database).begin(options)).rollback()

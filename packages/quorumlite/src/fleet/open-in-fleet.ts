@@ -1,6 +1,5 @@
 // What `open` does for its option `fleet`. It imports this file only if that option is given.
 
-import { join } from 'node:path'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import { Clusters, type Fleet, FleetClient, joinFleet, toClustersOptions } from '@quorumlite/fleet'
 import {
@@ -8,29 +7,24 @@ import {
   type NodeInfo,
   type ReadMetrics,
   resolveStopOptions,
-  SECRET_FILE,
   type StopOptions,
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
-import { archiveUrlOf, isSameTimeline, OptionError, QuorumliteError } from '@quorumlite/wire'
+import { isSameTimeline, QuorumliteError } from '@quorumlite/wire'
 import { createLocalDatabase } from '../local/local-database.ts'
 import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
-import { type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
-import type { AgentTask } from './leader-agent.ts'
-import { superviseAgent } from './supervise-agent.ts'
+import type { FleetOptions } from './fleet-layout.ts'
+import { type FleetNode, prepareFleetNode } from './prepare-fleet-node.ts'
 
 /**
  * Starts the node, and resolves when it is ready. Outside the home it also resolves when the node
  * has to wait, for example for its two partners, and another cluster answers.
  */
 export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Promise<Quorumlite> {
-  const layout = await resolveLayout(fleet, options)
+  const prepared = await prepareFleetNode(fleet, options)
+  const { layout, isHome, secret, archive, http } = prepared
   const { own, seeds } = layout
-  const isHome = own.name === seeds[0]!.name
-  if (!isHome && options.secret === undefined)
-    throw new OptionError('secret', 'is needed, because all clusters of a fleet have the same one')
-  const secret = options.secret ?? { file: join(options.dataDir, SECRET_FILE) }
   const clientOptions = { ...options.client, secret, database: options.database ?? 'main' }
   const starting = new AbortScope(options.signal)
   const routing = new AbortScope(starting.signal)
@@ -58,16 +52,18 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
     }
     return undefined
   }
-  const opening = openEmbedded({
-    ...options,
-    ...layout.node,
-    ...(options.archive && {
-      archive: { ...options.archive, url: archiveUrlOf(options.archive.url, own.name) },
-    }),
-    // Without a callback, the node warns by itself when it waits for long.
-    ...(!isHome && { onWaiting }),
-    signal: starting.signal,
-  })
+  const opening = openEmbedded(
+    {
+      ...options,
+      ...layout.node,
+      ...(archive && { archive }),
+      ...(http && { http }),
+      // Without a callback, the node warns by itself when it waits for long.
+      ...(!isHome && { onWaiting }),
+      signal: starting.signal,
+    },
+    options.archive,
+  )
   const failure = await Promise.race([opening, routed]).then(
     () => undefined,
     (error: unknown) => ({ error }),
@@ -82,7 +78,7 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
   const clusters = joined?.clusters ?? new Clusters(toClustersOptions(clientOptions, seeds))
   const node = joined ? undefined : await opening
   const client = joined?.fleet ?? FleetClient.open(clusters, node!.client, own.name)
-  const parts = { layout, options, secret, clusters, starting, opening, waitsFor: () => reason }
+  const parts = { prepared, options, clusters, starting, opening, waitsFor: () => reason }
   return new FleetMember(client, node, parts)
 }
 
@@ -94,9 +90,8 @@ interface Routing {
 }
 
 interface MemberParts {
-  readonly layout: FleetLayout
+  readonly prepared: FleetNode
   readonly options: OpenOptions
-  readonly secret: OpenOptions['secret']
   readonly clusters: Clusters
   /** Aborts the start of the node. */
   readonly starting: AbortScope
@@ -176,22 +171,10 @@ class FleetMember implements Quorumlite {
   }
 
   #attach(node: EmbeddedNode): EmbeddedNode {
-    const { layout, options, secret, clusters } = this.#parts
+    const { prepared, clusters } = this.#parts
     this.#node = node
-    clusters.adopt(layout.own.name, node.client, false)
-    const createTask = (): AgentTask => {
-      const addresses = node.node.members.flatMap((member) => member.addresses)
-      // A cluster that has bootstrapped has no option `peers`.
-      const own = layout.own.addresses.length > 0 ? layout.own : { ...layout.own, addresses }
-      return { own, seeds: layout.seeds, addresses, secret }
-    }
-    this.#agent = superviseAgent({
-      createTask,
-      isLeader: () => node.health().leader,
-      isInline: options.threads === 'inline',
-      signal: this.#stop.signal,
-      onProblem: (message) => node.emit({ kind: 'fleetProblem', message }),
-    })
+    clusters.adopt(prepared.layout.own.name, node.client, false)
+    this.#agent = prepared.runAgent(node.inner, this.#stop.signal)
     return node
   }
 

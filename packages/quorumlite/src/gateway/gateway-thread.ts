@@ -3,7 +3,6 @@
 // application, and a synchronous client in the application gets its answer.
 
 import { MessageChannel, Worker } from 'node:worker_threads'
-import { connect } from '@quorumlite/client'
 import { forwarding } from '@quorumlite/client/internal'
 import type { GatewayArchive, GatewayLogger, GatewayServer } from '@quorumlite/http'
 import type { Node } from '@quorumlite/node'
@@ -11,6 +10,7 @@ import { backoffMs, systemClock, type Timer, workerEntry } from '@quorumlite/run
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
 import { answerCalls, fromSentError, readCredentials } from '../host-calls.ts'
+import { connectToAll } from '../connect-to-all.ts'
 import { besideNode } from './beside-node.ts'
 import type {
   Attachment,
@@ -197,7 +197,7 @@ export class GatewayThread implements GatewayServer {
     const transport = await createTransport()
     try {
       const { token, ip } = call.requester
-      await using client = await connect({ addresses: addresses(), token, transport })
+      await using client = await connectToAll({ addresses: addresses(), token, transport })
       const { timeMs } = await ownArchive!.restoreInto(forwarding(client, ip), call.name, {
         ...call.options,
         signal,
