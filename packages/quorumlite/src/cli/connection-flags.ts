@@ -5,6 +5,7 @@ import {
   type ConnectOptions,
   type ConsistencyLevel,
 } from '@quorumlite/client'
+import { connectToAll } from '../connect-to-all.ts'
 import { JSON_HELP, usage } from './command-types.ts'
 import { commaSeparated, integer } from './option-parsers.ts'
 
@@ -41,6 +42,14 @@ export function connectBy(
   more: Pick<ConnectOptions, 'database' | 'signal'> = {},
 ): Promise<Client> {
   return connect({ ...connectOptions(flags), ...more })
+}
+
+/** As `connectBy`, for commands about databases and rights. In a fleet, those concern all clusters. */
+export function connectToAllBy(
+  flags: ConnectFlags,
+  more: Pick<ConnectOptions, 'database' | 'signal'> = {},
+): Promise<Client> {
+  return connectToAll({ ...connectOptions(flags), ...more })
 }
 
 /** @throws a usage error if an address or a credential is missing */

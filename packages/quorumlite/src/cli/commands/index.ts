@@ -66,6 +66,9 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly CommandEntry[]>> = {
     ],
     ['remove', 'removes a node from the cluster permanently', () => import('./cluster/remove.ts')],
   ],
+  'Grow beyond one cluster': [
+    ['fleet', 'shows the clusters of a fleet, and moves databases', () => import('./fleet.ts')],
+  ],
   'Control access': [
     ['principals', 'manages principals and their roles', () => import('./access/principals.ts')],
     [

@@ -6,7 +6,7 @@ import {
   storedDefinition,
 } from '@quorumlite/wire'
 import { CONSISTENCY_LEVELS } from '../connection-flags.ts'
-import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../commands/data/databases.ts'
+import { setSizeLimit, toDatabaseTable } from '../commands/data/databases.ts'
 import { describeStatus } from '../commands/cluster/status.ts'
 import { createRowWriter, OUTPUT_MODES } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
@@ -62,7 +62,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
     run: async (context) => {
       const { session, signal } = context
       const databases = await (await session.client(signal)).databases({ signal })
-      await show(context, DATABASE_COLUMNS, databases.map(databaseRow))
+      await show(context, ...toDatabaseTable(databases))
     },
   },
   '.drop': {

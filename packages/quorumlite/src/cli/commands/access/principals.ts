@@ -1,7 +1,7 @@
 import { clusterOf, type ClusterAccess, type PrincipalInfo } from '@quorumlite/cluster'
 import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { checkedBy, databaseName, oneOf } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
@@ -17,7 +17,7 @@ quotes) for all. ROLE is one of:
   admin   also load, export and drop; for '*' also new databases,
           size limits, members, principals and tokens`)
   const run = async (action: (access: ClusterAccess) => Promise<[json: object, text: string]>) => {
-    await using client = await connectBy(parent.opts())
+    await using client = await connectToAllBy(parent.opts())
     const [json, text] = await action(clusterOf(client).access)
     io.out(parent.opts().json ? toJson(json) : text)
   }

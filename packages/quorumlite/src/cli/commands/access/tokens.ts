@@ -2,7 +2,7 @@ import { clusterOf, type TokenInfo } from '@quorumlite/cluster'
 import { createPrivateFile } from '@quorumlite/transport'
 import { checkPrincipalName } from '@quorumlite/wire'
 import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
 import { checkedBy, durationMs } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
@@ -29,7 +29,7 @@ principals --help'.`)
     .command('list')
     .description('lists all tokens (the default)')
     .action(async () => {
-      await using client = await connectBy(parent.opts())
+      await using client = await connectToAllBy(parent.opts())
       const tokens = await clusterOf(client).access.tokens()
       if (parent.opts().json) return io.out(toJson({ tokens }))
       io.out(
@@ -49,7 +49,7 @@ principals --help'.`)
       'also ends its connections and statements. In place of ID, it accepts a leaked token',
     )
     .action(async (idOrToken) => {
-      await using client = await connectBy(parent.opts())
+      await using client = await connectToAllBy(parent.opts())
       const id = await clusterOf(client).access.revokeToken(idOrToken)
       io.out(parent.opts().json ? toJson({ revoked: id }) : `revoked token ${id}`)
     })
@@ -60,7 +60,7 @@ async function create(
   options: ConnectFlags & { expires?: number; output?: string },
   io: CommandIo,
 ): Promise<void> {
-  await using client = await connectBy(options)
+  await using client = await connectToAllBy(options)
   const { access } = clusterOf(client)
   const { expires: ttlMs, output: file } = options
   const expiry = ttlMs === undefined ? {} : { expiresAt: new Date(Date.now() + ttlMs) }

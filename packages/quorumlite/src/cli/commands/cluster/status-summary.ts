@@ -22,6 +22,7 @@ export function summarizeStatus(cluster: ClusterStatus): string {
     describeTolerance(cluster.tolerates),
     ...describeSize(cluster),
     ...describeArchive(cluster),
+    ...describeFleet(cluster),
     '--verbose shows more',
   ].map((line) => fit(line, SCREEN_COLUMNS))
   const rows = SCREEN_ROWS - FRAME_ROWS - footer.length
@@ -84,6 +85,15 @@ export function describeArchive({ archive }: ClusterStatus): string[] {
   return [
     `archive: ${printable(state)}, ${behind}; ${verified}`,
     `  this timeline restores ${range}`,
+  ]
+}
+
+export function describeFleet({ nodes }: ClusterStatus): string[] {
+  const fleet = nodes.find(({ status }) => status?.fleet)?.status?.fleet
+  if (!fleet) return []
+  const waits = fleet.unconfirmedIndex > 0 ? ', and serves nothing until it is confirmed' : ''
+  return [
+    `this is cluster ${printable(fleet.cluster)} of a fleet${waits}: see 'quorumlite fleet status'`,
   ]
 }
 

@@ -13,6 +13,7 @@ import { pagesToMib, toMib } from '../../parse-size.ts'
 import { describePolicy } from './policy.ts'
 import {
   describeArchive,
+  describeFleet,
   describeMember,
   describeTolerance,
   describeVerdict,
@@ -120,6 +121,7 @@ export function describeStatus(cluster: ClusterStatus): string {
     table([...MEMBER_COLUMNS, 'commit', 'read lease', 'address'], rows),
     describeRoles(cluster),
     ...describeArchiver(cluster),
+    ...describeFleet(cluster),
     ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),

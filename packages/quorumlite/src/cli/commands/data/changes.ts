@@ -16,7 +16,7 @@ import {
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printableLines, toJson } from '../../output.ts'
 import {
   commaSeparated,
@@ -44,7 +44,8 @@ docs/guides/changes.md.`)
       "prints steps for a copy in SQLite: the session extension's changesets, and SQL",
     )
     .option('--no-reload-rows', 'does not follow a reload with the rows of its table')
-  const connect = (): Promise<Client> => connectBy(parent.opts(), { database: parent.opts().db })
+  const connect = (): Promise<Client> =>
+    connectToAllBy(parent.opts(), { database: parent.opts().db })
   const done = (text: string, fields: object): void =>
     io.out(parent.opts().json ? toJson({ database: parent.opts().db, ...fields }) : text)
   parent

@@ -1,7 +1,7 @@
 import type { Client, DatabaseInfo, OperationOptions } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
 import type { CommandIo, DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection, type ConnectFlags } from '../../connection-flags.ts'
 import { checkedBy, databaseName } from '../../option-parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
@@ -18,10 +18,10 @@ export function setSizeLimit(
 
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)
-    .description(`Manages the databases of a cluster. A copy takes milliseconds for any size: both
+    .description(`Manages the databases of a cluster or a fleet. A copy takes milliseconds for any size: both
 databases share their pages in memory until one of them changes them.`)
   const change = async (done: string, run: (client: Client) => Promise<void>): Promise<void> => {
-    await using client = await connectBy(parent.opts())
+    await using client = await connectToAllBy(parent.opts())
     await run(client)
     const [action = '', ...args] = parent.args
     io.out(parent.opts().json ? toJson({ [action]: args }) : done)
@@ -60,31 +60,35 @@ databases share their pages in memory until one of them changes them.`)
 }
 
 async function list(options: ConnectFlags, io: CommandIo): Promise<void> {
-  await using client = await connectBy(options)
+  await using client = await connectToAllBy(options)
   const databases = (await client.databases()).toSorted((a, b) => a.name.localeCompare(b.name))
-  if (!options.json) io.out(table(DATABASE_COLUMNS, databases.map(databaseRow)))
+  if (!options.json) io.out(table(...toDatabaseTable(databases)))
   else {
     const shown = databases.map(
-      ({ name, sequence, pageCount, pagesMax, hasOwnLimit, checksum }) => {
-        return { name, commits: sequence, pages: pageCount, pagesMax, hasOwnLimit, checksum }
+      ({ name, cluster, sequence, pageCount, pagesMax, hasOwnLimit, checksum }) => {
+        return {
+          name,
+          cluster,
+          commits: sequence,
+          pages: pageCount,
+          pagesMax,
+          hasOwnLimit,
+          checksum,
+        }
       },
     )
     io.out(toJson({ databases: shown }))
   }
 }
 
-export const DATABASE_COLUMNS: readonly string[] = [
-  'name',
-  'commits',
-  'pages',
-  'MiB',
-  'of',
-  'limit',
-  'checksum',
-]
-
-export function databaseRow(database: DatabaseInfo): SqlValue[] {
-  const { name, sequence, pageCount, pagesMax, hasOwnLimit, checksum } = database
-  const limit = hasOwnLimit ? 'its own' : "cluster's"
-  return [name, sequence, pageCount, pagesToMib(pageCount), pagesToMib(pagesMax), limit, checksum]
+/** The columns and rows of a table of databases. Only those of a fleet have the column `cluster`. */
+export function toDatabaseTable(databases: readonly DatabaseInfo[]): [string[], SqlValue[][]] {
+  const columns = ['name', 'commits', 'pages', 'MiB', 'of', 'limit', 'checksum']
+  const rows = databases.map((database) => {
+    const { name, cluster, sequence, pageCount, pagesMax, hasOwnLimit, checksum } = database
+    const sizes = [pageCount, pagesToMib(pageCount), pagesToMib(pagesMax)]
+    const limit = hasOwnLimit ? 'its own' : "cluster's"
+    return [name, sequence, ...sizes, limit, checksum, ...(cluster ? [cluster] : [])]
+  })
+  return [databases[0]?.cluster ? [...columns, 'cluster'] : columns, rows]
 }

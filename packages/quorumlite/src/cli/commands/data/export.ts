@@ -1,5 +1,5 @@
 import { usage, type DefineCommand } from '../../command-types.ts'
-import { connectBy, CONSISTENCY_LEVELS, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, CONSISTENCY_LEVELS, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer, oneOf } from '../../option-parsers.ts'
 import { exportToFile } from '../../export-to-file.ts'
 import { toJson } from '../../output.ts'
@@ -21,7 +21,7 @@ read it. With --node, a follower can do the work instead of the leader.`)
     )
     .action(async (file, { db: database, node, consistency = 'linearizable', ...options }) => {
       if (file === '-') throw usage('FILE cannot be standard output')
-      await using client = await connectBy(options, { database })
+      await using client = await connectToAllBy(options, { database })
       const exported = await exportToFile(client, file, {
         replace: options.replace === true,
         consistency,

@@ -2,7 +2,7 @@ import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
 import { isDatabaseFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName } from '../../option-parsers.ts'
 import { readCommitted } from '../../../load/read-committed-file.ts'
 import { toImportable } from '../../../load/read-database-file.ts'
@@ -28,7 +28,7 @@ An empty file is refused.`)
         if (io.signal.aborted) throw new QuorumliteError('ABORTED', 'the load was interrupted')
         io.progress(describeProgress('script', bytes, size))
       })
-      await using client = await connectBy(options, { database })
+      await using client = await connectToAllBy(options, { database })
       await loadImage(client, database, image, options.replace === true, {
         signal: io.signal,
         onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),

@@ -12,7 +12,7 @@ import {
 } from '../../../migrations/migrate-all.ts'
 import { migrate, type MigrateOptions } from '../../../migrations/migrate.ts'
 import { type CommandIo, type DefineCommand, usage } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { databaseName, integer } from '../../option-parsers.ts'
 import { counted, printable, toJson } from '../../output.ts'
 
@@ -49,7 +49,7 @@ continues after a failure or an interruption.`)
       }
       // An unset shell variable would otherwise select every database.
       if (prefix === '') throw usage('--prefix is empty')
-      await using client = await connectBy(flags, { database, signal: io.signal })
+      await using client = await connectToAllBy(flags, { database, signal: io.signal })
       const call = {
         timeoutMs: flags.timeoutMs ?? MIGRATION_TIMEOUT_MS,
         signal: io.signal,

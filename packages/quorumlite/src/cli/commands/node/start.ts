@@ -1,4 +1,4 @@
-import type { Command } from '@commander-js/extra-typings'
+import { type Command, Option } from '@commander-js/extra-typings'
 import {
   LOG_LEVELS,
   openNode,
@@ -10,6 +10,7 @@ import {
 import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../../../archive/archive-options.ts'
+import type { FleetOptions } from '../../../fleet/fleet-layout.ts'
 import { serveNodeGateway } from '../../../gateway/node-gateway.ts'
 import {
   EVERY_HELP,
@@ -39,34 +40,14 @@ const MIB = 1024 * 1024
 
 export const define: DefineCommand = (command, io) => {
   declareOptions(command).action(async (options) => {
-    const {
-      data: dataDir,
-      peers = [],
-      advertise = [],
-      listen,
-      size,
-      health,
-      secret,
-      name,
-    } = options
+    const { data: dataDir, peers, advertise = [], listen, size, health, secret, name } = options
     if (dataDir === undefined) throw usage('--data DIR is missing')
     const { joinToken: file, drainMs, fixedRole, functions } = options
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
     const logger = createLogger(options, io)
-    const archive = toArchiveOptions(options)
-    const keys = { dataDir, ...(secret !== undefined && { secret: { file: secret } }) }
-    const nodeArchive =
-      archive &&
-      (await import('../../../archive/prepare-node-archive.ts')).prepareNodeArchive(archive, {
-        ...keys,
-        signal: io.signal,
-      })
-    const http = toHttpOptions(options.http, options)
-    const gateway = http && (await serveNodeGateway(http, { logger, archive }))
-    await using server = gateway?.server
     const nodeOptions: NodeOptions = {
       dataDir,
-      peers,
+      ...(peers && { peers }),
       advertise,
       bootstrap: options.bootstrap === true,
       ...(size !== undefined && { size }),
@@ -86,15 +67,28 @@ export const define: DefineCommand = (command, io) => {
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
     }
-    const node = await openNode(nodeOptions, nodeArchive?.beforeFounding).catch(
-      (cause: unknown) => {
-        if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
-        throw cause
-      },
-    )
+    const given = { archive: toArchiveOptions(options), http: toHttpOptions(options.http, options) }
+    const fleetOptions = toFleetOptions(options)
+    const fleet = await (fleetOptions && import('../../../fleet/prepare-fleet-node.ts'))
+      ?.then((it) => it.prepareFleetNode(fleetOptions!, { ...nodeOptions, ...given }))
+      .catch(unlessAborted)
+    if (fleetOptions && !fleet) return
+    const { archive, http } = fleet ?? given
+    const nodeArchive =
+      archive &&
+      (await import('../../../archive/prepare-node-archive.ts')).prepareNodeArchive(
+        archive,
+        nodeOptions,
+      )
+    const gateway = http && (await serveNodeGateway(http, { logger, archive: given.archive }))
+    await using server = gateway?.server
+    const opening = openNode({ ...nodeOptions, ...fleet?.layout.node }, nodeArchive?.beforeFounding)
+    const node = await opening.catch(unlessAborted)
     if (!node) return
     await gateway?.attach(node)
     const archiver = nodeArchive?.startArchiver(node)
+    const stopping = new AbortController()
+    const agent = fleet?.runAgent(node, stopping.signal)
     const { nodeId, peerId, addresses, clusterId } = node.info
     io.out(
       toJson({
@@ -108,7 +102,8 @@ export const define: DefineCommand = (command, io) => {
       }),
     )
     const failure = await Promise.race([node.failed, whenAborted(io.signal)])
-    await server?.close({ drainMs })
+    stopping.abort()
+    await Promise.all([agent, server?.close({ drainMs })])
     await archiver?.close(resolveStopOptions({ drainMs }).drainMs)
     await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
     if (failure) throw failure
@@ -239,12 +234,42 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option('--archive-keys <FILE>', KEYS_HELP, keyFile)
     .option('--single-archiver', SINGLE_ARCHIVER_HELP)
+    .optionsGroup('Fleet (docs/guides/fleet.md):')
+    .addOption(
+      new Option(
+        '--fleet-peers <LIST>',
+        'replaces --peers: all nodes of the fleet, in the same order everywhere. Each three form a cluster; only ever append',
+      )
+        .argParser<string[]>(commaSeparated)
+        .env('QUORUMLITE_FLEET_PEERS'),
+    )
+    .option('--fleet', 'for other layouts, beside --peers: this cluster is the home of a fleet')
+    .addOption(
+      new Option('--fleet-home <LIST>', 'this cluster joins the fleet whose home has these nodes')
+        .argParser<string[]>(commaSeparated)
+        .env('QUORUMLITE_FLEET_HOME'),
+    )
+    .addOption(
+      new Option('--fleet-cluster <NAME>', 'with --fleet-home: the name of this cluster').env(
+        'QUORUMLITE_FLEET_CLUSTER',
+      ),
+    )
     .optionsGroup('HTTP gateway (docs/guides/http.md):')
     .option(
       '--http <ADDRESS>',
       'serves the protocols of libSQL and rqlite, and the console, at host:port or :port',
     )
   return withHttpFlags(declared)
+}
+
+function unlessAborted(cause: unknown): undefined {
+  if (!(cause instanceof QuorumliteError) || cause.code !== 'ABORTED') throw cause
+}
+
+function toFleetOptions(options: StartFlags): FleetOptions | undefined {
+  const { fleet, fleetPeers: peers, fleetHome: home, fleetCluster: cluster } = options
+  if (!(fleet ?? peers ?? home ?? cluster)) return undefined
+  return { ...(peers && { peers }), ...(home && { home }), ...(cluster && { cluster }) }
 }
 
 function toArchiveOptions(options: StartFlags): ArchiveOptions | undefined {

@@ -7,7 +7,8 @@ import type {
 } from '@quorumlite/archive'
 import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
 import { connect } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { fleetStateOf } from '@quorumlite/client/internal'
+import { archiveUrlOf, HOME_CLUSTER, QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/lazy-exports.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
 import {
@@ -156,7 +157,8 @@ it is stopped, it uploads the last commits; the exit code is 1 if the archive st
       })
       await using client = await connect(settings)
       const onStatus = logChanges(isJson(), io)
-      await runArchiver(client, { ...archive, startAnew, signal, onStatus })
+      const own = archiveUrlOf(url, fleetStateOf(client)?.cluster ?? HOME_CLUSTER)
+      await runArchiver(client, { ...archive, url: own, startAnew, signal, onStatus })
     })
 }
 

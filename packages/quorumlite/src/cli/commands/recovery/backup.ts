@@ -3,7 +3,7 @@ import { describeMoment } from '@quorumlite/archive'
 import { backup } from '../../../archive/lazy-exports.ts'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, toJson } from '../../output.ts'
 import { duration, integer } from '../../option-parsers.ts'
 import { toMib } from '../../parse-size.ts'
@@ -32,7 +32,7 @@ ${URL_HELP}`)
       const { node: readFrom, stale, timeoutMs, keys, quick, keep } = options
       if (options.every !== undefined)
         throw usage("schedules are replaced by 'quorumlite archive run URL --keep DURATION'")
-      await using client = await connectBy(options)
+      await using client = await connectToAllBy(options)
       const result = await backup(client, url, {
         ...showProgress(io),
         stale,

@@ -2,7 +2,7 @@ import { describeMoment, type RestoredDatabase } from '@quorumlite/archive'
 import { openArchive } from '../../../archive/lazy-exports.ts'
 import { keyFile, KEYS_HELP, showProgress, URL_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { counted, printable, toJson } from '../../output.ts'
 import { databaseName } from '../../option-parsers.ts'
 import { pagesToMib } from '../../parse-size.ts'
@@ -76,7 +76,7 @@ ${URL_HELP}`)
         return print(result, `${file} has ${describeDatabase(result)}`)
       }
       const { as = name } = options
-      await using client = await connectBy(options)
+      await using client = await connectToAllBy(options)
       const result = await archive.restoreInto(client, name, { ...point, databaseId, replace, as })
       print(result, `database '${as}' has ${describeDatabase(result)}`)
     })

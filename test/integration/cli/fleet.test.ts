@@ -1,0 +1,144 @@
+// The command line in a fleet of two processes, each a cluster of one node.
+
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { NodeProcess } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
+import { quorumlite, quorumliteWith } from '../../support/command-line.ts'
+import { ServedFleet } from '../../support/served-fleet.ts'
+
+let world: ServedFleet
+let nodes: NodeProcess[] = []
+
+const connection = (cluster: string): string[] => [
+  '--connect',
+  world.addressOf(cluster),
+  '--secret',
+  world.secretFile,
+]
+
+/** Runs a command against one cluster, and returns its output if it succeeds. */
+async function at(cluster: string, command: string, ...args: string[]): Promise<string> {
+  const { code, out, err } = await quorumlite(command, ...connection(cluster), ...args)
+  if (code !== 0) throw new Error(`exit code ${code}: ${out} ${err}`)
+  return out
+}
+
+beforeAll(async () => {
+  world = await ServedFleet.prepare()
+  const start = (cluster: string, ...flags: string[]): Promise<NodeProcess> => {
+    const own = ['--data', join(world.directory, cluster), '--listen', world.addressOf(cluster)]
+    const shared = [
+      '--bootstrap',
+      '--secret',
+      world.secretFile,
+      '--archive',
+      join(world.directory, 'archive'),
+    ]
+    return NodeProcess.start([...own, ...shared, ...flags])
+  }
+  nodes = await Promise.all([
+    start('c1', '--fleet'),
+    start('c2', '--fleet-home', world.addressOf('c1'), '--fleet-cluster', 'c2'),
+  ])
+  await vi.waitFor(
+    async () => expect(await at('c1', 'fleet')).toContain('2 clusters, no problems'),
+    60_000,
+  )
+})
+
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.kill()))
+  await world[Symbol.asyncDispose]()
+})
+
+test('commands about databases and rights reach the whole fleet from any cluster', async () => {
+  await at('c2', 'databases', 'create', 'shop')
+  expect(await at('c1', 'fleet', 'move', 'shop', 'c2')).toBe('shop is in c2')
+  await at('c1', 'sql', '--db', 'shop', "create table t (v); insert into t values ('kept')")
+  expect(await at('c2', 'databases')).toMatch(/^main .* c1\nshop .* c2$/m)
+  const file = join(world.directory, 'shop.db')
+  await at('c1', 'export', '--db', 'shop', file)
+  await at('c2', 'load', '--db', 'loaded', file)
+  expect(await at('c1', 'sql', '--db', 'loaded', 'select v from t')).toContain('kept')
+
+  await at('c2', 'principals', 'grant', 'app', 'read', 'shop')
+  vi.stubEnv('QUORUMLITE_TOKEN', await at('c2', 'tokens', 'create', 'app'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const home = ['--connect', world.addressOf('c1')]
+  expect((await quorumlite('sql', ...home, '--db', 'shop', 'select v from t')).out).toContain(
+    'kept',
+  )
+  for (const action of [
+    ['status'],
+    ['plan'],
+    ['move', 'shop', 'c1'],
+    ['drain', 'c2'],
+    ['policy', 'off'],
+  ])
+    expect((await quorumlite('fleet', ...home, ...action)).err).toContain('PERMISSION_DENIED')
+})
+
+test('status stays with its cluster and names it, and each cluster has its own archive', async () => {
+  expect(await at('c2', 'status')).toMatch(/1 of 1 nodes answer.*this is cluster c2 of a fleet/s)
+  await expect.poll(() => existsSync(join(world.directory, 'archive/clusters/c2'))).toBe(true)
+})
+
+test('backup and restore work with the databases of another cluster', async () => {
+  const url = join(world.directory, 'backup')
+  await at('c1', 'backup', url)
+  await at('c1', 'restore', url, '--db', 'shop', '--as', 'restored')
+  expect(await at('c2', 'sql', '--db', 'restored', 'select v from t')).toContain('kept')
+})
+
+test('fleet moves, pins, mirrors and drains, and explains what it has done', async () => {
+  await at('c1', 'databases', 'create', 'big')
+  await at('c1', 'fleet', 'move', 'big', 'c1')
+  await at('c1', 'sql', '--db', 'big', 'create table t as select zeroblob(8000000)')
+  const progress: string[] = []
+  const io = { progress: (line: string) => void progress.push(line) }
+  const moved = await quorumliteWith(
+    io,
+    'fleet',
+    ...connection('c1'),
+    'move',
+    'big',
+    'c2',
+    '--pin',
+    '--json',
+  )
+  expect(JSON.parse(moved.out)).toEqual({ database: 'big', cluster: 'c2', done: true })
+  expect(progress.at(-1)).toMatch(/^\w+: [\d.]+ of [\d.]+ MiB$/)
+  expect(await at('c1', 'fleet', 'status')).toMatch(/^big +c1 +c2 +done .* it was requested$/m)
+
+  await at('c1', 'fleet', 'global', 'main')
+  await at('c1', 'fleet', 'policy', 'suggest')
+  expect(await at('c2', 'fleet')).toContain('balance: suggest; global databases: main')
+  await at('c1', 'fleet', 'global', 'main', '--off')
+  expect(await at('c1', 'fleet', 'plan')).toBe('nothing to move')
+
+  await expect(at('c1', 'fleet', 'drain', 'c2')).rejects.toThrow('has pinned databases: big')
+  await at('c1', 'fleet', 'move', 'big', 'c2', '--no-pin')
+  expect(await at('c1', 'fleet', 'drain', 'c2', '--no-wait')).toBe('c2 is draining')
+  await expect.poll(() => at('c1', 'fleet'), { interval: 500 }).toMatch(/^c2 +draining +0 /m)
+  await at('c1', 'fleet', 'undrain', 'c2')
+  expect(JSON.parse(await at('c1', 'fleet', '--json'))).toMatchObject({
+    clusters: [{ state: 'serving' }, { state: 'serving' }],
+    globals: [],
+  })
+})
+
+test('fleet status fails, and names the cluster that does not answer', async () => {
+  await nodes[1]!.kill()
+  const { code, out } = await quorumlite('fleet', ...connection('c1'))
+  expect([code, out]).toEqual([1, expect.stringContaining('! cluster c2 does not answer')])
+})
+
+test('a cluster without a fleet, and wrong flags of start, get an explanation', async () => {
+  await world.open('c3', { fleet: false })
+  expect((await quorumlite('fleet', ...connection('c3'))).err).toContain('not a part of a fleet')
+  vi.stubEnv('QUORUMLITE_FLEET_PEERS', 'a:1,b:1')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const { code, err } = await quorumlite('start', '--data', join(world.directory, 'unused'))
+  expect([code, err]).toEqual([2, expect.stringContaining('at least three addresses')])
+})
