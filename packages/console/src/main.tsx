@@ -70,7 +70,14 @@ function SignedIn({ token, signOut }: { token: string; signOut: (isRefused: bool
     [],
   )
   const me = useResource((signal) => gateway.get('me', signal), [], GRANTS_EVERY_MS)
-  const session = useMemo(() => me.data && { gateway, edits, me: me.data }, [me.data])
+  const [chosen, chooseCluster] = useState<string>()
+  const fleet = me.data?.fleet
+  const cluster = fleet?.clusters.find((name) => name === chosen) ?? fleet?.cluster
+  gateway.cluster = cluster
+  const session = useMemo(
+    () => me.data && { gateway, edits, me: me.data, cluster, chooseCluster },
+    [me.data, cluster],
+  )
   if (session) {
     return (
       <SessionContext.Provider value={session}>

@@ -8,6 +8,9 @@ import type { StagedEdits } from './sql/staged-edits.ts'
 export interface Session {
   readonly gateway: Gateway
   readonly me: Me
+  /** In a fleet: the cluster that the pages Cluster and Activity show. */
+  readonly cluster: string | undefined
+  readonly chooseCluster: (name: string) => void
   /**
    * The unsaved edits by database and table. They are kept here so that a visit to another page
    * does not lose them.

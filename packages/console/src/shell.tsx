@@ -1,5 +1,6 @@
 import {
   Activity,
+  Boxes,
   Compass,
   Database,
   History,
@@ -19,6 +20,7 @@ import { ClusterPage, describeHealth } from './pages/cluster/cluster.tsx'
 import { useFigureHistory } from './pages/cluster/figure-history.ts'
 import { DatabasePage } from './pages/database/database.tsx'
 import { DatabasesPage } from './pages/databases.tsx'
+import { FleetPage } from './pages/fleet.tsx'
 import { QueryPage } from './pages/query/query.tsx'
 import { linkTo, useRoute } from './route.ts'
 import { hasRole, useSession } from './session.ts'
@@ -29,6 +31,7 @@ import { Empty } from './ui/states.tsx'
 import { useResource } from './ui/use-resource.ts'
 
 const PAGES = [
+  { path: 'fleet', title: 'Fleet', icon: Boxes, needsAdmin: false },
   { path: 'cluster', title: 'Cluster', icon: Network, needsAdmin: false },
   { path: 'activity', title: 'Activity', icon: Activity, needsAdmin: false },
   { path: 'databases', title: 'Databases', icon: Database, needsAdmin: false },
@@ -39,12 +42,16 @@ const PAGES = [
 
 /** The navigation, and the page that the address names. */
 export function Shell({ signOut }: { signOut: () => void }) {
-  const { gateway, me, edits } = useSession()
+  const { gateway, me, edits, cluster: shown } = useSession()
   const [path, database, table] = useRoute()
-  const pages = PAGES.filter(({ needsAdmin }) => !needsAdmin || hasRole(me, 'admin'))
-  const page = pages.find((each) => each.path === (path || 'cluster'))
+  const pages = PAGES.filter((each) =>
+    each.path === 'fleet'
+      ? me.fleet && hasRole(me, 'read')
+      : !each.needsAdmin || hasRole(me, 'admin'),
+  )
+  const page = path ? pages.find((each) => each.path === path) : pages[0]
   const everyMs = page?.path === 'cluster' ? 1_000 : 5_000
-  const cluster = useResource((signal) => gateway.get('cluster', signal), [], everyMs)
+  const cluster = useResource((signal) => gateway.get('cluster', signal), [shown], everyMs)
   const figures = useFigureHistory()
   const health = describeHealth(cluster)
   const main = useRef<HTMLElement>(null)
@@ -103,8 +110,9 @@ export function Shell({ signOut }: { signOut: () => void }) {
         </div>
       </header>
       <main ref={main} tabIndex={-1}>
+        {page?.path === 'fleet' && <FleetPage />}
         {page?.path === 'cluster' && <ClusterPage cluster={cluster} figures={figures} />}
-        {page?.path === 'activity' && <ActivityPage />}
+        {page?.path === 'activity' && <ActivityPage key={shown} />}
         {page?.path === 'databases' &&
           (database ? (
             <DatabasePage key={database} database={database} table={table} />

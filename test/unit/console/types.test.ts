@@ -11,8 +11,11 @@ import type {
   SlowStatementList,
 } from '../../../packages/http/src/api/cluster.ts'
 import type { DatabaseList } from '../../../packages/http/src/api/databases.ts'
+import type { FleetPlan, FleetState } from '../../../packages/http/src/api/fleet.ts'
 
 interface Schemas {
+  fleet: typeof FleetState
+  'fleet/plan': typeof FleetPlan
   me: typeof Me
   cluster: typeof ClusterState
   'cluster/figures': typeof FigureList

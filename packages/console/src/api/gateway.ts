@@ -18,10 +18,15 @@ export interface ErrorBody {
   readonly hint?: string | undefined
 }
 
+/** The paths below `api/` that concern the members of one cluster. */
+const OF_CLUSTER = ['cluster', 'activity', 'slow-statements']
+
 type Signal = AbortSignal | undefined
 
 /** A client of the gateway's HTTP API, which sends the user's token with every request. */
 export class Gateway {
+  /** In a fleet: the cluster whose members the requests concern. Default: that of the login. */
+  cluster: string | undefined
   readonly #root: URL
   readonly #token: string
   readonly #onRefused: () => void
@@ -63,7 +68,9 @@ export class Gateway {
   }
 
   urlOf(path: string[]): URL {
-    return new URL(path.map(encodeURIComponent).join('/'), this.#root)
+    const url = new URL(path.map(encodeURIComponent).join('/'), this.#root)
+    if (this.cluster && OF_CLUSTER.includes(path[1]!)) url.searchParams.set('cluster', this.cluster)
+    return url
   }
 
   get authorization(): { authorization: string } {

@@ -15,6 +15,7 @@ export interface Principal {
 
 export interface Me extends Principal {
   readonly hasArchive: boolean
+  readonly fleet: { readonly cluster: string; readonly clusters: readonly string[] } | null
 }
 
 export interface Member {
@@ -96,6 +97,7 @@ export interface Database {
   readonly bytes: number
   readonly bytesMax: number
   readonly commits: number
+  readonly cluster?: string | undefined
 }
 
 export interface Token {
@@ -109,8 +111,38 @@ export interface Token {
 export interface ArchivedDatabase {
   readonly id: string
   readonly name: string
-  readonly state: 'current' | 'dropped' | 'earlier timeline'
+  readonly state: 'current' | 'dropped' | 'moved' | 'earlier timeline'
   readonly ranges: readonly { readonly from: string; readonly to: string }[]
+}
+
+export interface FleetCluster {
+  readonly name: string
+  readonly addresses: readonly string[]
+  readonly state: 'joining' | 'serving' | 'unconfirmed' | 'draining' | 'drained'
+  readonly usage: Readonly<
+    Record<'databases' | 'bytes' | 'fill' | 'disk' | 'count' | 'busy', number>
+  > | null
+}
+
+export interface PlannedMove {
+  readonly database: string
+  readonly from: string
+  readonly to: string
+  readonly reason: string
+}
+
+export interface Move extends PlannedMove {
+  readonly phase: 'copying' | 'following' | 'switching' | 'done' | 'failed'
+  readonly bytes: number
+  readonly bytesTotal: number
+}
+
+export interface Fleet {
+  readonly clusters: readonly FleetCluster[]
+  readonly moves: readonly Move[]
+  readonly balance: 'auto' | 'suggest' | 'off'
+  readonly globals: readonly string[]
+  readonly problems: readonly string[]
 }
 
 /** The response of each `GET`, by its path below `api/`. */
@@ -118,6 +150,11 @@ export interface Resources {
   readonly me: Me
   readonly cluster: Cluster
   readonly 'cluster/figures': { readonly nodes: readonly NodeFigures[] }
+  readonly fleet: Fleet
+  readonly 'fleet/plan': {
+    readonly moves: readonly PlannedMove[]
+    readonly obstacles: readonly string[]
+  }
   readonly activity: ActivityList
   readonly 'slow-statements': { readonly statements: readonly SlowStatement[] }
   readonly databases: { readonly databases: readonly Database[] }

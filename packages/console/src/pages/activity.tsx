@@ -2,6 +2,7 @@ import { Coffee, Gauge } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { Activity, ActivityList } from '../api/types.ts'
 import { hasRole, useSession } from '../session.ts'
+import { ClusterChoice } from '../ui/cluster-choice.tsx'
 import { Badge, Button, Card, CodeBlock, ListTable, PageHeader } from '../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../ui/dialogs.tsx'
 import { formatAgo, formatCount, formatDuration } from '../ui/format.ts'
@@ -73,6 +74,7 @@ export function ActivityPage() {
   return (
     <div class="page">
       <PageHeader title="Activity" about="What runs on all members now, and what it waits for.">
+        <ClusterChoice />
         <Button onClick={() => setPaused(!isPaused)}>
           {isPaused ? 'Resume' : 'Pause'} updates
         </Button>

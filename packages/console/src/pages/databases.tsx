@@ -1,4 +1,5 @@
 import {
+  ArrowRightLeft,
   Copy,
   Database as DatabaseIcon,
   Download,
@@ -30,7 +31,7 @@ export function DatabasesPage() {
     <div class="page">
       <PageHeader
         title="Databases"
-        about="Each is one SQLite database, with a copy on every member."
+        about={`Each is one SQLite database, with a copy on every member${me.fleet ? ' of its cluster' : ''}.`}
       >
         {search.input}
         {hasRole(me, 'admin') && (
@@ -56,7 +57,17 @@ export function DatabasesPage() {
                 There is none that this token may read.
               </Empty>
             ) : (
-              <ListTable label="Databases" headings={['Name', '#Size', '#Limit', '#Commits', '']}>
+              <ListTable
+                label="Databases"
+                headings={[
+                  'Name',
+                  ...(me.fleet ? ['Cluster'] : []),
+                  '#Size',
+                  '#Limit',
+                  '#Commits',
+                  '',
+                ]}
+              >
                 {search.matches.map((database) => (
                   <DatabaseRow
                     key={database.name}
@@ -83,7 +94,7 @@ interface Change {
 function DatabaseRow(props: Change & { database: Database; largest: number }) {
   const { me } = useSession()
   const { database, largest, ...change } = props
-  const { name, bytes, bytesMax, commits } = database
+  const { name, bytes, bytesMax, commits, cluster } = database
   const action = (icon: typeof Copy, label: string, dialog: preact.VNode) => (
     <Button look="quiet" icon={icon} label={label} onClick={() => showDialog(dialog)} />
   )
@@ -95,6 +106,7 @@ function DatabaseRow(props: Change & { database: Database; largest: number }) {
           {name}
         </a>
       </th>
+      {me.fleet && <td class="muted">{cluster}</td>}
       <td class="number">
         {formatBytes(bytes)}
         <span class="meter">
@@ -109,6 +121,13 @@ function DatabaseRow(props: Change & { database: Database; largest: number }) {
         </a>
         {hasRole(me, 'admin') &&
           action(Copy, `Copy ${name}`, <CreateDialog copyOf={name} {...change} />)}
+        {hasRole(me, 'admin') &&
+          me.fleet &&
+          action(
+            ArrowRightLeft,
+            `Move ${name}`,
+            <MoveDialog database={database} clusters={me.fleet.clusters} {...change} />,
+          )}
         {hasRole(me, 'admin', name) && (
           <>
             {action(Download, `Export ${name}`, <ExportDialog database={database} {...change} />)}
@@ -136,9 +155,35 @@ function CreateDialog({ gateway, reload, copyOf }: Change & { copyOf?: string })
         reload()
       }}
     >
-      {copyOf && <p>A copy takes milliseconds at any size, and blocks no writer.</p>}
+      {copyOf && (
+        <p>A copy blocks no writer. Within a cluster, it takes milliseconds at any size.</p>
+      )}
       <Field label="Name" help="Letters, digits, dots, dashes and underscores.">
         <NameInput name="name" value={copyOf ? `${copyOf}-copy` : ''} />
+      </Field>
+    </Dialog>
+  )
+}
+
+function MoveDialog(props: Change & { database: Database; clusters: readonly string[] }) {
+  const { name, bytes, cluster } = props.database
+  return (
+    <Dialog
+      title={`Move ${name}`}
+      action="Move"
+      onSubmit={async (field) => {
+        await props.gateway.send('POST', ['fleet', 'moves'], { database: name, to: field('to') })
+        location.hash = linkTo('fleet')
+      }}
+    >
+      <p>
+        Its {formatBytes(bytes)} are copied from {cluster} while it is in use. Writes wait for a few
+        commits at the end.
+      </p>
+      <Field label="To cluster">
+        <select name="to" required>
+          {props.clusters.map((each) => each !== cluster && <option>{each}</option>)}
+        </select>
       </Field>
     </Dialog>
   )

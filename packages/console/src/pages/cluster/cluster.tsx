@@ -2,6 +2,7 @@ import { ChartLine } from 'lucide'
 import type { Cluster, Member } from '../../api/types.ts'
 import { hasRole, useSession } from '../../session.ts'
 import { colorOfNode } from '../../theme.ts'
+import { ClusterChoice } from '../../ui/cluster-choice.tsx'
 import { Badge, Button, ListTable, PageHeader, type Tone } from '../../ui/controls.tsx'
 import { Dialog, showDialog, toast } from '../../ui/dialogs.tsx'
 import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../../ui/format.ts'
@@ -60,6 +61,7 @@ export function ClusterPage(props: { cluster: Resource<Cluster>; figures: readon
             </Badge>
           )}
         </span>
+        <ClusterChoice />
       </PageHeader>
       <Loaded from={props.cluster}>
         {(cluster) => (

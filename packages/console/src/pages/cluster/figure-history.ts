@@ -17,15 +17,17 @@ const KEY = 'quorumlite.figures'
  * one second, which sets the pace of the loop.
  */
 export function useFigureHistory(): readonly Sample[] {
-  const { gateway, me } = useSession()
+  const { gateway, me, cluster } = useSession()
   const mayRead = hasRole(me, 'read')
   const [samples, setSamples] = useState<readonly Sample[]>([])
   useEffect(() => {
     if (!mayRead) return setSamples([])
     const abort = new AbortController()
     const { signal } = abort
-    let recent = JSON.parse(sessionStorage.getItem(KEY) ?? '[]') as Sample[]
-    addEventListener('pagehide', () => sessionStorage.setItem(KEY, JSON.stringify(recent)), {
+    const key = cluster ? `${KEY}.${cluster}` : KEY
+    let recent = JSON.parse(sessionStorage.getItem(key) ?? '[]') as Sample[]
+    setSamples(recent)
+    addEventListener('pagehide', () => sessionStorage.setItem(key, JSON.stringify(recent)), {
       signal,
     })
     const collect = async (): Promise<void> => {
@@ -41,6 +43,6 @@ export function useFigureHistory(): readonly Sample[] {
     }
     void collect()
     return () => abort.abort()
-  }, [mayRead])
+  }, [mayRead, cluster])
   return samples
 }
