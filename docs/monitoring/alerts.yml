@@ -182,3 +182,18 @@ groups:
         annotations:
           summary: The archiver or a node cannot use the store
           description: 'quorumlite status has the error. Check the URL and the credentials of that node.'
+      # A node that lags has an old state, so the node with the most recent progress counts.
+      - alert: QuorumliteMoveStuck
+        expr: min by (job) (quorumlite_fleet_move_idle_seconds{phase="copying"}) > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: A move to this cluster has made no progress for 5 minutes
+          description: 'quorumlite fleet status names it. Check both clusters, and fleetProblem in the log of this leader.'
+      - alert: QuorumliteMoveBlocksWrites
+        expr: min by (job) (quorumlite_fleet_move_idle_seconds{phase="switching"}) > 10
+        labels:
+          severity: critical
+        annotations:
+          summary: A move to this cluster has been switching for 10 seconds, and calls to its database may wait
+          description: 'quorumlite fleet status names it. Give both clusters a majority, and the move ends by itself.'

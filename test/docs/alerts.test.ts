@@ -26,6 +26,7 @@ interface Case {
 const onAll = (name: string, values: string): Series =>
   Object.fromEntries([1, 2, 3].map((node) => [`${node} ${name}`, values]))
 const ENDS = '1x9 stale'
+const IDLE = 'fleet_move_idle_seconds'
 const FAILS = '1x9 0x11'
 
 const HEALTHY: Series = {
@@ -41,6 +42,8 @@ const HEALTHY: Series = {
   ...onAll('archive_lag_seconds', '100x20'),
   ...onAll('archive_interval_seconds', '60x20'),
   ...onAll('archive_failing', '0x20'),
+  ...onAll(`${IDLE}{phase="copying"}`, '200x20'),
+  ...onAll(`${IDLE}{phase="switching"}`, '2x20'),
   '1 is_leader': '1x20',
 }
 
@@ -91,6 +94,13 @@ const CASES: Record<string, Case> = {
     },
     firing: [],
   },
+  'a node that lags still sees a move that has ended': {
+    series: {
+      [`2 ${IDLE}{phase="copying"}`]: '0+60x20',
+      [`3 ${IDLE}{phase="switching"}`]: '0+60x20',
+    },
+    firing: [],
+  },
   'only a follower misses a peer': { series: { '2 peer_connected{peer="3"}': FAILS }, firing: [] },
   ...Object.fromEntries([
     only('NotReady warning', { '2 ready': FAILS }),
@@ -112,6 +122,8 @@ const CASES: Record<string, Case> = {
     only('SlowStatements warning', { '1 events_total{kind="slowStatement"}': '0+120x20' }),
     only('ArchiveBehind critical', onAll('archive_lag_seconds', '0x9 60+60x11')),
     only('ArchiveFailing warning', { '2 archive_failing': '0x9 1x11' }),
+    only('MoveStuck warning', onAll(`${IDLE}{phase="copying"}`, '0x13 0+60x6')),
+    only('MoveBlocksWrites critical', onAll(`${IDLE}{phase="switching"}`, '0x19 11')),
     only('AccessRefused warning', { '1 denied_requests_total': '0+120x20' }),
   ]),
 }

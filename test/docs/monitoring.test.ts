@@ -2,11 +2,11 @@
 
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { InlineCluster } from '../support/inline-cluster.ts'
+import { InlineFleet } from '../support/inline-fleet.ts'
 
-const cluster = await InlineCluster.start({ seed: 1 })
-const { metrics } = await cluster.run(cluster.node(0).collectMetrics())
-await cluster.close()
+const fleet = await InlineFleet.start({ seed: 1, clusters: 1 })
+const { metrics } = await fleet.run(fleet.home.node(0).collectMetrics())
+await fleet.close()
 
 const namesIn = (cell = ''): string[] => cell.match(/\w+/g) ?? []
 const tables = read('docs/reference/monitoring.md')

@@ -1,5 +1,12 @@
 import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
-import { PAGE_BYTES, timelineNumber, timelineOf, roleOf } from '@quorumlite/wire'
+import {
+  PAGE_BYTES,
+  PLACEMENT_STATES,
+  roleOf,
+  stateOf,
+  timelineNumber,
+  timelineOf,
+} from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../../api/product-version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metric-registry.ts'
 import { toleratedFailures } from '../membership/removal-risk.ts'
@@ -29,6 +36,7 @@ export function registerStateMetrics(sources: MetricSources): void {
   registerReads(sources)
   registerStorage(sources)
   registerMemory(sources)
+  registerFleet(sources)
 }
 
 function registerRaft({ metrics, raft, state, published, clock, startMs }: MetricSources): void {
@@ -141,6 +149,28 @@ function registerStorage(sources: MetricSources): void {
     'database_bytes',
     'The size of all databases.',
     () => state.databases.pageCount * PAGE_BYTES,
+  )
+}
+
+function registerFleet({ metrics, state, clock }: MetricSources): void {
+  metrics.gauge('fleet_copies', 'In a fleet: copies of databases, by their state.', () => {
+    if (!state.fleet) return undefined
+    const counts = Object.fromEntries(Object.keys(PLACEMENT_STATES).map((name) => [name, 0]))
+    for (const copy of state.databases.all()) counts[stateOf(copy)]!++
+    return by('state', counts)
+  })
+  /** Reads a value from the placements of the moves to this cluster, for each of their phases. */
+  const eachPhase = (read: (changedAtMs: number[]) => number): Reading => {
+    const copies = [...state.databases.unsettled]
+    const of = (wanted: string): number =>
+      read(copies.flatMap(({ placement: it }) => (it?.state === wanted ? [it.changedAtMs] : [])))
+    return state.fleet && by('phase', { copying: of('arriving'), switching: of('sealed') })
+  }
+  metrics.gauge('fleet_moves', 'In a fleet: moves to this cluster that are in progress.', () =>
+    eachPhase((times) => times.length),
+  )
+  metrics.gauge('fleet_move_idle_seconds', 'The longest time that one has made no progress.', () =>
+    eachPhase((times) => Math.max(0, ...times.map((atMs) => clock.wallMs() - atMs)) / 1_000),
   )
 }
 
