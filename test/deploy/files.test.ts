@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { read, ROOT } from '../architecture/sources.ts'
 import { areInstalled, CHART, DEPLOY, directoryOfTest, run, VARIANTS } from './tools.ts'
 
+const FLEET = ['--set', 'fleet.enabled=true,replicas=6']
 const SILENT = { stdout: '', stderr: '' }
 
 describe.skipIf(!areInstalled('helm'))('the chart', () => {
@@ -13,12 +14,22 @@ describe.skipIf(!areInstalled('helm'))('the chart', () => {
     await run('helm', ['lint', '--strict', CHART, ...values])
     // `helm lint` reports a value that the chart refuses only as information.
     await run('helm', ['template', 'db', CHART, ...values])
+    await run('helm', ['lint', '--strict', CHART, ...values, ...FLEET])
+  })
+
+  test('gives each cluster of a fleet its own job in Prometheus', async () => {
+    const { stdout } = await run('helm', ['template', 'db', CHART, ...VARIANTS[0].values, ...FLEET])
+    expect(stdout).toMatch(
+      /regex: db-3\|db-4\|db-5\s+targetLabel: job\s+replacement: quorumlite-default-db-c2/,
+    )
   })
 
   test.each([
     ['image.tag=', 'Set image.repository and image.tag'],
     ['clusterSecret=', 'Set clusterSecret'],
     ['size=2', 'could found a second cluster'],
+    ['fleet.enabled=true,replicas=4', 'a multiple of 3'],
+    ['fleet.enabled=true,size=3', 'size unset'],
     ['gateway.tlsSecret=', 'The gateway needs either'],
     ['gateway.insecure=true', 'The gateway needs either'],
     ['archive.url=', 'nothing would be archived'],

@@ -103,6 +103,28 @@ describe.skipIf(!areInstalled('helm', 'kubectl', ...CONTROL_PLANE_PROGRAMS))('Ku
     900_000,
   )
 
+  test('gives each cluster of a fleet a budget, and refuses upgrades that would cut one off', async () => {
+    const kubectl = async (...args: string[]): Promise<string> =>
+      (await plane.run('kubectl', '--namespace=fleet', ...args)).stdout.trim()
+    const upgrade = (settings: string): Promise<unknown> => {
+      const args = ['--namespace=fleet', 'db', CHART, ...VARIANTS[0].values, '--set', settings]
+      return plane.run('helm', 'upgrade', '--install', ...args)
+    }
+    await kubectl('create', 'namespace', 'fleet')
+    await upgrade('replicas=3')
+    await expect(upgrade('fleet.enabled=true,replicas=6')).rejects.toThrow('is and stays 3')
+    await upgrade('fleet.enabled=true')
+    await upgrade('fleet.enabled=true,replicas=6')
+    const budget = '--output=jsonpath={.status.desiredHealthy} of {.status.expectedPods}'
+    await expect.poll(() => kubectl('get', 'pdb', 'db-c2', budget), PATIENTLY).toBe('2 of 3')
+
+    await expect(upgrade('replicas=6')).rejects.toThrow('cannot be turned off')
+    await expect(upgrade('fleet.enabled=true')).rejects.toThrow('quorumlite fleet drain c2')
+    await upgrade('fleet.enabled=true,fleet.drained={c2}')
+    const growth = upgrade('fleet.enabled=true,fleet.drained={c2},replicas=6')
+    await expect(growth).rejects.toThrow('Empty fleet.drained')
+  }, 900_000)
+
   test('puts each pod on a machine of its own, and evicts only one at a time', async () => {
     const namespace = 'placed'
     const kubectl = async (...args: string[]): Promise<string> =>

@@ -3,7 +3,7 @@
 //
 // - A volume is a folder, so paths below a mount point get the folder of the pod as their prefix.
 // - The network of a pod is one loopback address, which replaces 0.0.0.0. Only Linux has many.
-// - cluster-dns.cjs answers for the name of the headless Service.
+// - cluster-dns.cjs answers for the name of the headless Service, and for those of its pods.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -17,10 +17,15 @@ import { run } from './tools.ts'
 
 type Probe = 'startupProbe' | 'livenessProbe' | 'readinessProbe'
 
+interface ValueSource {
+  fieldRef?: { fieldPath: string }
+  configMapKeyRef?: { key: string }
+}
+
 interface Container extends Record<Probe, { httpGet: { path: string; port: string } }> {
   command?: string[]
   args?: string[]
-  env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[]
+  env: { name: string; value?: string; valueFrom?: ValueSource }[]
   envFrom?: { secretRef: { name: string } }[]
   ports: { name: string; containerPort: number }[]
   volumeMounts: { name: string; mountPath: string }[]
@@ -43,6 +48,8 @@ export interface StatefulSet {
 export interface LocalPodsOptions {
   readonly directory: string
   readonly statefulSet: StatefulSet
+  /** The data of the release's ConfigMap. A pod reads it when it starts. */
+  readonly config: Record<string, string> | undefined
   /** The keys and values of each Secret, by its name. */
   readonly secrets: Record<string, Record<string, string>>
   /** The path of the image's Dockerfile in the repository. Its folder is the working directory. */
@@ -85,10 +92,13 @@ export class LocalPods implements AsyncDisposable {
    * Brings the pods to the state of a StatefulSet, in the order of Kubernetes: it adds and deletes
    * pods at once, and then replaces the old ones from the highest ordinal down.
    */
-  async apply(statefulSet: StatefulSet = this.#options.statefulSet): Promise<void> {
+  async apply(
+    statefulSet: StatefulSet = this.#options.statefulSet,
+    config = this.#options.config,
+  ): Promise<void> {
     const { replicas, template } = statefulSet.spec
     const isChanged = !isDeepStrictEqual(template, this.#options.statefulSet.spec.template)
-    this.#options = { ...this.#options, statefulSet }
+    this.#options = { ...this.#options, statefulSet, config }
     const old = [...this.running.keys()]
     await Promise.all(old.filter((each) => each >= replicas).map((each) => this.stop(each)))
     for (let ordinal = 0; ordinal < replicas; ordinal++) {
@@ -105,7 +115,7 @@ export class LocalPods implements AsyncDisposable {
 
   /** Starts a pod with the volumes that it had before. As in Kubernetes, its address is new. */
   start(ordinal: number): Pod {
-    const { statefulSet, dockerfile, directory } = this.#options
+    const { statefulSet, config, dockerfile, directory } = this.#options
     const name = `${statefulSet.metadata.name}-${ordinal}`
     const ip = `${this.#subnet}.${++this.#starts}`
     const root = join(directory, name)
@@ -118,14 +128,15 @@ export class LocalPods implements AsyncDisposable {
         .replaceAll(new RegExp(`(?<=^|[="])(?:${mounts})(?=/|$)`, 'g'), (path) => root + path)
         .replaceAll('0.0.0.0', ip)
         .replaceAll(/\$\((\w+)\)/g, (reference, variable: string) => env[variable] ?? reference)
+    const sources: Record<string, string> = { ...config, 'metadata.name': name, 'status.podIP': ip }
     for (const { name: variable, value = '', valueFrom } of this.#container.env) {
-      if (valueFrom && valueFrom.fieldRef.fieldPath !== 'metadata.name')
-        throw new Error(`a local pod has no ${valueFrom.fieldRef.fieldPath}`)
-      env[variable] = valueFrom ? name : localize(value)
+      const key = valueFrom?.fieldRef?.fieldPath ?? valueFrom?.configMapKeyRef?.key
+      if (key && !sources[key]) throw new Error(`a local pod has no ${key}`)
+      env[variable] = key ? sources[key] : localize(value)
     }
 
     const [program, ...args] = commandOf(this.#container, read(dockerfile)).map(localize)
-    this.#publishAddresses(ip)
+    this.#publishAddresses({ name, ip })
     const child = spawn(program!, args, { cwd: join(ROOT, dirname(dockerfile)), env })
     endWithUs(child)
     for (const output of [child.stdout, child.stderr])
@@ -234,11 +245,13 @@ export class LocalPods implements AsyncDisposable {
     }
   }
 
-  #publishAddresses(...starting: string[]): void {
+  #publishAddresses(...starting: Pick<Pod, 'name' | 'ip'>[]): void {
     if (this.#isDnsFrozen) return
     const { directory, statefulSet } = this.#options
-    const addresses = [...this.running.values()].map(({ ip }) => ip).concat(starting)
-    const names = { [statefulSet.spec.serviceName]: addresses }
+    const pods = [...this.running.values(), ...starting]
+    const { serviceName } = statefulSet.spec
+    const names = { [serviceName]: pods.map(({ ip }) => ip) }
+    for (const { name, ip } of pods) names[`${name}.${serviceName}.default.svc`] = [ip]
     replaceFile(join(directory, 'dns.json'), JSON.stringify(names))
   }
 }

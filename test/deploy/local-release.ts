@@ -15,6 +15,7 @@ export const GATEWAY_NAME = 'db-gateway.default.svc'
 
 interface Manifests {
   readonly StatefulSet: StatefulSet
+  readonly ConfigMap?: { data: Record<string, string> }
   readonly ServiceMonitor: { spec: { endpoints: [{ port: string; path: string }] } }
   readonly Service: { spec: { clusterIP?: string; publishNotReadyAddresses?: boolean } }
 }
@@ -31,13 +32,16 @@ export async function prepareRelease({ values, isEmbedded }: (typeof VARIANTS)[n
     directory,
     secrets,
     statefulSet: manifests.StatefulSet,
+    config: manifests.ConfigMap?.data,
     dockerfile: `examples/deploy/${isEmbedded ? 'service/' : ''}Dockerfile`,
   })
   onTestFinished(() => pods[Symbol.asyncDispose]())
   onTestFailed(() => console.error(pods.log.join('')))
   /** Does what `helm upgrade --install --wait --set` does with these settings. */
-  const upgrade = async (...settings: string[]): Promise<void> =>
-    pods.apply((await renderWith(...settings)).StatefulSet)
+  const upgrade = async (...settings: string[]): Promise<void> => {
+    const { StatefulSet, ConfigMap } = await renderWith(...settings)
+    await pods.apply(StatefulSet, ConfigMap?.data)
+  }
   return { pods, manifests, secrets, s3, upgrade }
 }
 

@@ -15,6 +15,13 @@ replicas: 3
 # first step of growing a cluster of one node.
 size: null
 
+# Makes each three pods a cluster of one fleet: pods 0 to 2 are c1, pods 3 to 5 are c2, and so on.
+fleet:
+  enabled: false
+  # Lowering `replicas` is refused unless the clusters that it removes are listed here. List a
+  # cluster only after `quorumlite fleet drain` has finished.
+  drained: []
+
 storage:
   # Kubernetes does not allow these two to change after the installation.
   size: 10Gi
@@ -70,7 +77,7 @@ serviceMonitor:
 
 # `required` never puts two pods on one machine. `preferred` allows it, for trying the chart out.
 antiAffinity: required
-# Lets a drain of machines evict only one pod at a time.
+# Lets a drain of machines evict only one pod of a cluster at a time.
 disruptionBudget: true
 
 # A node reads its volume and its secrets through fsGroup. On OpenShift, which assigns the ids

@@ -22,6 +22,15 @@ spec:
         - action: replace
           targetLabel: job
           replacement: quorumlite-{{ .Release.Namespace }}-{{ .Release.Name }}
+        {{- if .Values.fleet.enabled }}
+        {{- range $cluster, $pods := include "quorumlite.clusters" . | fromYaml }}
+        - action: replace
+          sourceLabels: [__meta_kubernetes_pod_name]
+          regex: {{ join "|" $pods }}
+          targetLabel: job
+          replacement: quorumlite-{{ $.Release.Namespace }}-{{ $.Release.Name }}-{{ $cluster }}
+        {{- end }}
+        {{- end }}
         # A pod gets a new address at each restart, but keeps its name.
         - action: replace
           sourceLabels: [__meta_kubernetes_pod_name]

@@ -1,4 +1,5 @@
 {{- include "quorumlite.validate" . }}
+{{- include "quorumlite.validateUpgrade" . }}
 {{- $embedded := .Values.embedded }}
 {{- $secrets := include "quorumlite.secrets" . | fromYaml }}
 apiVersion: apps/v1
@@ -7,6 +8,10 @@ metadata:
   name: {{ .Release.Name }}
   labels:
     {{- include "quorumlite.labels" . | nindent 4 }}
+  {{- if .Values.fleet.enabled }}
+  annotations:
+    quorumlite/fleet: enabled
+  {{- end }}
 spec:
   serviceName: {{ .Release.Name }}
   replicas: {{ .Values.replicas }}
@@ -94,6 +99,15 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- if .Values.fleet.enabled }}
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            - name: FLEET_PEERS
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}
+                  key: {{ ternary "fleet-peers.json" "fleet-peers" $embedded.enabled }}
+            {{- end }}
             # Commands such as `kubectl exec POD -- quorumlite status` find the secret by this.
             - name: QUORUMLITE_SECRET_FILE
               value: /secrets/cluster/cluster.secret
@@ -106,7 +120,7 @@ spec:
             - name: PORT
               value: {{ $embedded.port | quote }}
             - name: OPEN_OPTIONS
-              value: {{ mergeOverwrite (include "quorumlite.options" . | fromYaml) $embedded.options | toJson | quote }}
+              value: {{ mergeOverwrite (include "quorumlite.options" . | fromYaml) $embedded.options | toJson | replace "\"$(FLEET_PEERS)\"" "$(FLEET_PEERS)" | quote }}
             {{- end }}
           {{- with .Values.archive.credentialsSecret }}
           envFrom:
