@@ -1,7 +1,7 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
-import { type Clusters, notAFleet } from './clusters/clusters.ts'
+import type { Clusters } from './clusters/clusters.ts'
 import { fillOf } from './clusters/fill.ts'
 import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
 
@@ -17,8 +17,8 @@ export async function describeFleet(
   deadline: Deadline,
 ): Promise<FleetOverview> {
   await clusters.refresh(deadline)
-  const { config } = clusters
-  if (!config) throw notAFleet()
+  await clusters.awaitReady(deadline)
+  const config = clusters.config!
   const problems: string[] = []
   const ask = async ({ name, state }: FleetCluster): Promise<Listing | undefined> => {
     using limit = clusters.deadline(ANSWER_MS, deadline)

@@ -42,7 +42,7 @@ import {
 } from './changes/create-database.ts'
 import { awaitCopy, beginMove } from './changes/move-database.ts'
 import { type Copy, ignoring, type Listing, within } from './clusters/cluster-link.ts'
-import { type Clusters, notAFleet } from './clusters/clusters.ts'
+import { type Clusters } from './clusters/clusters.ts'
 import { Directory } from './clusters/directory.ts'
 import { type Plan, surveyPlan } from './controller/survey-plan.ts'
 import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
@@ -276,8 +276,8 @@ export class FleetClient extends RemoteClient implements Fleet {
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...call })
     // Only the copy itself has no time limit: a cluster that is down must not look like a slow move.
     using beginning = clusters.deadline(this.context.timeoutMs, deadline)
+    await clusters.awaitReady(beginning, cluster)
     const source = await router.findCopy(name, beginning)
-    if (!source.fleet) throw notAFleet()
     if (source.link.name === cluster) {
       if (pin !== undefined) await source.link.place(source.copy, { pinned: pin }, beginning)
       return
@@ -372,10 +372,10 @@ export class FleetClient extends RemoteClient implements Fleet {
   async plan(options: OperationOptions = {}): Promise<Plan> {
     const { clusters } = this.#shared
     using deadline = this.createDeadline(options)
+    await clusters.awaitReady(deadline)
     const listings = await clusters.survey('all', deadline)
-    if (!clusters.config) throw notAFleet()
     listings.forEach(requireLoad)
-    return await surveyPlan(clusters, listings, clusters.config.balance !== 'off', deadline)
+    return await surveyPlan(clusters, listings, clusters.config!.balance !== 'off', deadline)
   }
 
   async overview(options: OperationOptions = {}): Promise<FleetOverview> {

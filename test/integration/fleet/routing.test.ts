@@ -1,5 +1,6 @@
+import { Clusters, FleetClient, toClustersOptions } from '@quorumlite/fleet'
 import { expect, test } from 'vitest'
-import { InlineCluster } from '../../support/inline-cluster.ts'
+import { address, InlineCluster } from '../../support/inline-cluster.ts'
 import { InlineFleet } from '../../support/inline-fleet.ts'
 import { startFleet, useFleet } from './start-fleet.ts'
 
@@ -28,6 +29,28 @@ test('a cluster with data becomes a fleet while its clients go on writing', asyn
   expect(await codeOf(client.database('old').query('select 1'))).toBe('DATABASE_MOVED')
   const listed = await run(fleet.databases())
   expect(listed.map(({ name, cluster }) => `${cluster} ${name}`)).toEqual(['c1 main', 'c2 old'])
+})
+
+test('a move waits until its target has joined the fleet', async () => {
+  const { world, run } = await startFleet({ clusters: 1 })
+  const options = { seed: 1, nodes: 1, beside: world.home, prefix: 'c2-' }
+  const second = await InlineCluster.start(options)
+  const seeds = [world.home, second].map(({ machines }, i) => ({
+    name: `c${i + 1}`,
+    addresses: [address(machines[0]!.peerId)],
+  }))
+  const transport = world.network.createTransport('early', { listen: false })
+  const given = { secret: world.home.key, transport, clock: world.clock }
+  const client = await world.home.connect()
+  const clusters = new Clusters(toClustersOptions(given, seeds))
+  clusters.adopt('c1', client, true)
+  const fleet = FleetClient.open(clusters, client)
+  const moving = fleet.move('main', 'c2')
+  await world.clock.advance(2_000)
+  world.clusters.set('c2', second)
+  await run(moving)
+  expect((await run(fleet.locate('main'))).cluster).toBe('c2')
+  await run(fleet.close())
 })
 
 test('new databases spread over the clusters, also as copies of a template', async () => {

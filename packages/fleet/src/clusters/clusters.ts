@@ -161,11 +161,29 @@ export class Clusters {
     }
   }
 
+  /**
+   * Waits until the fleet is founded and, if a name is given, until that cluster has joined. Both
+   * take a moment after the nodes have started. For a name that nobody knows, it returns.
+   */
+  async awaitReady(deadline: Deadline, name?: string): Promise<void> {
+    const isReady = (): boolean =>
+      this.config !== undefined && (!name || !this.#seedOf(name) || !!this.describe(name)?.timeline)
+    while (!isReady()) {
+      await this.refresh(deadline)
+      if (isReady()) return
+      await deadline.sleep(HOME_PATIENCE_MS).catch(() => {
+        const waiting = new QuorumliteError('UNAVAILABLE', `cluster ${name} has not joined yet`)
+        deadline.throwIfEnded(this.config ? waiting : notAFleet())
+      })
+    }
+  }
+
   /** Changes the configuration at the home by compare-and-set. Undefined leaves it as it is. */
   async configure(
     change: (config: FleetConfig) => Partial<FleetConfig> | undefined,
     deadline: Deadline,
   ): Promise<void> {
+    await this.awaitReady(deadline)
     for (;;) {
       const { link, fleet, position } = await this.list(this.homeName, 'none', deadline)
       if (!fleet?.config.clusters.length) throw notAFleet()
