@@ -2,13 +2,12 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import http from 'node:http'
-import https from 'node:https'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CAN_RUN_PODS, GATEWAY_NAME, prepareRelease } from './local-release.ts'
+import { post } from './post.ts'
 import { VARIANTS } from './tools.ts'
 
 /** A client that makes one call after the other. */
@@ -151,15 +150,4 @@ async function untilProgress(loads: readonly Load[]): Promise<void> {
     await expect.poll(() => load.acknowledged >= goal || load.failure !== undefined).toBe(true)
     if (load.failure !== undefined) throw load.failure
   }
-}
-
-/** Sends a request on a new connection, and returns the body of a response with the status 200. */
-async function post(url: string, body = '', options: https.RequestOptions = {}): Promise<string> {
-  const send = url.startsWith('https:') ? https.request : http.request
-  const request = send(url, { ...options, method: 'POST', agent: false })
-  request.end(body)
-  const [response] = (await once(request, 'response')) as [http.IncomingMessage]
-  const answer = await text(response)
-  if (response.statusCode !== 200) throw new Error(`${url}: ${response.statusCode} ${answer}`)
-  return answer
 }
