@@ -173,7 +173,10 @@ export async function acceptingCluster(
       hint: `Choose another one, or let it accept databases again: 'quorumlite fleet undrain ${name}'.`,
     })
   }
-  return clusters.link(name, deadline)
+  // The request also replaces a client from before a restore of that cluster.
+  const { link, isConfirmed } = await clusters.list(name, 'none', deadline)
+  if (isConfirmed) return link
+  throw new QuorumliteError('UNAVAILABLE', `cluster ${name} is not confirmed yet`)
 }
 
 /** Returns the emptier of two random clusters, so that concurrent callers do not all choose one. */

@@ -247,7 +247,7 @@ export class Clusters {
         const all = [...this.#links.values()]
         const links = all.length > 1 ? all.filter(({ name }) => name !== this.homeName) : all
         using deadline = this.deadline(REFRESH_MS)
-        await links[round % links.length]?.list('none', deadline)
+        if (links.length > 0) await this.list(links[round % links.length]!.name, 'none', deadline)
       } catch {
         // Calls report the cluster that does not answer.
       }
