@@ -1,18 +1,25 @@
 import type { Client, ConnectOptions } from '@quorumlite/client'
 import { type Fleet, joinFleet, runAgent, type Seed, toClustersOptions } from '@quorumlite/fleet'
-import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
+import { type Clock, createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
 import type { SimulatedNetwork, VirtualClock } from '@quorumlite/testing'
 import { address, InlineCluster, type InlineClusterOptions } from './inline-cluster.ts'
-import { createStoppableClock } from './stoppable-clock.ts'
+import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
 export interface InlineFleetOptions extends Omit<InlineClusterOptions, 'beside' | 'prefix'> {
   /** The number of clusters at the start. Default: 2. */
   readonly clusters?: number
+  /** The options in which one cluster differs from the others. */
+  readonly optionsOf?: (name: string) => Partial<InlineClusterOptions>
+  /** Creates the clock of an agent's process. By default it has the time of the fleet. */
+  readonly agentClock?: (clock: VirtualClock) => StoppableClock
 }
 
 interface Agent {
   /** The name of its process in the network. */
   readonly peerId: string
+  readonly clock: StoppableClock
+  /** The node in whose process it runs, if any. */
+  readonly node?: object | undefined
   /** Ends it as a crash does, between any two of its steps. */
   readonly kill: () => void
 }
@@ -41,6 +48,7 @@ export class InlineFleet {
   readonly #random: SeededRandom
   readonly #clients: Client[] = []
   #processes = 0
+  #skippedMs = 0
   #isClosed = false
 
   /** `home` is a running cluster, which may have data. Its agent founds the fleet. */
@@ -55,7 +63,10 @@ export class InlineFleet {
   }
 
   static async start(options: InlineFleetOptions): Promise<InlineFleet> {
-    const fleet = new InlineFleet(await InlineCluster.start(options), options)
+    const fleet = new InlineFleet(
+      await InlineCluster.start({ ...options, ...options.optionsOf?.('c1') }),
+      options,
+    )
     await fleet.awaitConfirmed()
     while (fleet.clusters.size < (options.clusters ?? 2)) await fleet.addCluster()
     return fleet
@@ -68,7 +79,12 @@ export class InlineFleet {
   /** Starts the next cluster, and resolves with its name when it has joined. */
   async addCluster(): Promise<string> {
     const name = `c${this.clusters.size + 1}`
-    const options = { ...this.#options, beside: this.home, prefix: `${name}-` }
+    const options = {
+      ...this.#options,
+      ...this.#options.optionsOf?.(name),
+      beside: this.home,
+      prefix: `${name}-`,
+    }
     this.clusters.set(name, await InlineCluster.start(options))
     await this.awaitConfirmed()
     return name
@@ -112,7 +128,7 @@ export class InlineFleet {
   /** Starts an agent of a cluster. Tests use it for a second one, beside that of the leader. */
   startAgent(name: string): Agent {
     const peerId = `${name}-agent-${this.#processes++}`
-    const clock = createStoppableClock(this.clock)
+    const clock = (this.#options.agentClock ?? createStoppableClock)(this.clock)
     const seeds = this.#seeds()
     const own = seeds.find((seed) => seed.name === name)!
     const options = toClustersOptions({ ...this.#process(peerId), clock }, seeds)
@@ -127,7 +143,7 @@ export class InlineFleet {
         client = await options.connect(own.addresses, signal).catch(() => undefined)
         if (isKilled) return
       }
-      await runAgent({ ...options, own, client, signal, onProblem })
+      await runAgent({ ...options, clock: this.#withSkips(clock), own, client, signal, onProblem })
     }
     run().catch((error: unknown) => isKilled || this.failures.push(error))
     const kill = (): void => {
@@ -136,7 +152,12 @@ export class InlineFleet {
       clock.stop()
       this.network.kill(peerId)
     }
-    return { peerId, kill }
+    return { peerId, clock, kill }
+  }
+
+  /** Lets the agents believe that this time has passed. Their timers and connections ignore it. */
+  skipAgentTime(durationMs: number): void {
+    this.#skippedMs += durationMs
   }
 
   /** Kills the agents of a cluster. Its leader starts a new one within 100 ms. */
@@ -152,6 +173,15 @@ export class InlineFleet {
     for (const name of this.clusters.keys()) this.killAgents(name)
     await this.run(Promise.all(this.#clients.map((client) => client.close())))
     for (const cluster of this.clusters.values()) await cluster.close()
+  }
+
+  #withSkips(clock: Clock): Clock {
+    return {
+      nowMs: () => clock.nowMs() + this.#skippedMs,
+      wallMs: () => clock.wallMs() + this.#skippedMs,
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+      setImmediate: (callback) => clock.setImmediate(callback),
+    }
   }
 
   #seeds(): Seed[] {
@@ -177,8 +207,9 @@ export class InlineFleet {
       for (const { peerId, node } of machines) {
         const leads = node?.server.replica.writes.isOpen ?? false
         const agent = this.agents.get(peerId)
-        if (leads && !agent && this.startsAgents) this.agents.set(peerId, this.startAgent(name))
-        if (leads || !agent) continue
+        if (leads && !agent && this.startsAgents)
+          this.agents.set(peerId, { ...this.startAgent(name), node })
+        if (!agent || (leads && agent.node === node)) continue
         agent.kill()
         this.agents.delete(peerId)
       }

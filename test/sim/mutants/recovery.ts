@@ -27,7 +27,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = mutantsOf('recovery', {
   ],
   'a recovery keeps revoked tokens': [
     'node/src/offline/begin-timeline.ts',
-    'options.keepTokens ?? false',
-    'true',
+    'tokens: keepTokens ?',
+    'tokens: keepTokens || gap > 0 ?',
   ],
 })

@@ -22,7 +22,7 @@ import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
 import { LogReplay } from '../lifecycle/log-replay.ts'
-import { unconfirm } from './unconfirm.ts'
+import { leaveFleet, unconfirm } from './unconfirm.ts'
 
 export interface TimelineOptions extends InstallOptions {
   /**
@@ -30,6 +30,11 @@ export interface TimelineOptions extends InstallOptions {
    * writes. By default all tokens become invalid, while principals and their grants stay.
    */
   readonly keepTokens?: boolean | undefined
+  /**
+   * If true, a cluster of a fleet becomes a plain one, which serves its databases without asking the
+   * others. It must not run where the clients of that fleet reach it.
+   */
+  readonly withoutFleet?: boolean | undefined
 }
 
 /**
@@ -60,7 +65,7 @@ export async function beginTimeline(
     isRepeated ? known : known + 1,
     random.bytes(TIMELINE_RANDOM_BYTES),
   )
-  const state = toTimeline(timeline, replay.state, storage, options.keepTokens ?? false)
+  const state = toTimeline(timeline, replay.state, storage, options)
   const { appliedTerm: term, appliedIndex: index } = replay.state
   const fork = { timeline: last, term, index, commitIndex: group.initialState().hardState.commit }
   // A fork records where a recovery has left the previous timeline. The last one in the list has to
@@ -93,7 +98,7 @@ function toTimeline(
   timeline: string,
   last: StateMachine,
   storage: NodeStorage,
-  keepTokens: boolean,
+  { keepTokens = false, withoutFleet }: TimelineOptions,
 ): StateMachine {
   const { nodeId, peerId } = storage.identity!
   const old = decodeReplicatedState(last.encode())
@@ -113,7 +118,7 @@ function toTimeline(
       // The time is cleared. If it began at the last write, the new timeline would seem to have run
       // at the same time as the old one.
       timeMs: undefined,
-      ...unconfirm(old),
+      ...(withoutFleet ? leaveFleet(old) : unconfirm(old)),
       sessions: [],
       drafts: [],
       // Join tokens are never kept: each works only once, and its use may be among the lost writes.

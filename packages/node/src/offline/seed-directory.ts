@@ -24,7 +24,7 @@ import {
   STORAGE_DIRECTORY,
 } from '../lifecycle/data-directory.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
-import { unconfirm } from './unconfirm.ts'
+import { leaveFleet, unconfirm } from './unconfirm.ts'
 
 const DISCARDED_DIRECTORY = 'discarded'
 /** The archive has no configuration of the fleet. The controller sends it again. */
@@ -46,7 +46,7 @@ export interface Seed extends Pick<
    * `CLUSTER_FAMILY_BYTES`.
    */
   readonly originalClusterId: Uint8Array
-  /** Whether the original cluster was a part of a fleet, which then has to confirm the new one. */
+  /** Whether the new cluster is a part of a fleet, which then has to confirm it. */
   readonly isInFleet?: boolean | undefined
   /** The policy for the roles of members. If undefined, the cluster gets the default policy. */
   readonly policy: (RoleSettings & { readonly voters: number }) | undefined
@@ -95,7 +95,7 @@ export async function seedDirectory(
   await rm(location, { recursive: true, force: true })
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
-  const clusterId = await found(storage, peerId, seed, options).finally(() => storage.close())
+  const clusterId = await seedStorage(storage, peerId, seed, options).finally(() => storage.close())
   // The unused storage is renamed before it is deleted. A crash during a deletion in place would
   // leave a storage that looks damaged.
   const discarded = join(dataDir, DISCARDED_DIRECTORY)
@@ -126,7 +126,8 @@ async function lockUnusedStorage(dataDir: string): Promise<NodeStorage | undefin
   })
 }
 
-async function found(
+/** Writes the state of the new cluster into an empty storage, and returns the id of the cluster. */
+export async function seedStorage(
   storage: NodeStorage,
   peerId: string,
   seed: Seed,
@@ -141,10 +142,9 @@ async function found(
   state.appliedIndex = seed.appliedIndex + TIMELINE_GAP
   state.appliedTerm = FOUNDING_TERM
   const nextId = (seed.databases.at(-1)?.id ?? 0) + 1
-  const { databases, fleet } = unconfirm({
-    ...seed,
-    fleet: seed.isInFleet ? UNKNOWN_FLEET : undefined,
-  })
+  const { databases, fleet } = seed.isInFleet
+    ? unconfirm({ ...seed, fleet: UNKNOWN_FLEET })
+    : leaveFleet(seed)
   state.databases = DatabaseCatalog.decode(databases, nextId, seed.databasePagesMax)
   state.fleet = fleet
   state.access = AccessTable.decode(seed)
@@ -156,7 +156,13 @@ async function found(
   const nodeId = state.members.nextNodeId
   setOnlyVoter(state, { nodeId, peerId, storageId: storage.storageId })
   const group = storage.group(FIRST_GROUP)
-  await installState(group, state, (staging) => stage(staging, seed, state.appliedIndex), options)
+  const content = { ...seed, databases }
+  await installState(
+    group,
+    state,
+    (staging) => stage(staging, content, state.appliedIndex),
+    options,
+  )
   const clusterId = Buffer.from(id).toString('hex')
   await storage.writeIdentity({ nodeId, clusterId, peerId, members: state.members.all() })
   return clusterId

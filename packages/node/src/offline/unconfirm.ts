@@ -1,4 +1,4 @@
-import type { ReplicatedState } from '@quorumlite/wire'
+import { DIRECTORY_DATABASE, isServing, type ReplicatedState } from '@quorumlite/wire'
 
 type FleetParts = Pick<ReplicatedState, 'databases' | 'fleet'>
 
@@ -20,4 +20,10 @@ export function unconfirm({
       it.placement ? { ...it, placement: { ...it.placement, feedIdentity: undefined } } : it,
     ),
   }
+}
+
+/** As `unconfirm`, for a cluster that leaves its fleet. It keeps the databases that it has served. */
+export function leaveFleet({ databases }: FleetParts): FleetParts {
+  const served = databases.filter((it) => isServing(it) && it.name !== DIRECTORY_DATABASE)
+  return { fleet: undefined, databases: served.map(({ placement: _placement, ...rest }) => rest) }
 }

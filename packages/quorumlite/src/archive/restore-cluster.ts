@@ -22,6 +22,11 @@ export interface RestoreClusterOptions extends ReadClusterOptions {
    * By default the new cluster accepts no token of the original one.
    */
   readonly keepTokens?: boolean | undefined
+  /**
+   * If true, a cluster of a fleet becomes a plain one, which serves its databases without asking the
+   * others. It must not run where the clients of that fleet reach it.
+   */
+  readonly withoutFleet?: boolean | undefined
 }
 
 /**
@@ -46,12 +51,13 @@ export interface RestoredCluster extends ArchivedState {
  */
 export async function restoreCluster(
   read: (options: ReadClusterOptions) => Promise<ArchivedCluster>,
-  { dataDir, withoutPrincipals, keepTokens, ...options }: RestoreClusterOptions,
+  { dataDir, withoutPrincipals, keepTokens, withoutFleet, ...options }: RestoreClusterOptions,
   isAtStart = false,
 ): Promise<RestoredCluster> {
   checkOption('dataDir', dataDir, rule.required(rule.text))
   checkOption('withoutPrincipals', withoutPrincipals, rule.boolean)
   checkOption('keepTokens', keepTokens, rule.boolean)
+  checkOption('withoutFleet', withoutFleet, rule.boolean)
   if (withoutPrincipals && keepTokens)
     throw new QuorumliteError('INVALID_ARGUMENT', 'tokens cannot be kept without their principals')
   // Each database is first rebuilt in a scratch file, and then stored in the data directory. Each
@@ -70,20 +76,7 @@ export async function restoreCluster(
   const { index, timeMs, timeline, clusterId, timelineId, databases } = source
   bytesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
   using engine = await createEngine()
-  const seed: Seed = {
-    originalClusterId: Buffer.from(clusterId, 'hex'),
-    appliedIndex: index,
-    databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax, placement }) => {
-      const content = { pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
-      return { id, name, ...content, ...(placement && { placement }) }
-    }),
-    isInFleet: databases.some(({ name, placement }) => placement || name === DIRECTORY_DATABASE),
-    databasePagesMax: source.databasePagesMax,
-    policy: source.policy,
-    principals: withoutPrincipals ? [] : source.principals,
-    tokens: keepTokens ? source.tokens : [],
-    readPages: (id) => withUsableHeader(source.readPages(id), engine),
-  }
+  const seed = toSeed(source, engine, { withoutPrincipals, keepTokens, withoutFleet })
   const newClusterId = await seedDirectory(dataDir, seed, {
     isAtStart,
     signal: options.signal,
@@ -96,6 +89,31 @@ export async function restoreCluster(
   })
   const state = { index, timeMs, timeline, clusterId, timelineId }
   return { ...state, newClusterId, databases, tokens, damaged: source.damaged }
+}
+
+/** Returns the content with which the restored cluster begins. */
+export function toSeed(
+  source: ArchivedCluster,
+  engine: Engine,
+  { withoutPrincipals, keepTokens, withoutFleet }: Omit<RestoreClusterOptions, 'dataDir'>,
+): Seed {
+  const { index, clusterId, databases } = source
+  return {
+    originalClusterId: Buffer.from(clusterId, 'hex'),
+    appliedIndex: index,
+    databases: databases.map(({ id, name, pageCount, checksum, family, pagesMax, placement }) => {
+      const content = { pageCount, checksum, family, pagesMax, sequence: 0, createdIndex: index }
+      return { id, name, ...content, ...(placement && { placement }) }
+    }),
+    isInFleet:
+      !withoutFleet &&
+      databases.some(({ name, placement }) => placement || name === DIRECTORY_DATABASE),
+    databasePagesMax: source.databasePagesMax,
+    policy: source.policy,
+    principals: withoutPrincipals ? [] : source.principals,
+    tokens: keepTokens ? source.tokens : [],
+    readPages: (id) => withUsableHeader(source.readPages(id), engine),
+  }
 }
 
 /**

@@ -8,7 +8,7 @@ import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
-type Flags = { inspect?: true; keepTokens?: true; yes?: true; json?: true }
+type Flags = { inspect?: true; keepTokens?: true; withoutFleet?: true; yes?: true; json?: true }
 
 export const define: DefineCommand = (command, io) => {
   command
@@ -28,6 +28,12 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
       'moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start',
     )
     .addOption(new Option('--keep-tokens', KEEP_TOKENS_HELP).conflicts('rejoin'))
+    .addOption(
+      new Option(
+        '--without-fleet',
+        'makes a cluster of a fleet a plain one; keep it away from that fleet',
+      ).conflicts('rejoin'),
+    )
     .option('-y, --yes', 'does not ask')
     .option('--json', JSON_HELP)
     .action((more, { data = [], ...options }) => {
@@ -39,9 +45,10 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
 
 async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
   const show = options.json ? io.err : io.out
-  const { keepTokens = false } = options
+  const { keepTokens = false, withoutFleet } = options
   const result = await recover(dataDirs, {
     keepTokens,
+    withoutFleet,
     confirm: async (plan) => {
       show(describePlan(plan))
       for (const line of describeTokens(plan.survivors[0].tokens, keepTokens)) show(line)

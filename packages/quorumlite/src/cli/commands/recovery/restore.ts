@@ -15,7 +15,7 @@ import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 const FORMS = {
   output: ['db', 'database-id', 'replace'],
   connect: ['db', 'database-id', 'replace', 'as'],
-  data: ['without-principals', 'keep-tokens'],
+  data: ['without-principals', 'keep-tokens', 'without-fleet'],
 }
 
 export const define: DefineCommand = (command, io) => {
@@ -38,6 +38,10 @@ ${URL_HELP}`)
     .option('-d, --data <DIR>', 'the new directory of the first node')
     .option('--keep-tokens', KEEP_TOKENS_HELP)
     .option('--without-principals', 'the new cluster has no principals and no grants')
+    .option(
+      '--without-fleet',
+      'makes a cluster of a fleet a plain one; keep it away from that fleet',
+    )
     .action(async (url, options) => {
       checkForm(
         command.options
@@ -53,11 +57,12 @@ ${URL_HELP}`)
         io.out(json ? toJson(result) : text)
       }
       if (options.data !== undefined) {
-        const { data: dataDir, withoutPrincipals, keepTokens = false } = options
+        const { data: dataDir, withoutPrincipals, withoutFleet, keepTokens = false } = options
         const result = await archive.restoreCluster({
           ...point,
           dataDir,
           withoutPrincipals,
+          withoutFleet,
           keepTokens,
         })
         for (const line of withoutPrincipals ? [] : describeTokens(result.tokens, keepTokens))
