@@ -1,6 +1,6 @@
 import type { Layer } from './layer.ts'
 
-export const LAYER_NAMES = ['core', 'leases', 'full', 'formation', 'recovery'] as const
+export const LAYER_NAMES = ['core', 'leases', 'full', 'formation', 'recovery', 'fleet'] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
 
 /** Imports only the layer that is needed, since the full layer loads WebAssembly and the whole node. */
@@ -16,5 +16,7 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./formation/layer.ts')).formationLayer
     case 'recovery':
       return (await import('./recovery/layer.ts')).recoveryLayer
+    case 'fleet':
+      return (await import('./fleet/layer.ts')).fleetLayer
   }
 }

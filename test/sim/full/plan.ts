@@ -94,7 +94,7 @@ export function thinkTimeFactor(acknowledged: number): number {
   return acknowledged < ACKNOWLEDGED_MIN ? 1 : 16
 }
 
-const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, heartbeatMs: 200 }
+export const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, heartbeatMs: 200 }
 
 export interface FullPlan {
   readonly nodes: number

@@ -14,12 +14,13 @@ import { NodeObserver } from './cluster/node-observer.ts'
 import { createSharedMemory } from './cluster/shared-memory.ts'
 import { createTracedClock } from './cluster/traced-clock.ts'
 import { EarlyCollections } from './faults/early-collections.ts'
-import { FaultInjector, PLENTY_BYTES } from './faults/fault-injector.ts'
+import { FaultInjector } from './faults/fault-injector.ts'
 import { checkFrozenMachine } from './faults/frozen-machine.ts'
 import { MessageReplay } from './faults/message-replay.ts'
 import { slowCheckpoints } from './faults/slow-checkpoints.ts'
 import { checkStalledNode } from './faults/stalled-node.ts'
 import { ACKNOWLEDGED_MIN, drawPlan, type FullPlan } from './plan.ts'
+import { EXPECTED_CODES } from './workload/expected-errors.ts'
 import { LEDGER, SCHEMA } from './workload/schema.ts'
 import { Workload } from './workload/workload.ts'
 
@@ -188,6 +189,7 @@ class FullRun {
           : cluster.running().map((i) => cluster.node(i).info.nodeId),
       awakeNodes: () =>
         cluster.running().flatMap((i) => (this.#machines.isAwake(i) ? [cluster.node(i)] : [])),
+      isExpected: (code) => EXPECTED_CODES.has(code),
     })
   }
 
@@ -245,18 +247,7 @@ class FullRun {
     const machines = this.#machines
     machines.log('all faults end')
     injector.stop()
-    cluster.network.heal()
-    cluster.network.setDelay({ minMs: 0.1, maxMs: 1 })
-    for (const [i, status] of machines.statuses.entries()) {
-      status.slowMs = 0
-      status.stepsToCrash = Infinity
-      const { disk } = cluster.machines[i]!
-      disk.freeBytes = PLENTY_BYTES
-      disk.failNextSync(undefined)
-      disk.brokenPart = undefined
-      machines.resume(i)
-      machines.endHang(i)
-    }
+    machines.endFaults()
     const beganMs = cluster.clock.nowMs()
     const known = workload.acknowledged
     await this.#waitFor(

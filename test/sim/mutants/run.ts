@@ -5,6 +5,7 @@ import { BLOCK_MUTANTS } from './blocks.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
 import { PAGE_STREAM_MUTANTS } from './page-streams.ts'
+import { FLEET_MUTANTS } from './fleet.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_STREAM_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...FLEET_MUTANTS,
 ]
 
 export interface MutantOptions {

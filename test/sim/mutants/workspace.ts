@@ -35,7 +35,14 @@ export interface Trial {
 }
 
 /** Number of seeds for each bug, unless the time limit ends earlier. */
-const SEEDS_MAX = { core: 100_000, leases: 20_000, full: 1_500, formation: 1_500, recovery: 1_500 }
+const SEEDS_MAX = {
+  core: 100_000,
+  leases: 20_000,
+  full: 1_500,
+  formation: 1_500,
+  recovery: 1_500,
+  fleet: 1_500,
+}
 
 const FOR_SIMULATOR = ['packages', 'tsconfig.base.json', 'package.json', 'test/sim/dist']
 const FOR_VITEST = ['test', 'bench', 'vitest.config.ts']

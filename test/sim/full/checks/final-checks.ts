@@ -107,7 +107,7 @@ function toClaim({ slot, number }: Write): Claim[] {
   return slot === undefined ? [] : [{ slot, number }]
 }
 
-function toAddition({ number, call, return: end, outcome }: Write): Addition {
+export function toAddition({ number, call, return: end, outcome }: Write): Addition {
   const outcomes = { executed: 'added', 'not executed': 'not added', unknown: 'unknown' } as const
   return { element: number, call, return: end, outcome: outcomes[outcome] }
 }

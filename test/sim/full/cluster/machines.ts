@@ -52,6 +52,7 @@ const INITIAL_STATUS: MachineStatus = {
 
 /** `slowMs` of a disk that hangs. */
 export const HANGING_MS = 20_000
+export const PLENTY_BYTES: number = 2 ** 40
 /** A delayed disk write checks so often whether the disk is fast again. */
 const POLL_MS = 200
 /** After a hang, a node has noticed its end within this time. */
@@ -62,13 +63,22 @@ export class Machines {
   readonly statuses: MachineStatus[] = []
   readonly violations: string[] = []
   readonly #trace: Trace
+  readonly #prefix: string
   readonly #coverage: Coverage
   readonly #random: SeededRandom
   readonly #nodeIds: number[] = []
   #handledFailures = 0
   #handledEvents = 0
 
-  constructor(cluster: InlineCluster, random: SeededRandom, trace: Trace, coverage: Coverage) {
+  /** The `name` of the cluster begins its lines in the trace. */
+  constructor(
+    cluster: InlineCluster,
+    random: SeededRandom,
+    trace: Trace,
+    coverage: Coverage,
+    name?: string,
+  ) {
+    this.#prefix = name ? `${name}: ` : ''
     this.cluster = cluster
     this.#random = random
     this.#trace = trace
@@ -82,7 +92,7 @@ export class Machines {
 
   log(text: string): void {
     this.#trace.mixText(text)
-    this.#trace.line(this.clock.nowMs(), text)
+    this.#trace.line(this.clock.nowMs(), this.#prefix + text)
   }
 
   isRunning(i: number): boolean {
@@ -225,7 +235,24 @@ export class Machines {
     this.#clockOf(i)?.shiftWall(byMs)
   }
 
-  /** `runFull` gives every machine a `MachineClock`. */
+  /** Ends the faults of the network, the disks and the processes. Machines that are down stay so. */
+  endFaults(): void {
+    const { network, machines } = this.cluster
+    network.heal()
+    network.setDelay({ minMs: 0.1, maxMs: 1 })
+    for (const [i, status] of this.statuses.entries()) {
+      status.slowMs = 0
+      status.stepsToCrash = Infinity
+      const { disk } = machines[i]!
+      disk.freeBytes = PLENTY_BYTES
+      disk.failNextSync(undefined)
+      disk.brokenPart = undefined
+      this.resume(i)
+      this.endHang(i)
+    }
+  }
+
+  /** The layers give every machine a `MachineClock`. */
   #clockOf(i: number): MachineClock | undefined {
     return this.cluster.machines[i]!.clock as MachineClock | undefined
   }

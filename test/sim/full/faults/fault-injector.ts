@@ -4,7 +4,7 @@ import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Coverage } from '../../coverage.ts'
 import type { SeededRandom } from '../../random.ts'
-import { HANGING_MS, type Machines } from '../cluster/machines.ts'
+import { HANGING_MS, type Machines, PLENTY_BYTES } from '../cluster/machines.ts'
 import type { RaftEvent } from '../cluster/node-observer.ts'
 import type { Fault } from '../plan.ts'
 import { crashInCheckpoint, failSyncs, flipBit } from './disk-faults.ts'
@@ -20,7 +20,6 @@ import { splitRecord } from './split-record.ts'
 const MACHINES_MAX = 8
 const VOTERS_MIN = 3
 const DAY_MS = 86_400_000
-export const PLENTY_BYTES: number = 2 ** 40
 const LOW_BYTES = 1 << 20
 const BURST = 25
 /** A session that closes during a burst does so within this time. */

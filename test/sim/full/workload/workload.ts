@@ -18,7 +18,6 @@ import type { SeededRandom } from '../../random.ts'
 import type { Trace } from '../../trace.ts'
 import { readHolder } from '../checks/slot-claims.ts'
 import { copyLedger } from './database-copy.ts'
-import { EXPECTED_CODES } from './expected-errors.ts'
 import { History, type Sql, type Write } from './history.ts'
 import { checkReadDuration, checkWriteDuration, READ_MS } from '../checks/operation-timeouts.ts'
 import { readCounterLocally } from './local-read.ts'
@@ -60,6 +59,8 @@ export interface WorkloadOptions {
   readonly localReadMs: number
   /** The nodes whose process is not paused. */
   readonly awakeNodes: () => readonly InlineNode[]
+  /** Whether an operation may fail with this error code. Any other error is a violation. */
+  readonly isExpected: (code: string, operation: string) => boolean
 }
 
 export class Workload {
@@ -110,6 +111,10 @@ export class Workload {
   bulk(): void {
     const { clients, random } = this.#options
     this.#loops.push(this.#writeBulk(this.#sender(random.below(clients.length)), 50_000))
+  }
+
+  get isRunning(): boolean {
+    return this.#loops.length > 0 && !this.#stopping
   }
 
   async stop(): Promise<void> {
@@ -468,7 +473,7 @@ export class Workload {
         write.outcome = 'not executed'
         write.return = clock.nowMs()
       }
-      await this.#onError(error)
+      await this.#onError(error, name)
     }
     this.#open.delete(title)
     this.#report(checkWriteDuration(name, clock.nowMs() - write.call, timeoutsMs[client]!))
@@ -488,7 +493,7 @@ export class Workload {
       await run(() => ({ call, return: clock.nowMs() }))
       coverage.count(name)
     } catch (error) {
-      await this.#onError(error)
+      await this.#onError(error, name)
     }
     this.#open.delete(title)
     this.#report(checkReadDuration(name, clock.nowMs() - call))
@@ -509,14 +514,15 @@ export class Workload {
     return { readFrom: random.pick(ids) }
   }
 
-  async #onError(error: unknown): Promise<void> {
-    const { coverage, trace, clock } = this.#options
+  async #onError(error: unknown, operation: string): Promise<void> {
+    const { coverage, trace, clock, isExpected } = this.#options
     const code = error instanceof QuorumliteError ? error.code : String(error)
     coverage.count(`error ${code}`)
     trace.mixText(code)
-    if (!EXPECTED_CODES.has(code)) {
+    if (trace.isRead) trace.line(clock.nowMs(), `${operation}: ${String(error)}`)
+    if (!isExpected(code, operation)) {
       this.history.violations.push(
-        `a client got ${code} at ${clock.nowMs().toFixed(1)}: ${error instanceof Error ? error.stack : ''}`,
+        `${operation} got ${code} at ${clock.nowMs().toFixed(1)}: ${error instanceof Error ? error.stack : ''}`,
       )
     }
     // Otherwise a loop of operations that fail immediately would keep the virtual clock from advancing.

@@ -1,0 +1,72 @@
+import { mutantsOf, type Mutant } from './mutant.ts'
+
+const MOVER = 'fleet/src/agent/mover.ts'
+const LEFTOVERS = 'fleet/src/controller/leftovers.ts'
+
+export const FLEET_MUTANTS: readonly Mutant[] = mutantsOf('fleet', {
+  'a release ignores the fence': [
+    [
+      MOVER,
+      "it.state === 'frozen' && it.revision === fence",
+      "it.state === 'active' || it.revision === fence",
+    ],
+    [MOVER, 'frozen?.checksum === sealed.checksum', 'frozen'],
+    [MOVER, ', { checksum: sealed.checksum })', ')'],
+  ],
+  'an unseal ignores the fence': [
+    MOVER,
+    'this.#place(sealed, UNSEALED)',
+    'this.#place((await this.#read()) ?? sealed, UNSEALED)',
+  ],
+  'a copy is sealed early, and no checksum is compared': [
+    [MOVER, '    await copier.reach(fence)\n', ''],
+    [MOVER, ', { checksum: sealed.checksum })', ')'],
+  ],
+  'a copy takes pages after its seal': [
+    [
+      'node/src/replica/writes/write-service.ts',
+      'state.databases.findCopy(name, revision)',
+      'state.databases.findCopy(name, revision) ?? state.databases.find(name)',
+    ],
+    [
+      'node/src/replica/writes/write-service.ts',
+      'PLACEMENT_STATES[stateOf(copy)].takesPages',
+      "(PLACEMENT_STATES[stateOf(copy)].takesPages || stateOf(copy) === 'active')",
+    ],
+  ],
+  'the target is activated before the release': [
+    MOVER,
+    '    let isReleased = knownFrozen',
+    '    sealed = await this.#place(sealed, ACTIVE)\n    let isReleased = knownFrozen',
+  ],
+  'a sealed target gives up by a timer': [
+    MOVER,
+    "        if (state === 'sealed') await",
+    `        const ageMs = this.#options.clusters.clock.wallMs() - (copy?.placement.changedAtMs ?? 0)
+        if (state === 'sealed' && ageMs > 2_000) await this.#place(copy!, UNSEALED)
+        else if (state === 'sealed') await`,
+  ],
+  'the source drops its copy before the activation': [
+    [LEFTOVERS, '?.copies.some(isWaiting) === false', '?.copies.some(isWaiting) !== null'],
+    [
+      LEFTOVERS,
+      'if (ageMs < KEEP_MS) continue',
+      "if (ageMs < KEEP_MS && state !== 'released') continue",
+    ],
+  ],
+  'a read lease outlives the release': [
+    'node/src/replica/leases/required-indexes.ts',
+    "  'fragment',\n",
+    "  'fragment',\n  'changeFleet',\n",
+  ],
+  'a revocation returns although a cluster lacks it': [
+    'fleet/src/changes/copy-access.ts',
+    'if (takesAway && lacking.length > 0)',
+    'if (takesAway && lacking.length > 9)',
+  ],
+  'a recovered cluster serves without a confirmation': [
+    'node/src/offline/unconfirm.ts',
+    'fleet.unconfirmedIndex || appliedIndex',
+    'fleet.unconfirmedIndex && appliedIndex',
+  ],
+})
