@@ -34,7 +34,7 @@ export async function prepareRestore(cluster: InlineCluster): Promise<Rewind> {
   const s3 = new FakeS3(clock)
   const client = await cluster.connect()
   await cluster.run(backup(client, s3.url, { ...s3.options, clock }).finally(() => client.close()))
-  return async (options = undefined) => {
+  return async (options) => {
     const store = s3.copy()
     const realTime = { ...systemClock, wallMs: () => clock.wallMs() }
     const archive = await openArchive(store.url, { ...store.options, clock: realTime })

@@ -1,5 +1,6 @@
 // Draws the configuration of one seed of the fleet layer. Times are virtual.
 
+import type { PlacementState } from '@quorumlite/wire'
 import { COARSE_TIMING, drawPlan, type FullPlan } from '../full/plan.ts'
 import type { SeededRandom } from '../random.ts'
 import { FLEET_FAULTS, type FleetFault } from './fleet-faults.ts'
@@ -10,8 +11,8 @@ export interface FleetPlan extends Omit<FullPlan, 'nodes' | 'scenarios'> {
   /** Without any fault. No call may fail then. */
   readonly isCalm: boolean
   readonly fleetFaults: readonly FleetFault[]
-  /** The probability of a fault at a step of a move. */
-  readonly stepFaultChance: number
+  /** The states of a moving copy at which faults strike. With all, few moves would get far. */
+  readonly faultySteps: readonly PlacementState[]
   /** Mean time between two moves. */
   readonly moveMs: number
   readonly isLedgerGlobal: boolean
@@ -34,6 +35,14 @@ const LAYOUTS = [
   [3, 3],
 ]
 
+const FAULTY_STEPS: readonly (readonly PlacementState[])[] = [
+  ['arriving', 'copying'],
+  ['frozen', 'sealed'],
+  ['sealed'],
+  ['released'],
+  ['sealed', 'released', 'active'],
+]
+
 export function drawFleetPlan(random: SeededRandom): FleetPlan {
   const { nodes: _nodes, scenarios: _scenarios, ...full } = drawPlan(random)
   const isCalm = random.chance(0.2)
@@ -47,7 +56,7 @@ export function drawFleetPlan(random: SeededRandom): FleetPlan {
     faultMs: random.pick([250, 600]),
     isCalm,
     fleetFaults: isCalm ? [] : random.some([...FLEET_FAULTS, 'late mover', 'late mover'], 0.4),
-    stepFaultChance: random.pick([0.15, 0.4]),
+    faultySteps: random.pick(FAULTY_STEPS),
     moveMs: random.pick([200, 600]),
     concurrency: 4,
     thinkMs: 500,

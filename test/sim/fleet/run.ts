@@ -250,14 +250,13 @@ class FleetRun {
 
   #onStep(copy: CopyView, before: CopyView | undefined): void {
     const { world, random } = this.#context
-    const { fleetFaults, stepFaultChance } = this.#plan
+    const { fleetFaults, faultySteps } = this.#plan
     if (copy.peer === undefined || copy.state.startsWith('mirror')) return
     // Random writes would rarely meet the few milliseconds in which a database changes hands.
     const isSwitching = copy.state !== before?.state || copy.state === 'arriving'
     if (copy.name === LEDGER && isSwitching && this.#workload.isRunning && random.chance(0.25))
       world.clock.setTimer(random.scale(0.1, 10), () => this.#workload.burst(1 + random.below(2)))
-    // An arriving copy records its progress several times.
-    const chance = stepFaultChance / (copy.state === 'arriving' ? 4 : 1)
+    const chance = faultySteps.includes(copy.state) ? 0.6 : 0.02
     if (this.#hasFaults && fleetFaults.length > 0 && random.chance(chance))
       this.#faults.injectAtStep(random.pick(fleetFaults), copy)
   }
