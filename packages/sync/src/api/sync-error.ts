@@ -1,0 +1,61 @@
+/**
+ * The codes of a {@link SyncError}, and of a rejected mutation. docs/reference/sync.md says what
+ * to do about each.
+ */
+export type SyncErrorCode =
+  | 'REJECTED'
+  | 'CONSTRAINT'
+  | `CONSTRAINT_${'UNIQUE' | 'PRIMARYKEY' | 'FOREIGNKEY' | 'NOTNULL' | 'CHECK' | 'DATATYPE' | 'TRIGGER'}`
+  | 'INVALID_ARGUMENT'
+  | 'MUTATION_FAILED'
+  | 'MUTATION_LOST'
+  | 'SQL_ERROR'
+  | 'STATEMENT_REFUSED'
+  | 'QUEUE_FULL'
+  | 'NOT_SYNCED'
+  | 'STORAGE_FAILED'
+  | 'STORAGE_LOCKED'
+  | 'CLOSED'
+  | 'UNAVAILABLE'
+  | 'AUTHENTICATION_FAILED'
+  | 'PERMISSION_DENIED'
+  | 'WRONG_USER'
+  | 'UPGRADE_REQUIRED'
+  | 'MALFORMED'
+  | 'REQUEST_TOO_LARGE'
+
+/** An error as plain data, which can be stored, and sent to another thread. */
+export interface SyncProblem {
+  readonly code: SyncErrorCode
+  readonly message: string
+}
+
+/**
+ * What the calls of a device throw. It is not a `QuorumliteError`, so that a browser does not load
+ * the driver.
+ *
+ * @example
+ * try {
+ *   await synced.mutate.book({ id: crypto.randomUUID(), seat: 7 })
+ * } catch (error) {
+ *   if (error instanceof SyncError && error.code === 'CONSTRAINT_UNIQUE') console.log('taken')
+ * }
+ */
+export class SyncError extends Error implements SyncProblem {
+  override readonly name = 'SyncError'
+  readonly code: SyncErrorCode
+
+  constructor(code: SyncErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.code = code
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
+/** Describes any error as plain data. One that is no SyncError gets the code `otherwise`. */
+export function toProblem(error: unknown, otherwise: SyncErrorCode): SyncProblem {
+  return { code: error instanceof SyncError ? error.code : otherwise, message: messageOf(error) }
+}
