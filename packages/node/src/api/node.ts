@@ -163,8 +163,11 @@ export interface LocalDatabases {
    * `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close them.
    */
   touch?(owner: ConnectionOwner): void
-  /** Whether the node has this database now. An open connection does not notice that it has moved. */
-  has?(database: string): boolean
+  /**
+   * The id of the copy that the node serves under this name now, if any. An open connection does
+   * not notice that its database has moved.
+   */
+  idOf?(database: string): number | undefined
   close(): void
 }
 

@@ -49,8 +49,9 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
     return found.store.connect({ view: 'committed', profile: 'reader' })
   }
 
-  has(database: string): boolean {
-    return this.#stores.get(database)?.store !== undefined
+  idOf(database: string): number | undefined {
+    const found = this.#stores.get(database)
+    return found?.store && found.address.database
   }
 
   addressOf(name: string): DatabaseAddress | undefined {

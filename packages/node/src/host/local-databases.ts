@@ -146,9 +146,9 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     this.#current?.connections.touch(owner)
   }
 
-  has(database: string): boolean {
+  idOf(database: string): number | undefined {
     if (!this.#publications.areAllAnnouncements(this.#directory.updates)) this.receivePending()
-    return this.#directory.find(database) !== undefined
+    return this.#directory.find(database)?.database
   }
 
   get publishedIndex(): number {

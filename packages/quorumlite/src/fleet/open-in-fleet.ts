@@ -10,11 +10,11 @@ import {
   type StopOptions,
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
-import { isSameTimeline, QuorumliteError } from '@quorumlite/wire'
-import { createLocalDatabase } from '../local/local-database.ts'
+import { QuorumliteError } from '@quorumlite/wire'
 import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
 import type { FleetOptions } from './fleet-layout.ts'
+import { createLocalCopy } from './local-copy.ts'
 import { type FleetNode, prepareFleetNode } from './prepare-fleet-node.ts'
 
 /**
@@ -179,32 +179,8 @@ class FleetMember implements Quorumlite {
   }
 
   #createDatabase(name: string): EmbeddedDatabase {
-    const remote = this.fleet.database(name)
-    const own = (): EmbeddedNode => {
-      if (this.#started.localDatabases.has?.(name) ?? true) return this.#started
-      const message = `the node of this process does not have database '${name}'`
-      throw new QuorumliteError('DATABASE_MOVED', message)
-    }
-    const local = createLocalDatabase({
-      name,
-      databases: {
-        connect: (database) => own().localDatabases.connect(database),
-        touch: (owner) => this.#started.localDatabases.touch?.(owner),
-        close: () => undefined,
-      },
-      integers: this.#parts.options.client?.integers,
-      assertReadable: () => own().assertLocalReads(),
-      waitFor: async (position, options = {}) => {
-        // A position of another cluster says nothing here, so the node waits for the present state.
-        const { client, node } = this.#started
-        const isOwn = position && client.position && isSameTimeline(position, client.position)
-        const recency = isOwn ? ({ consistency: 'session', position } as const) : {}
-        await client
-          .database(name)
-          .query('select 1', [], { ...options, ...recency, readFrom: node.nodeId })
-      },
-    })
-    return Object.assign(remote, { local })
+    const local = createLocalCopy(name, () => this.#started, this.#parts.options.client?.integers)
+    return Object.assign(this.fleet.database(name), { local })
   }
 
   async #close(options: Required<StopOptions>): Promise<CloseResult> {

@@ -167,7 +167,7 @@ export async function openWaSqlite(
     if (module?.closed) return new QuorumliteError('CLOSED', 'the wa-sqlite connection was closed')
     return whyGone(databases, name, error)
   }
-  module = createWaSqliteModule(connector(databases, name), { toError })
+  module = createWaSqliteModule(connector(databases, name, assertReadable), { toError })
   const sqlite3 = SQLite.Factory(module)
   const step = sqlite3.step.bind(sqlite3)
   sqlite3.step = async (statement) => {
@@ -183,9 +183,14 @@ export async function openWaSqlite(
  * Returns a function that provides the connection. It provides the same one as long as the node has
  * the pages that this connection reads, and then opens a new one.
  */
-function connector(databases: LocalDatabases, name: string): () => Connection {
+function connector(
+  databases: LocalDatabases,
+  name: string,
+  assertReadable: () => void,
+): () => Connection {
   let connection: Connection | undefined
   return () => {
+    assertReadable()
     if (connection && !connection.closed && isAlive(connection)) return connection
     connection?.[Symbol.dispose]()
     connection = databases.connect(name)
