@@ -53,6 +53,19 @@ test('a move waits until its target has joined the fleet', async () => {
   await run(fleet.close())
 })
 
+test('a new cluster waits for its home, and complains only after half a minute', async () => {
+  const { world } = await startFleet({ clusters: 1 })
+  world.home.crash(0)
+  const options = { seed: 1, nodes: 1, beside: world.home, prefix: 'c2-' }
+  world.clusters.set('c2', await InlineCluster.start(options))
+  await world.clock.advance(25_000)
+  expect(world.problems).toEqual([])
+  await world.clock.advance(20_000)
+  expect(world.problems).toContainEqual(expect.stringMatching(/^c2: .*cluster c1 does not answer/))
+  await world.home.startNode(0)
+  await world.awaitConfirmed()
+})
+
 test('new databases spread over the clusters, also as copies of a template', async () => {
   const { fleet, run, create } = await startFleet({ clusters: 3 })
   await create('template', 'c1')

@@ -30,6 +30,8 @@ const REPEAT_MS = 60_000
 /** The number of copies that are filled at once. A node allows a client twice as many rounds. */
 const MOVERS_MAX = 4
 const ANSWER_MS = 3_000
+/** Processes start in any order, so a new cluster waits this long for its home before it complains. */
+const HOME_START_MS = 30_000
 
 /** Resolves after `signal` has aborted. */
 export async function runAgent(options: AgentOptions): Promise<void> {
@@ -127,8 +129,9 @@ async function keepRegistered(
   self: Seed,
   onProblem: (error: unknown) => void,
 ): Promise<never> {
+  const patientUntilMs = clusters.clock.nowMs() + HOME_START_MS
+  let isJoined = false
   for (;;) {
-    let isJoined = false
     try {
       using deadline = clusters.deadline(ANSWER_MS + REGISTER_MS, scope)
       const { fleet, isConfirmed } = await own.list('none', deadline)
@@ -146,8 +149,10 @@ async function keepRegistered(
         return { clusters: old ? all.with(all.indexOf(old), entry) : [...all, entry] }
       }, deadline)
     } catch (error) {
+      const mayPass = hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'NO_LEADER')
+      const isEarly = mayPass && clusters.clock.nowMs() < patientUntilMs
       // A member needs the home only after a restore of it, and the home reports its own outages.
-      if (!isJoined || hasCode(error, 'INVALID_ARGUMENT')) onProblem(error)
+      if ((!isJoined && !isEarly) || hasCode(error, 'INVALID_ARGUMENT')) onProblem(error)
     }
     await scope.sleep(isJoined ? REGISTER_MS : RETRY_MS)
   }
