@@ -9,6 +9,7 @@ const FEATURES = {
   archive: /\/packages\/(archive\/|quorumlite\/dist\/archive)/,
   changes: /\/packages\/feed\//,
   duckdb: /duckdb\/(dist|node-api)\//,
+  fleet: /\/packages\/(fleet\/|quorumlite\/dist\/fleet)/,
   http: /\/packages\/(http\/|quorumlite\/dist\/(node-)?gateway)/,
   testing: /\/packages\/(quorumlite\/dist\/)?testing\//,
 }
@@ -32,6 +33,7 @@ test.each([
   ['quorumlite/admin', ['admin']],
   ['quorumlite/archive', ['archive']],
   ['quorumlite/changes', ['changes']],
+  ['quorumlite/fleet', ['changes', 'fleet']],
   ['@quorumlite/duckdb', ['changes', 'duckdb']],
 ])("importing '%s' loads only %j", async (entryPoint, features) => {
   expect(await featuresLoadedBy(`import '${entryPoint}'`)).toEqual(features)
@@ -40,6 +42,7 @@ test.each([
 test.each([
   ['', []],
   ["archive: { url: join(folder, 'archive') }", ['archive']],
+  ['fleet: {}', ['changes', 'fleet']],
 ])('a node that is opened with { %s } loads only %j', async (options, features) => {
   const code = `
     import { mkdtempSync, rmSync } from 'node:fs'

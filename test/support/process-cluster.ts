@@ -2,3 +2,4 @@
 // use the same class, and they run as compiled code, so it is built with them.
 
 export { ProcessCluster, runCommand } from '../../bench/src/cluster/process-cluster.ts'
+export { ProcessFleet } from '../../bench/src/cluster/process-fleet.ts'

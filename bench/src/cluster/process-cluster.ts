@@ -34,8 +34,10 @@ export class ProcessCluster implements AsyncDisposable {
   readonly #clients: Client[] = []
   /** Node `i` listens on entry `i` at its next start. */
   peers: string[]
+  /** The flag by which the nodes get `peers` at their next start. */
+  peersFlag: '--peers' | '--fleet-peers' = '--peers'
 
-  private constructor(peers: string[]) {
+  protected constructor(peers: string[]) {
     this.peers = peers
   }
 
@@ -80,7 +82,7 @@ export class ProcessCluster implements AsyncDisposable {
   /** The arguments of `quorumlite start` for node `i`. */
   argumentsOf(i: number): string[] {
     const own = ['--data', this.directoryOf(i), '--name', `node-${i}`]
-    const shared = ['--peers', this.peers.join(), '--secret', this.secretFile]
+    const shared = [this.peersFlag, this.peers.join(), '--secret', this.secretFile]
     return [...own, '--listen', this.peers[i] ?? '127.0.0.1:0', ...shared]
   }
 
@@ -89,12 +91,12 @@ export class ProcessCluster implements AsyncDisposable {
     options: StartOptions = this.startOptions[i] ?? {},
   ): Promise<NodeProcess> {
     const node = await NodeProcess.start([...this.argumentsOf(i), ...(options.args ?? [])], {
-      ...options,
-      execArgv: [...NODE_FLAGS, ...(options.execArgv ?? [])],
       // Nodes are killed and overloaded on purpose, so only errors are news.
       onOutput: (line) => {
         if (!/^\S+ (INFO|WARN) /.test(line)) console.error(line)
       },
+      ...options,
+      execArgv: [...NODE_FLAGS, ...(options.execArgv ?? [])],
     })
     this.nodes[i] = node
     return node
@@ -113,8 +115,16 @@ export class ProcessCluster implements AsyncDisposable {
     this.nodes.pop()
   }
 
-  async connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
-    const client = await connect({
+  connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    return this.openClient(connect, options)
+  }
+
+  /** Opens a client that is closed with the cluster. */
+  protected async openClient<T extends Client>(
+    open: (options: ConnectOptions) => Promise<T>,
+    options: Partial<ConnectOptions>,
+  ): Promise<T> {
+    const client = await open({
       addresses: this.addresses,
       secret: { file: this.secretFile },
       timeoutMs: 60_000,
