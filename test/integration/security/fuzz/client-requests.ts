@@ -31,9 +31,13 @@ export function drawClientRequests(
   return fc.sample(clientRequest, { seed, numRuns: count }).map((request, i) => {
     const valid = validFields(random, stream, i)
     const drawn = mapFields(request, (name, value) => {
-      if (name in valid && random.next() < 0.8) return valid[name]
+      // Fields of different messages share names: `database` is a name in most, and an id in some.
+      if (typeof valid[name] === typeof value && name in valid && random.next() < 0.8)
+        return valid[name]
       if (/^(nodeId|sessions?)$/.test(name)) return pick(random, LARGE_NUMBERS)
-      return /^(database|name|source)$/.test(name) ? `/${value as string}` : value
+      return /^(database|name|source)$/.test(name) && typeof value === 'string'
+        ? `/${value}`
+        : value
     })
     // Coalesced writes take two ids.
     return { ...drawn, id: FIRST_ID + 2 * i }
