@@ -212,7 +212,7 @@ test.each([
   [
     "addEventListener('abort'",
     'makes Node warn when many calls share a signal: use onAbort',
-    /^packages\/(runtime|console)\/|\/cli\/shell\//,
+    /^packages\/(runtime|console)\/|\/cli\/shell\/|\/sync\/src\/device\/waiting\.ts$/,
   ],
   ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
   ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],

@@ -40,6 +40,12 @@ export interface ChangesOptions {
   /** The most copied rows in a batch of a snapshot or a reload. Default: 4096. */
   readonly snapshotRows?: number | undefined
   /**
+   * Says whether a snapshot or a reload copies the rows of a table. Default: of all.
+   *
+   * @internal
+   */
+  readonly copies?: ((table: string) => boolean) | undefined
+  /**
    * With `mixed`, integers beyond 2^53-1 are bigints. With `bigint`, all integers are, so that
    * every JavaScript number is a REAL. Default: `bigint` if the client has that setting, otherwise
    * `mixed`.
@@ -94,6 +100,7 @@ const RULES: OptionRules<ChangesOptions> = {
   exactlyOnce: rule.boolean,
   reloadRows: rule.boolean,
   snapshotRows: rule.integer(1, 1_000_000),
+  copies: rule.callback,
   integers: rule.oneOf('mixed', 'bigint'),
   lossless: rule.boolean,
   readFrom: rule.where(
@@ -149,6 +156,7 @@ class FeedStream extends OneTimeStream<ChangeBatch> implements ChangeStream {
       integers: options.lossless ? 'bigint' : integers,
       lossless: options.lossless,
       snapshotRows: options.snapshotRows,
+      copies: options.copies,
     })
     onAbort(signal, () => this.#reader[Symbol.dispose]())
   }

@@ -38,7 +38,7 @@ export { applyChangeset, type ChangesetTarget } from './changeset/apply-changese
 export { type ChangesetStep, toChangeset } from './changeset/to-changeset.ts'
 export { InvalidText } from './invalid-text.ts'
 
-// The sink in @quorumlite/duckdb is built on these. They are not public API.
+// The sink in @quorumlite/duckdb and @quorumlite/sync are built on these. They are not public API.
 export {
   type CommitListener,
   type CommitSubscription,
@@ -46,4 +46,5 @@ export {
   watchAllCommits,
   watchCommits,
 } from './commit-watch.ts'
-export { identityOf } from './row-identity.ts'
+export { readSchemaObjects } from './reading/read-schema.ts'
+export { identityOf, rowidName, valueIdentity } from './row-identity.ts'

@@ -36,6 +36,7 @@ export interface ReaderOptions {
   readonly integers: 'mixed' | 'bigint'
   readonly lossless?: boolean | undefined
   readonly snapshotRows?: number | undefined
+  readonly copies?: ((table: string) => boolean) | undefined
 }
 
 /** Limits on the next batch, for a consumer that packs batches into messages of a limited size. */
@@ -223,8 +224,8 @@ export class ChangeReader implements Disposable {
   }
 
   async #readRanges(): Promise<void> {
-    const { integers, lossless, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
-    const options = { integers, lossless, rowsMax, restarts: this.#restartsTable }
+    const { integers, lossless, copies, snapshotRows: rowsMax = SNAPSHOT_ROWS } = this.#options
+    const options = { integers, lossless, copies, rowsMax, restarts: this.#restartsTable }
     this.#ranges = await this.#inTransaction(false, async (tx) => ({
       head: await readFeedHeadIn(this.#source.db, tx),
       steps: await readRanges(tx, this.#progress, options),

@@ -21,6 +21,8 @@ export interface CopyStep {
 export interface RangeOptions {
   readonly integers: 'mixed' | 'bigint'
   readonly lossless: boolean | undefined
+  /** Whether the rows of a table are wanted. If undefined, those of all tables are. */
+  readonly copies: ((table: string) => boolean) | undefined
   readonly rowsMax: number
   /** Whether the partial table is copied again from its start. */
   readonly restarts: boolean
@@ -53,7 +55,7 @@ export async function readRanges(
     const unreadFrom = isUnread(progress, table) ? `${table}\0` : progress.unreadFrom
     progress = { ...withoutTable(progress, table), unreadFrom }
     const tableInfo = existing.get(table)
-    if (!tableInfo) continue
+    if (!tableInfo || options.copies?.(table) === false) continue
     const after = table === partial?.table && !restarts ? partial.last : undefined
     if (!after) {
       const emptied = { ...progress, waiting: [table, ...progress.waiting] }

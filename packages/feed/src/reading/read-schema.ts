@@ -1,4 +1,4 @@
-import type { Transaction } from '@quorumlite/client'
+import type { Database, Transaction } from '@quorumlite/client'
 import { storedDefinition } from '@quorumlite/wire'
 import { readCapturedTables } from '../capture/captured-tables.ts'
 import { readSettings } from '../capture/stored-cursors.ts'
@@ -16,6 +16,16 @@ const SCHEMA_SQL = `select lower(type) as type, cast(name as text) as name,
 
 const ORDER_SQL = `select name, upper(coll) as collation, "desc" from temp.pragma_index_xinfo(?) where key order by seqno`
 
+/** Returns all objects of the schema. The `sql` of one that is not safe to run is empty. */
+export async function readSchemaObjects(db: Database): Promise<SchemaObject[]> {
+  const objects = await db.query<SchemaObject>(SCHEMA_SQL)
+  return objects.map(withSafeSql)
+}
+
+function withSafeSql(object: SchemaObject): SchemaObject {
+  return { ...object, sql: storedDefinition(object.sql) ?? '' }
+}
+
 export async function readReset(tx: Transaction): Promise<ResetChange> {
   const tables = await readCapturedTables(tx)
   const objects = await tx.query<SchemaObject>(SCHEMA_SQL)
@@ -28,9 +38,7 @@ export async function readReset(tx: Transaction): Promise<ResetChange> {
   // Names are compared in lower case, because a trigger stores its table's name as its statement
   // spelled it.
   const owners = new Set([...tables, ...others].map(({ name }) => name.toLowerCase()))
-  const schema = objects
-    .filter(({ table }) => owners.has(table.toLowerCase()))
-    .map((object) => ({ ...object, sql: storedDefinition(object.sql) ?? '' }))
+  const schema = objects.filter(({ table }) => owners.has(table.toLowerCase())).map(withSafeSql)
   return { op: 'reset', tables, schema }
 }
 

@@ -1,0 +1,216 @@
+// The object that an application uses. It adds live queries, promises and listeners to an engine,
+// which may run in another thread.
+
+import type { Device, DeviceEvent } from '../api/device.ts'
+import type { Mutations, Row, SqlParameters, SqlValue } from '../api/mutations.ts'
+import { SyncError } from '../api/sync-error.ts'
+import type {
+  Mutators,
+  Outcome,
+  QueuedMutation,
+  Rejection,
+  SyncedDatabase,
+} from '../api/synced-database.ts'
+import { isBytes } from '../sqlite/sql-text.ts'
+import { Wakeup } from './waiting.ts'
+
+/** Where a browser lacks the symbol, code that is compiled for it uses the registered one. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose = (Symbol.asyncDispose ??
+  Symbol.for('Symbol.asyncDispose')) as never
+
+export function createSyncedDatabase<M extends Mutations>(device: Device): SyncedDatabase<M> {
+  const closed = new AbortController()
+  const settlements = new Settlements(device)
+  const on = (wanted: DeviceEvent, listener: () => void): (() => void) =>
+    device.subscribe((event) => event === wanted && listener())
+  on('outcomes', () => settlements.check())
+
+  const mutate = async (name: string, args: unknown): Promise<QueuedMutation> => {
+    const id = crypto.randomUUID()
+    await device.mutate(id, name, args)
+    return { id, settled: settlements.add(id) }
+  }
+  const close = async (): Promise<void> => {
+    closed.abort()
+    await device.close()
+    settlements.abandon()
+  }
+  return {
+    // A page need not load the definitions, so any name is a function, except what makes a promise.
+    mutate: new Proxy({} as Mutators<M>, {
+      get: (_, name) =>
+        typeof name === 'string' && name !== 'then'
+          ? (args: unknown) => mutate(name, args)
+          : undefined,
+    }),
+    get status() {
+      return device.status
+    },
+    query: <T>(sql: string, params: SqlParameters = []) =>
+      device.query(sql, params) as Promise<T[]>,
+    live: <T>(
+      sql: string,
+      params: SqlParameters = [],
+      options?: { signal?: AbortSignal | undefined },
+    ) => live(device, sql, params, [closed.signal, options?.signal]) as AsyncIterable<T[]>,
+    onStatus(listener) {
+      listener(device.status)
+      return on('status', () => callListener(listener, device.status))
+    },
+    onRejected: (listener) => watchRejections(device, listener as (it: Rejection) => void),
+    rejections: () => device.rejections() as Promise<Rejection<M>[]>,
+    dismiss: (id) => device.dismiss(id),
+    reconnect: () => device.reconnect(),
+    clear: () => device.clear(),
+    close,
+    [ASYNC_DISPOSE]: close,
+  }
+}
+
+/** The promises `settled` of mutations that are pending. */
+class Settlements {
+  readonly #device: Device
+  /** In the order of the mutations, which is the order in which they are settled. */
+  readonly #waiting = new Map<string, (outcome: Outcome | 'unknown') => void>()
+  #isChecking = false
+  #isStale = false
+
+  constructor(device: Device) {
+    this.#device = device
+  }
+
+  add(id: string): Promise<Outcome> {
+    const settled = new Promise<Outcome>((resolve, reject) => {
+      this.#waiting.set(id, (outcome) => {
+        if (outcome !== 'unknown') resolve(outcome)
+        else reject(new SyncError('CLOSED', 'the database was closed or cleared first'))
+      })
+    })
+    settled.catch(() => undefined)
+    // The outcome may have arrived before the answer to `mutate` did.
+    this.check()
+    return settled
+  }
+
+  check(): void {
+    this.#isStale = true
+    if (!this.#isChecking) void this.#keepChecking()
+  }
+
+  abandon(): void {
+    for (const settle of this.#waiting.values()) settle('unknown')
+    this.#waiting.clear()
+  }
+
+  async #keepChecking(): Promise<void> {
+    this.#isChecking = true
+    try {
+      // Asking for twice as many each time keeps a long queue from costing much per mutation.
+      for (let count = 1; this.#isStale && this.#waiting.size > 0; count *= 2) {
+        this.#isStale = false
+        const ids = [...this.#waiting.keys()].slice(0, count)
+        const outcomes = await this.#device.outcomes(ids)
+        for (const [i, outcome] of outcomes.entries()) {
+          if (outcome === 'pending') continue
+          this.#waiting.get(ids[i]!)?.(outcome)
+          this.#waiting.delete(ids[i]!)
+        }
+        if (outcomes.includes('pending')) count = 1
+        else this.#isStale = true
+      }
+    } catch (error) {
+      // After any other error, the next event asks again.
+      if (hasCode(error, 'CLOSED')) this.abandon()
+    } finally {
+      this.#isChecking = false
+    }
+  }
+}
+
+async function* live(
+  device: Device,
+  sql: string,
+  params: SqlParameters,
+  signals: (AbortSignal | undefined)[],
+): AsyncGenerator<Row[], void> {
+  const change = new Wakeup()
+  const isEnded = (): boolean => signals.some((it) => it?.aborted)
+  let isStale = true
+  let shown: Row[] | undefined
+  const unsubscribe = device.subscribe((event) => {
+    if (event !== 'data') return
+    isStale = true
+    change.wake()
+  })
+  try {
+    while (!isEnded()) {
+      if (!isStale) await change.wait(...signals)
+      if (isEnded()) return
+      isStale = false
+      // A device without a copy is new, and has shown nothing, or it has been cleared.
+      const empty = shown && []
+      const rows =
+        device.status.syncedAt === undefined
+          ? empty
+          : await device.query(sql, params).catch((error: unknown) => {
+              if (isEnded() || hasCode(error, 'NOT_SYNCED')) return empty
+              throw error
+            })
+      if (!rows || isEnded() || (shown && areEqual(rows, shown))) continue
+      shown = rows
+      // The consumer may change its rows, for example by sorting them.
+      yield rows.map((row) => ({ ...row }))
+    }
+  } finally {
+    unsubscribe()
+  }
+}
+
+function watchRejections(device: Device, listener: (rejection: Rejection) => void): () => void {
+  let reported = new Set<string>()
+  let isStopped = false
+  const report = (rejections: Rejection[]): void => {
+    const before = reported
+    reported = new Set(rejections.map(({ id }) => id))
+    for (const it of rejections) if (!isStopped && !before.has(it.id)) callListener(listener, it)
+  }
+  // After an error, the next event asks again.
+  const check = (): void => void device.rejections().then(report, () => undefined)
+  const unsubscribe = device.subscribe((event) => event === 'outcomes' && check())
+  check()
+  return () => {
+    isStopped = true
+    unsubscribe()
+  }
+}
+
+/** An error of a listener is reported as uncaught, as by an EventTarget, and disturbs nothing else. */
+function callListener<T>(listener: (value: T) => void, value: T): void {
+  try {
+    listener(value)
+  } catch (error) {
+    queueMicrotask(() => {
+      throw error
+    })
+  }
+}
+
+function hasCode(error: unknown, code: SyncError['code']): boolean {
+  return error instanceof SyncError && error.code === code
+}
+
+function areEqual(a: readonly Row[], b: readonly Row[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every((row, i) => {
+      const names = Object.keys(row)
+      if (names.length !== Object.keys(b[i]!).length) return false
+      return names.every((name) => isSame(row[name], b[i]![name]))
+    })
+  )
+}
+
+function isSame(a: SqlValue | undefined, b: SqlValue | undefined): boolean {
+  if (a === b) return true
+  return isBytes(a) && isBytes(b) && a.length === b.length && a.every((byte, i) => byte === b[i])
+}

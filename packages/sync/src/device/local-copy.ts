@@ -1,0 +1,239 @@
+// The data file of a device. What is committed in it is a state of the server, with its cursor.
+// Pending mutations run in a transaction that is never committed, so a rollback undoes them exactly,
+// with their triggers and cascades. The server's triggers exist only in that transaction, because
+// the feed has their effects already.
+
+import type { MutationTransaction, Row, SqlValue } from '../api/mutations.ts'
+import type { SqliteConnection } from '../api/storage.ts'
+import { SyncError } from '../api/sync-error.ts'
+import { toBoundValue } from '../protocol/json-values.ts'
+import type {
+  Batch,
+  DeviceChange,
+  RejectedRange,
+  Reset,
+  RowChanges,
+  SchemaObjects,
+} from '../protocol/messages.ts'
+import { runMutation } from '../sqlite/run-mutation.ts'
+import { quoteName, toRows } from '../sqlite/sql-text.ts'
+import { inTransaction } from './in-transaction.ts'
+
+export interface CopyState extends Pick<SchemaObjects, 'indexes' | 'triggers'> {
+  /** Undefined until the snapshot is complete. */
+  readonly cursor: string | undefined
+  readonly syncedAt: number | undefined
+  /** The number of the last mutation of this device that the copy has the outcome of. */
+  readonly last: number
+  /** Rejections that the queue may not have recorded yet, since it is another file. */
+  readonly rejected: readonly RejectedRange[]
+  readonly localSchema: string
+}
+
+export type MutationRun = (tx: MutationTransaction) => Promise<unknown>
+
+/**
+ * Without `cache_spill = off`, SQLite may write uncommitted pages to the file, which wa-sqlite's VFS
+ * for IndexedDB keeps after a crash.
+ */
+const SETTINGS = 'pragma cache_spill = off; pragma temp_store = memory'
+/** The server has checked the constraints of its changes, and has sent the effects of its cascades. */
+const FOR_THE_FEED = 'pragma foreign_keys = off; pragma ignore_check_constraints = on'
+const FOR_MUTATIONS = 'pragma foreign_keys = on; pragma ignore_check_constraints = off'
+
+export class LocalCopy {
+  readonly #file: SqliteConnection
+  #state: CopyState
+  /** Whether the open transaction has all pending mutations. */
+  #hasPending = false
+
+  /** Opens a file that has a complete copy. */
+  static async open(file: SqliteConnection): Promise<LocalCopy> {
+    await file.runScript(SETTINGS)
+    const { rows } = await file.run('select json from sync_state')
+    return new LocalCopy(file, JSON.parse(rows[0]![0] as string) as CopyState)
+  }
+
+  /**
+   * Creates the tables of a snapshot in an empty file.
+   *
+   * @throws SyncError UPGRADE_REQUIRED if this SQLite cannot compile them
+   */
+  static async create(
+    file: SqliteConnection,
+    reset: Reset,
+    localSchema: string,
+  ): Promise<LocalCopy> {
+    await file.runScript(SETTINGS)
+    await inTransaction(file, async () => {
+      await file.runScript('create table sync_state (id integer primary key, json text not null)')
+      for (const sql of reset.tables) await file.run(sql)
+      await file.runScript(localSchema)
+    }).catch((cause: Error) => {
+      if (isStorageFailure(cause)) throw cause
+      const message = `this device cannot create the schema: ${cause.message}`
+      throw new SyncError('UPGRADE_REQUIRED', message, { cause })
+    })
+    const state = { cursor: undefined, syncedAt: undefined, last: 0, localSchema }
+    return new LocalCopy(file, { ...state, rejected: [], indexes: [], triggers: [] })
+  }
+
+  private constructor(file: SqliteConnection, state: CopyState) {
+    this.#file = file
+    this.#state = state
+  }
+
+  get state(): CopyState {
+    return this.#state
+  }
+
+  /** Tells the copy that the queue has recorded `state.rejected`. */
+  forgetRejected(): void {
+    this.#state = { ...this.#state, rejected: [] }
+  }
+
+  /**
+   * Undoes the pending mutations, and commits batches of the server. Except in a snapshot, the last
+   * one has to have a cursor.
+   *
+   * @throws SyncError if they do not fit the copy, which then is unchanged
+   */
+  async apply(batches: readonly Batch[], syncedAt: number | undefined): Promise<void> {
+    await this.undoPending()
+    await this.#file.runScript(FOR_THE_FEED)
+    const before = this.#state
+    this.#state = await inTransaction(this.#file, async () => {
+      let state: CopyState = { ...before, cursor: batches.at(-1)!.cursor, syncedAt }
+      for (const { changes } of batches)
+        for (const change of changes) state = await this.#change(state, change)
+      if (state.cursor === undefined) return state
+      // Indexes are created last: that is faster, and they may name columns that have just been added.
+      if (before.cursor === undefined || state.indexes !== before.indexes)
+        for (const { sql } of state.indexes) await this.#createIfPossible(sql)
+      await this.#file.run('replace into sync_state values (1, ?)', [JSON.stringify(state)])
+      return state
+    })
+  }
+
+  /**
+   * Makes the open transaction have these mutations, unless it has them. One that fails has no
+   * effect, and stays queued: only the server rejects.
+   */
+  async showPending<T>(
+    pending: readonly T[],
+    bind: (it: T) => Promise<MutationRun>,
+  ): Promise<void> {
+    /** The mutations that end the whole transaction, by OR ROLLBACK or RAISE(ROLLBACK). */
+    const skipped = new Set<T>()
+    while (!this.#hasPending || !this.#file.inTransaction) {
+      await this.undoPending()
+      await this.#file.runScript(`${FOR_MUTATIONS}; begin`)
+      for (const sql of this.#state.triggers) await this.#createIfPossible(sql)
+      for (const mutation of pending) {
+        if (skipped.has(mutation)) continue
+        try {
+          await this.mutate(await bind(mutation))
+        } catch (error) {
+          if (isStorageFailure(error)) throw error
+        }
+        if (this.#file.inTransaction) continue
+        skipped.add(mutation)
+        break
+      }
+      this.#hasPending = true
+    }
+  }
+
+  async undoPending(): Promise<void> {
+    this.#hasPending = false
+    if (this.#file.inTransaction) await this.#file.runScript('rollback')
+  }
+
+  /** Runs a mutation in the transaction of `showPending`. If it throws, it has no effect. */
+  async mutate(work: MutationRun): Promise<void> {
+    const file = this.#file
+    await file.run('savepoint mutation')
+    try {
+      await runMutation(work, {
+        run: async (sql, params) => {
+          const result = await file.run(sql, params)
+          return { changes: result.changes, rows: toRows(result) }
+        },
+        // Without the transaction, the next statement would be committed to the file.
+        isFatal: (error) => !file.inTransaction || isStorageFailure(error),
+      })
+      await file.run('release mutation')
+    } catch (error) {
+      if (isStorageFailure(error)) await this.undoPending()
+      else if (file.inTransaction) await file.runScript('rollback to mutation; release mutation')
+      throw error
+    }
+  }
+
+  async query(sql: string, params: readonly SqlValue[]): Promise<Row[]> {
+    return toRows(await this.#file.run(sql, params, true))
+  }
+
+  close(): Promise<void> {
+    return this.#file.close()
+  }
+
+  async #change(state: CopyState, change: DeviceChange): Promise<CopyState> {
+    switch (change.op) {
+      case 'handled':
+        return { ...state, last: change.last }
+      case 'rejected':
+        return { ...state, rejected: [...state.rejected, change] }
+      case 'objects': {
+        const { indexes, triggers } = change
+        const dropped = state.indexes.filter(({ sql }) => !indexes.some((it) => it.sql === sql))
+        for (const { name } of dropped)
+          await this.#file.runScript(`drop index if exists ${quoteName(name)}`)
+        return { ...state, indexes, triggers }
+      }
+      case 'alter':
+        await this.#file.run(change.sql)
+        return state
+      case 'clear':
+        await this.#file.run(`delete from ${quoteName(change.table)}`)
+        return state
+      case 'reset':
+        return state
+      default:
+        await this.#changeRows(change)
+        return state
+    }
+  }
+
+  async #changeRows(change: RowChanges): Promise<void> {
+    const rows = change.rows.map((row) => row.map(toBoundValue))
+    if ((await this.#file.runMany(toStatement(change), rows)) !== rows.length)
+      throw new SyncError('SQL_ERROR', `the copy lacks a row of table '${change.table}'`)
+  }
+
+  /**
+   * The copy is right without an index or a trigger, so one is left out if it exists already, uses a
+   * function that only the server has, or belongs to a later state.
+   */
+  async #createIfPossible(sql: string): Promise<void> {
+    try {
+      await this.#file.run(sql)
+    } catch (error) {
+      if (isStorageFailure(error) || !this.#file.inTransaction) throw error
+    }
+  }
+}
+
+export function isStorageFailure(error: unknown): boolean {
+  return error instanceof SyncError && error.code === 'STORAGE_FAILED'
+}
+
+/** OR ABORT overrides an ON CONFLICT of the table, which would hide that the copy has diverged. */
+function toStatement({ op, table, columns, key }: RowChanges): string {
+  const [name, names] = [quoteName(table), columns.map(quoteName)]
+  if (op === 'insert')
+    return `insert or abort into ${name} (${names.join()}) values (${names.map(() => '?').join()})`
+  const where = `where ${key.map((it) => `${quoteName(it)} = ?`).join(' and ')}`
+  if (op === 'delete') return `delete from ${name} ${where}`
+  return `update or abort ${name} set ${names.map((it) => `${it} = ?`).join()} ${where}`
+}

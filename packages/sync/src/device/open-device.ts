@@ -1,0 +1,212 @@
+// The engine of a device. It gives its callers and its session with the server turns at the files.
+
+import type { Device, DeviceEvent, SyncOptions } from '../api/device.ts'
+import type { Row, SqlParameters } from '../api/mutations.ts'
+import type { DeviceFiles } from '../api/storage.ts'
+import { messageOf, SyncError, type SyncErrorCode } from '../api/sync-error.ts'
+import type { Outcome, Rejection, SyncStatus } from '../api/synced-database.ts'
+import { encodeArgs } from '../protocol/json-values.ts'
+import { HEARTBEAT_MS } from '../protocol/messages.ts'
+import { toSqlValues } from '../sqlite/sql-text.ts'
+import { DeviceStore } from './device-store.ts'
+import { ServerLink } from './server-link.ts'
+import { SyncSession } from './sync-session.ts'
+import { type DeviceClock, deviceClock, Wakeup } from './waiting.ts'
+
+/**
+ * Opens the files of a device, and begins to sync. It does not wait for the server.
+ *
+ * @throws SyncError INVALID_ARGUMENT, STORAGE_LOCKED, STORAGE_FAILED
+ */
+export async function openDevice(
+  options: SyncOptions,
+  clock: DeviceClock = deviceClock,
+): Promise<Device> {
+  checkOptions(options)
+  const files = await withCode('STORAGE_FAILED', options.storage.open(options.name))
+  try {
+    const store = await withCode('STORAGE_FAILED', DeviceStore.open(files, options))
+    return new LocalDevice(options, clock, files, store)
+  } catch (error) {
+    await files.close()
+    throw error
+  }
+}
+
+class LocalDevice implements Device {
+  readonly #options: SyncOptions
+  readonly #clock: DeviceClock
+  readonly #files: DeviceFiles
+  readonly #listeners = new Set<(event: DeviceEvent) => void>()
+  readonly #statusChange = new Wakeup()
+  /** Undefined if the files are closed, also after a `clear` that has failed. */
+  #store: DeviceStore | undefined
+  #session: SyncSession
+  #status: SyncStatus
+  #lastWork: Promise<unknown> = Promise.resolve()
+  #closing: Promise<void> | undefined
+
+  constructor(options: SyncOptions, clock: DeviceClock, files: DeviceFiles, store: DeviceStore) {
+    this.#options = options
+    this.#clock = clock
+    this.#files = files
+    this.#store = store
+    this.#session = this.#startSession(store)
+    this.#status = this.#readStatus(store)
+  }
+
+  get status(): SyncStatus {
+    return this.#status
+  }
+
+  subscribe(listener: (event: DeviceEvent) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  async query(sql: string, params: SqlParameters): Promise<Row[]> {
+    const values = toSqlValues(params)
+    if (!this.#store?.hasCopy) await this.#awaitCopy()
+    return this.#call((store) => store.query(sql, values))
+  }
+
+  async mutate(id: string, name: string, args: unknown): Promise<void> {
+    const text = encodeArgs(args)
+    if (!this.#store?.hasCopy) await this.#awaitCopy()
+    await this.#call((store) => store.mutate(id, name, text), 'MUTATION_FAILED')
+    this.#session.push()
+    this.#emit('status')
+    this.#emit('data')
+  }
+
+  outcomes(ids: readonly string[]): Promise<(Outcome | 'pending' | 'unknown')[]> {
+    return this.#call(async ({ queue }) => {
+      const outcomes: (Outcome | 'pending' | 'unknown')[] = []
+      for (const id of ids) outcomes.push(await queue.outcomeOf(id))
+      return outcomes
+    })
+  }
+
+  rejections(): Promise<Rejection[]> {
+    return this.#call(({ queue }) => queue.rejections())
+  }
+
+  dismiss(id: string): Promise<void> {
+    return this.#call(({ queue }) => queue.dismiss(id))
+  }
+
+  reconnect(): void {
+    if (this.#closing || !this.#store) return
+    const { syncedAt } = this.#session
+    this.#session.stop()
+    this.#session = this.#startSession(this.#store)
+    this.#session.syncedAt = syncedAt
+    this.#emit('status')
+  }
+
+  async clear(): Promise<void> {
+    await this.#call(async (old) => {
+      this.#session.stop()
+      this.#store = undefined
+      await old.close()
+      // Without the queue, the data files are leftovers, which opening removes.
+      await this.#files.remove('queue')
+      this.#store = await DeviceStore.open(this.#files, this.#options)
+      if (!this.#closing) this.#session = this.#startSession(this.#store)
+    })
+    for (const event of ['status', 'data', 'outcomes'] as const) this.#emit(event)
+  }
+
+  close(): Promise<void> {
+    this.#session.stop()
+    this.#statusChange.wake()
+    return (this.#closing ??= this.#exclusively(async () => {
+      await this.#store?.close()
+      this.#store = undefined
+      await this.#files.close()
+    }))
+  }
+
+  #startSession(store: DeviceStore): SyncSession {
+    return new SyncSession({
+      store,
+      link: new ServerLink(this.#options, this.#clock),
+      clock: this.#clock,
+      retryMaxMs: this.#options.retryMaxMs ?? HEARTBEAT_MS,
+      exclusively: (work) => this.#exclusively(work),
+      // The session emits while it is being constructed.
+      emit: (event) => queueMicrotask(() => this.#emit(event)),
+    })
+  }
+
+  /** Waits for the first sync for as long as that is under way. */
+  async #awaitCopy(): Promise<void> {
+    await this.#lastWork
+    while (this.#store && !this.#store.hasCopy && !this.#closing) {
+      const cause = this.#session.pullError
+      if (cause)
+        throw new SyncError('NOT_SYNCED', `this device has no copy yet: ${cause.message}`, {
+          cause,
+        })
+      await this.#statusChange.wait()
+    }
+  }
+
+  #call<T>(
+    work: (store: DeviceStore) => Promise<T>,
+    otherwise: SyncErrorCode = 'STORAGE_FAILED',
+  ): Promise<T> {
+    const isClosing = this.#closing !== undefined
+    return this.#exclusively(() => {
+      if (isClosing || !this.#store) throw new SyncError('CLOSED', 'the database is closed')
+      return withCode(otherwise, work(this.#store))
+    })
+  }
+
+  #exclusively<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastWork.then(work)
+    this.#lastWork = result.catch(() => undefined)
+    return result
+  }
+
+  #emit(event: DeviceEvent): void {
+    if (this.#closing || !this.#store) return
+    if (event === 'status') {
+      this.#statusChange.wake()
+      const status = this.#readStatus(this.#store)
+      if (JSON.stringify(status) === JSON.stringify(this.#status)) return
+      this.#status = status
+    } else this.#emit('status')
+    for (const listener of this.#listeners) listener(event)
+  }
+
+  #readStatus(store: DeviceStore): SyncStatus {
+    const { isOnline, syncedAt, pullError, pushError } = this.#session
+    return {
+      online: isOnline,
+      pending: store.queue.pending.length,
+      syncedAt: syncedAt ?? store.syncedAt,
+      progress: store.progress,
+      error: pullError ?? pushError,
+    }
+  }
+}
+
+function checkOptions({ url, name, mutations, storage, retryMaxMs = 1 }: SyncOptions): void {
+  const problem = [
+    typeof url !== 'string' && '`url` has to be a string',
+    !/^\w[\w.-]{0,127}$/.test(name ?? '') &&
+      '`name` has to be 1 to 128 letters, digits, `_`, `.` or `-`',
+    !mutations && '`mutations` has to be the result of defineMutations',
+    typeof storage?.open !== 'function' && '`storage` has to be a storage such as memory()',
+    !(retryMaxMs > 0) && '`retryMaxMs` has to be positive',
+  ].find((it): it is string => it !== false)
+  if (problem) throw new SyncError('INVALID_ARGUMENT', problem)
+}
+
+/** Turns any other error of `work` into a SyncError with this code. */
+function withCode<T>(code: SyncErrorCode, work: Promise<T>): Promise<T> {
+  return work.catch((cause: unknown) => {
+    throw cause instanceof SyncError ? cause : new SyncError(code, messageOf(cause), { cause })
+  })
+}

@@ -1,0 +1,115 @@
+// The storages of Node. All devices of a thread share one instance of wa-sqlite.
+
+import { mkdir, readFile, realpath } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { Factory } from 'wa-sqlite'
+import createModule from 'wa-sqlite/dist/wa-sqlite.mjs'
+import { MemoryVFS } from 'wa-sqlite/src/examples/MemoryVFS.js'
+import type { DeviceStorage } from '../api/storage.ts'
+import { SyncError } from '../api/sync-error.ts'
+import { connectWaSqlite, type WaSqliteModule } from '../sqlite/wa-sqlite-connection.ts'
+import { createFileVfs, removeFile } from './file-vfs.ts'
+import { lockDirectory } from './lock-directory.ts'
+
+interface Engine {
+  readonly module: WaSqliteModule
+  /** The files of the VFS `memory`, by their names. */
+  readonly memoryFiles: Map<string, unknown>
+}
+
+let engine: Promise<Engine> | undefined
+let memoryOpenings = 0
+
+/**
+ * Keeps each synced database in a folder of its name below `directory`, which is created if it is
+ * missing. A mutation is on the disk when its call resolves. SQLite runs in the calling thread.
+ *
+ * Never copy such a folder to another device or restore it from a backup: it has the identity of
+ * one device, whose mutations the server counts.
+ *
+ * @example
+ * const synced = await openSynced({ url, name: 'team-7', mutations, storage: file('data') })
+ */
+export function file(directory: string): DeviceStorage {
+  return {
+    async open(name) {
+      const { module } = await (engine ??= loadEngine())
+      await mkdir(join(directory, name), { recursive: true })
+      const folder = await realpath(join(directory, name))
+      const pathOf = (it: string): string => join(folder, `${it}.db`)
+      return {
+        async connect(it) {
+          const connection = await connectWaSqlite(module, pathOf(it), 'file')
+          try {
+            // A commit to the WAL takes one sync. With an exclusive lock, it needs no shared memory.
+            await connection.runScript(
+              'pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full; pragma temp_store = memory',
+            )
+            return connection
+          } catch (error) {
+            await connection.close()
+            throw error
+          }
+        },
+        remove(it) {
+          // SQLite ignores a WAL or a journal whose database is empty.
+          for (const suffix of ['', '-wal', '-journal']) removeFile(pathOf(it) + suffix)
+          return Promise.resolve()
+        },
+        close: await lockDirectory(folder),
+      }
+    },
+  }
+}
+
+/**
+ * Keeps the files in memory, for tests and for caches. A device that is opened again with the same
+ * storage object finds them. Pending mutations are lost with the process.
+ *
+ * @example
+ * const synced = await openSynced({ url, name: 'team-7', mutations, storage: memory() })
+ */
+export function memory(): DeviceStorage {
+  // Closed files are kept here and not in the VFS, so that they are freed with this storage.
+  const closedFiles = new Map<string, unknown[] | 'open'>()
+  const names = ['queue', 'data-0', 'data-1']
+  return {
+    async open(name) {
+      const { module, memoryFiles } = await (engine ??= loadEngine())
+      const kept = closedFiles.get(name) ?? []
+      if (kept === 'open') throw new SyncError('STORAGE_LOCKED', `'${name}' is open already`)
+      closedFiles.set(name, 'open')
+      const prefix = `${memoryOpenings++}/`
+      for (const [i, it] of kept.entries()) if (it) memoryFiles.set(prefix + names[i], it)
+      return {
+        async connect(it) {
+          const connection = await connectWaSqlite(module, prefix + it, 'memory')
+          await connection.runScript('pragma journal_mode = memory')
+          return connection
+        },
+        remove: (it) => Promise.resolve(void memoryFiles.delete(prefix + it)),
+        close() {
+          closedFiles.set(
+            name,
+            names.map((it) => memoryFiles.get(prefix + it)),
+          )
+          for (const it of names) memoryFiles.delete(prefix + it)
+          return Promise.resolve()
+        },
+      }
+    },
+  }
+}
+
+async function loadEngine(): Promise<Engine> {
+  const path = createRequire(import.meta.url).resolve('wa-sqlite/dist/wa-sqlite.wasm')
+  const module = (await createModule({ wasmBinary: await readFile(path) })) as WaSqliteModule
+  const api = Factory(module)
+  const memoryVfs = new MemoryVFS() as unknown as SQLiteVFS & {
+    mapNameToFile: Map<string, unknown>
+  }
+  api.vfs_register(memoryVfs, false)
+  api.vfs_register(createFileVfs('file'), false)
+  return { module, memoryFiles: memoryVfs.mapNameToFile }
+}

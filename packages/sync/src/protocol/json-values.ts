@@ -1,0 +1,99 @@
+// Values that JSON lacks, as objects with one key that begins with `$`.
+
+import type { BoundValue } from '../api/storage.ts'
+import { SyncError } from '../api/sync-error.ts'
+import { isBytes } from '../sqlite/sql-text.ts'
+import { ARGS_BYTES_MAX, type JsonValue } from './messages.ts'
+
+const DEPTH_MAX = 32
+const encoder = new TextEncoder()
+
+/** Decodes a value of a row, exactly as the server has stored it. */
+export function toBoundValue(value: JsonValue): BoundValue {
+  if (value === null || typeof value !== 'object') return value
+  if ('$integer' in value) return BigInt(value.$integer)
+  if ('$real' in value) return { real: Number(value.$real) }
+  return '$blob' in value ? fromHex(value.$blob) : { text: fromHex(value.$text) }
+}
+
+/**
+ * Encodes the arguments of a mutation as JSON. The text is empty if there are none. As in JSON, a
+ * property that is undefined is left out.
+ *
+ * @throws SyncError INVALID_ARGUMENT for a value that would not arrive as it is, or too many bytes
+ */
+export function encodeArgs(args: unknown): string {
+  if (args === undefined) return ''
+  const text = JSON.stringify(toJson(args, 0))
+  if (byteLength(text) > ARGS_BYTES_MAX) throw invalid(`exceed ${ARGS_BYTES_MAX} bytes`)
+  return text
+}
+
+/**
+ * Decodes the parsed JSON of `encodeArgs`. It may come from anywhere.
+ *
+ * @throws SyncError INVALID_ARGUMENT
+ */
+export function decodeArgs(json: unknown, depth: number = 0): unknown {
+  if (json === null || typeof json !== 'object') return json
+  checkDepth(depth)
+  if (Array.isArray(json)) return json.map((it) => decodeArgs(it, depth + 1))
+  const entries = entriesOf(json)
+  const [tag, text] = entries.length === 1 ? entries[0]! : []
+  if (typeof text === 'string') {
+    if (tag === '$integer' && /^-?\d{1,40}$/.test(text)) return BigInt(text)
+    if (tag === '$real' && /^-?Infinity$/.test(text)) return Number(text)
+    if (tag === '$blob' && text.length % 2 === 0 && !/[^\da-f]/.test(text)) return fromHex(text)
+  }
+  return Object.fromEntries(
+    entries.map(([key, value]) => {
+      if (/^\$(?!\$)/.test(key)) throw invalid('have a value of an unknown type')
+      return [key.replace(/^\$/, ''), decodeArgs(value, depth + 1)]
+    }),
+  )
+}
+
+export function byteLength(text: string): number {
+  return encoder.encode(text).length
+}
+
+function toJson(value: unknown, depth: number): unknown {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
+  if (Number.isFinite(value)) return value
+  checkDepth(depth)
+  if (value === Infinity || value === -Infinity) return { $real: String(value) }
+  if (typeof value === 'bigint') return { $integer: String(value) }
+  if (isBytes(value))
+    return { $blob: Array.from(value, (it) => it.toString(16).padStart(2, '0')).join('') }
+  if (Array.isArray(value)) return Array.from(value, (it) => toJson(it, depth + 1))
+  // The prototype of a plain object has no prototype, in any context.
+  if (typeof value !== 'object' || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value))
+    throw invalid('may only have JSON values, bigints and Uint8Arrays')
+  // A `$` at the start of a key is doubled, which tells the key from a tag.
+  return Object.fromEntries(
+    entriesOf(value)
+      .filter(([, it]) => it !== undefined)
+      .map(([key, it]) => [key.startsWith('$') ? `$${key}` : key, toJson(it, depth + 1)]),
+  )
+}
+
+/** Refuses the key that would change the prototype of an object to which the arguments are copied. */
+function entriesOf(object: object): [string, unknown][] {
+  if (Object.hasOwn(object, '__proto__')) throw invalid('have the key __proto__')
+  return Object.entries(object)
+}
+
+function checkDepth(depth: number): void {
+  if (depth >= DEPTH_MAX) throw invalid(`are nested more than ${DEPTH_MAX} levels deep`)
+}
+
+function fromHex(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length / 2)
+  for (let i = 0; i < bytes.length; i++)
+    bytes[i] = Number.parseInt(text.slice(2 * i, 2 * i + 2), 16)
+  return bytes
+}
+
+function invalid(problem: string): SyncError {
+  return new SyncError('INVALID_ARGUMENT', `the arguments ${problem}`)
+}

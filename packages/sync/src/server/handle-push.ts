@@ -1,0 +1,191 @@
+// Runs the mutations of a push, each in one transaction that also claims its number. So each is
+// applied or rejected exactly once, however often and wherever it arrives.
+
+import type { Database, Transaction } from '@quorumlite/client'
+import { type ErrorCode, foldName, QuorumliteError } from '@quorumlite/wire'
+import { bindMutation, hasMutation, type Mutations } from '../api/mutations.ts'
+import { SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
+import { byteLength, decodeArgs } from '../protocol/json-values.ts'
+import {
+  ARGS_BYTES_MAX,
+  PUSH_MUTATIONS_MAX,
+  type PushedMutation,
+  type PushRequest,
+} from '../protocol/messages.ts'
+import { runMutation } from '../sqlite/run-mutation.ts'
+import {
+  admitDevice,
+  CLAIM_SQL,
+  countFailure,
+  type DeviceIdentity,
+  prepareDatabase,
+  readLast,
+  recordRejection,
+} from './sync-tables.ts'
+
+export interface PushContext {
+  readonly db: Database
+  readonly identity: DeviceIdentity
+  readonly mutations: Mutations
+  /** The synced tables, in lower case. */
+  readonly tables: ReadonlySet<string>
+  readonly onError: (error: unknown) => void
+}
+
+/** A mutation that has thrown this often is rejected, so that it does not block its queue. */
+const FAILURES_MAX = 5
+
+/**
+ * The errors of the driver that a mutation causes itself. All others are those of the cluster, and
+ * never count against a mutation.
+ */
+const OWN_FAULTS: ReadonlySet<ErrorCode> = new Set([
+  'SQL_ERROR',
+  'STATEMENT_REFUSED',
+  'PARAMETER_COUNT',
+  'PARAMETER_TYPE',
+  'INTEGER_OUT_OF_RANGE',
+  'INVALID_ARGUMENT',
+  'RESULT_TOO_LARGE',
+  'FRAME_TOO_LARGE',
+  'TRANSACTION_TOO_LARGE',
+  'TRANSACTION_ROLLED_BACK',
+  'INTERRUPTED',
+  'ENGINE_FAILED',
+])
+
+/** @throws SyncError MALFORMED, REQUEST_TOO_LARGE */
+export function parsePush(text: string): PushRequest {
+  let request: Partial<PushRequest> | null
+  try {
+    request = JSON.parse(text) as typeof request
+  } catch {
+    throw new SyncError('MALFORMED', 'the body is not JSON')
+  }
+  const { confirmed, mutations } = request ?? {}
+  if (!isCount(confirmed) || !Array.isArray(mutations))
+    throw new SyncError('MALFORMED', 'a push needs `confirmed` and `mutations`')
+  if (mutations.length > PUSH_MUTATIONS_MAX)
+    throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_MUTATIONS_MAX} mutations`)
+  const list = mutations as (Partial<PushedMutation> | null)[]
+  const first = list[0]?.number
+  const isValid = (it: (typeof list)[number], i: number): it is PushedMutation =>
+    isCount(first) && first > confirmed && it?.number === first + i && typeof it.name === 'string'
+  if (list.every(isValid)) return { confirmed, mutations: list }
+  throw new SyncError(
+    'MALFORMED',
+    'mutations need names, and consecutive numbers after `confirmed`',
+  )
+}
+
+/**
+ * Handles the mutations that are next for this device, and resolves with the number of the last
+ * handled one. After an error, the device repeats the push.
+ *
+ * @throws SyncError UPGRADE_REQUIRED for an unknown name, UNAVAILABLE if a mutation has thrown
+ * @throws QuorumliteError if the cluster fails
+ */
+export async function handlePush(context: PushContext, request: PushRequest): Promise<number> {
+  const { db, identity, tables } = context
+  const { confirmed, mutations } = request
+  let last = await readLast(db, identity).catch(async (error: unknown) => {
+    if (!(error instanceof QuorumliteError && error.code === 'SQL_ERROR')) throw error
+    await prepareDatabase(db, tables)
+    return undefined
+  })
+  if (last === undefined || last < confirmed) {
+    await admitDevice(db, identity, confirmed)
+    last = (await readLast(db, identity)) ?? 0
+  }
+  for (const mutation of mutations) {
+    if (mutation.number !== last + 1) continue
+    // If the number is taken, another request with the same mutations is under way.
+    const isHandled = await handleMutation(context, mutation, confirmed)
+    last = isHandled ? mutation.number : ((await readLast(db, identity)) ?? 0)
+  }
+  return last
+}
+
+/** Applies or rejects a mutation. Resolves with false if its number is not the next one. */
+async function handleMutation(
+  context: PushContext,
+  mutation: PushedMutation,
+  confirmed: number,
+): Promise<boolean> {
+  const { db, identity, mutations, tables, onError } = context
+  const { number, name } = mutation
+  if (!hasMutation(mutations, name)) {
+    const message = `the server does not know the mutation ${JSON.stringify(name.slice(0, 100))}`
+    throw new SyncError('UPGRADE_REQUIRED', message)
+  }
+  try {
+    return await applyMutation(context, mutation)
+  } catch (cause) {
+    if (isFaultOfCluster(cause)) throw cause
+    let problem = toRejection(cause, tables)
+    if (!problem) {
+      onError(new Error(`the mutation '${name}' has thrown`, { cause }))
+      const message = `the mutation '${name}' has failed on the server`
+      if ((await countFailure(db, identity, number)) < FAILURES_MAX)
+        throw new SyncError('UNAVAILABLE', `${message}, and will be repeated`)
+      problem = { code: 'MUTATION_FAILED', message }
+    }
+    return recordRejection(db, identity, { number, confirmed }, problem)
+  }
+}
+
+async function applyMutation(
+  { db, identity: { user, device }, mutations }: PushContext,
+  { number, name, args }: PushedMutation,
+): Promise<boolean> {
+  // A transaction may run several times, and each run gets arguments that no other has changed.
+  const bind = (): ReturnType<typeof bindMutation> =>
+    bindMutation(mutations, name, decodeArgs(args), { user, side: 'server' })
+  let first: Awaited<ReturnType<typeof bind>> | undefined = await bind()
+  if (byteLength(JSON.stringify(args) ?? '') > ARGS_BYTES_MAX)
+    throw new SyncError('INVALID_ARGUMENT', `the arguments exceed ${ARGS_BYTES_MAX} bytes`)
+  const work = async (tx: Transaction): Promise<boolean> => {
+    const { changes } = await tx.execute(CLAIM_SQL, { user, device, number })
+    if (changes === 0) return false
+    const run = first ?? (await bind())
+    first = undefined
+    await runMutation(run, {
+      run: (sql, params) => tx.execute(sql, params),
+      // Code that catches all errors must not turn an outage into a rejection.
+      isFatal: isFaultOfCluster,
+    })
+    return true
+  }
+  return db.transaction(work, { concurrent: true, integers: 'mixed' })
+}
+
+function isFaultOfCluster(error: unknown): boolean {
+  return (
+    error instanceof QuorumliteError &&
+    !error.code.startsWith('CONSTRAINT') &&
+    !OWN_FAULTS.has(error.code)
+  )
+}
+
+/** Returns what the device is told if the error rejects a mutation at once. */
+function toRejection(error: unknown, tables: ReadonlySet<string>): SyncProblem | undefined {
+  if (error instanceof SyncError)
+    return error.code === 'REJECTED' || error.code === 'INVALID_ARGUMENT' ? error : undefined
+  if (!(error instanceof QuorumliteError)) return undefined
+  if (error.code === 'TRANSACTION_ROLLED_BACK') return toRejection(error.cause, tables)
+  if (!error.code.startsWith('CONSTRAINT')) return undefined
+  // SQLite does not say to which table a CHECK or an index on expressions belongs.
+  const { table, constraint } = error.details
+  const isHidden = table === undefined ? !isPlainName(constraint) : !tables.has(foldName(table))
+  const message = isHidden ? 'a constraint has failed' : error.message
+  return { code: error.code as SyncErrorCode, message }
+}
+
+/** The name of a constraint is meant to be shown. Its expression may be that of a hidden table. */
+function isPlainName(constraint: string | undefined): boolean {
+  return constraint === undefined || /^[\w ]+$/.test(constraint)
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 50
+}

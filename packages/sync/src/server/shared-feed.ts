@@ -1,0 +1,95 @@
+// One reader of the change feed for all devices of a database. It keeps the latest batches, encoded
+// once, so a device that is up to date costs the cluster nothing.
+
+import type { Database } from '@quorumlite/client'
+import { originOf } from '@quorumlite/client/internal'
+import { changes, type ChangesOptions } from '@quorumlite/feed'
+import { Wakeup } from '@quorumlite/runtime'
+import { BatchEncoder, type EncodedBatch } from './encode-batch.ts'
+import { prepareDatabase } from './sync-tables.ts'
+
+/** A device that lags by more reads the feed by itself until it has caught up. */
+const KEPT_BATCHES = 1024
+const KEPT_CHARS = 4 * 1024 * 1024
+/** After an outage of this length, streams end, so that devices do not take themselves for current. */
+const OUTAGE_MS = 30_000
+
+/** The options of every reader. Devices get all rows by a snapshot, and not after a reload. */
+export const READER_OPTIONS: ChangesOptions = {
+  lossless: true,
+  reloadRows: false,
+  timeoutMs: OUTAGE_MS,
+}
+
+export class SharedFeed {
+  readonly db: Database
+  readonly encoder: BatchEncoder
+  /** Woken when there is a batch for devices, and when the feed has started or failed. */
+  readonly news: Wakeup
+  /** The number of streams that use this feed. */
+  users = 0
+  /** The cursor after the newest batch. Undefined until the feed has started. */
+  head: string | undefined
+  failure: { readonly error: unknown } | undefined
+  readonly #tables: ReadonlySet<string>
+  readonly #closed = new AbortController()
+  /** The kept batches by the cursor before each, oldest first. */
+  readonly #batches = new Map<string, EncodedBatch>()
+  #keptChars = 0
+
+  constructor(db: Database, tables: ReadonlySet<string>) {
+    this.db = db
+    this.#tables = tables
+    this.encoder = new BatchEncoder(db, tables)
+    this.news = new Wakeup(originOf(db).clock)
+    this.#read().catch((error: unknown) => {
+      this.failure = { error }
+      this.news.wake()
+    })
+  }
+
+  /** Returns the batch that follows a cursor, if it is kept. */
+  after(cursor: string): EncodedBatch | undefined {
+    return this.#batches.get(cursor)
+  }
+
+  prepare(): Promise<void> {
+    return prepareDatabase(this.db, this.#tables)
+  }
+
+  close(): void {
+    this.#closed.abort()
+  }
+
+  async #read(): Promise<void> {
+    await this.prepare()
+    let silentBatches = 0
+    for await (const batch of changes(this.db, {
+      ...READER_OPTIONS,
+      signal: this.#closed.signal,
+    })) {
+      const encoded = await this.encoder.encode(batch, false)
+      const before = this.head
+      this.head = batch.cursor
+      if (before !== undefined) this.#keep(before, encoded)
+      // Commits to other tables wake the streams only so often that none falls behind what is kept.
+      const { shared, own, needsSnapshot, consistent } = encoded
+      const isSilent = before !== undefined && shared === '' && own.size === 0 && !needsSnapshot
+      if (isSilent && ++silentBatches < KEPT_BATCHES / 2) continue
+      // The last part of a commit wakes them in any case, because they may have sent an earlier one.
+      silentBatches = consistent ? 0 : Infinity
+      this.news.wake()
+    }
+  }
+
+  #keep(before: string, batch: EncodedBatch): void {
+    this.#batches.set(before, batch)
+    this.#keptChars += batch.shared.length
+    for (const [cursor, oldest] of this.#batches) {
+      const isOver = this.#batches.size > KEPT_BATCHES || this.#keptChars > KEPT_CHARS
+      if (!isOver || oldest === batch) return
+      this.#batches.delete(cursor)
+      this.#keptChars -= oldest.shared.length
+    }
+  }
+}

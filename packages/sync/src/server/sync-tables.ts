@@ -1,0 +1,130 @@
+// The two tables in which a database records what it has done with the mutations of each device.
+// They are in its feed, so a device learns an outcome in the same commit as its effects.
+
+import type { Database } from '@quorumlite/client'
+import { changeSettings, enableChanges } from '@quorumlite/feed'
+import { foldName } from '@quorumlite/wire'
+import type { SyncProblem } from '../api/sync-error.ts'
+
+export const DEVICE_TABLE = 'sync_device'
+export const REJECTED_TABLE = 'sync_rejected'
+
+/** A device id counts only together with its user, so nobody can act as the device of another. */
+export interface DeviceIdentity {
+  readonly user: string
+  readonly device: string
+}
+
+/** `last` is the number of the last handled mutation. `failures` counts the throws of the next. */
+const SCHEMA = [
+  `create table if not exists ${DEVICE_TABLE} (
+    user text not null, device text not null, last integer not null, failures integer not null default 0,
+    primary key (user, device)) without rowid`,
+  `create table if not exists ${REJECTED_TABLE} (
+    user text not null, device text not null, number integer not null, first integer not null,
+    code text not null, message text not null,
+    primary key (user, device, number)) without rowid`,
+]
+
+const OWN = 'user = :user and device = :device'
+const AT_NUMBER = `${OWN} and last = :number - 1`
+const MESSAGE_CHARS_MAX = 1000
+
+/** Takes the next number of a device, and changes nothing if that is another one. */
+export const CLAIM_SQL: string = `update ${DEVICE_TABLE} set last = :number, failures = 0 where ${AT_NUMBER}`
+
+/**
+ * Creates the two tables, and makes the feed capture them and the synced ones. It writes only what
+ * is missing, so a client needs the role `admin` only for that.
+ */
+export async function prepareDatabase(db: Database, synced: ReadonlySet<string>): Promise<void> {
+  const rows = await db.query<{ name: string }>(
+    "select name from sqlite_schema where type = 'table' and sql not like 'create virtual%'",
+  )
+  const existing = new Set(rows.map(({ name }) => foldName(name)))
+  if (!existing.has(DEVICE_TABLE) || !existing.has(REJECTED_TABLE)) await db.batch(SCHEMA)
+  const settings = await changeSettings(db)
+  if (!settings) return enableChanges(db)
+  const { tables, keepMs, keepBytes, bytesMax } = settings
+  if (!tables) return
+  const captured = new Set(tables.map(foldName))
+  const needed = [DEVICE_TABLE, REJECTED_TABLE, ...[...synced].filter((it) => existing.has(it))]
+  const missing = needed.filter((it) => !captured.has(it))
+  if (missing.length === 0) return
+  const kept = tables.filter((it) => existing.has(foldName(it)))
+  await enableChanges(db, { tables: [...kept, ...missing], keep: keepMs, keepBytes, bytesMax })
+}
+
+/** Resolves with the number of the last handled mutation, or with undefined for a new device. */
+export async function readLast(
+  db: Database,
+  { user, device }: DeviceIdentity,
+): Promise<number | undefined> {
+  const sql = `select last from ${DEVICE_TABLE} where ${OWN}`
+  const options = { integers: 'number', consistency: 'linearizable' } as const
+  const [row] = await db.query<{ last: number }>(sql, { user, device }, options)
+  return row?.last
+}
+
+/**
+ * Makes the device known, with `last` at least at the number that it has had confirmed. If `last`
+ * was lower, the database has been restored, and the mutations in between are recorded as lost.
+ */
+export async function admitDevice(
+  db: Database,
+  { user, device }: DeviceIdentity,
+  confirmed: number,
+): Promise<void> {
+  const params = { user, device, confirmed }
+  const isBehind = `${OWN} and last < :confirmed`
+  await db.batch([
+    {
+      sql: `insert or ignore into ${DEVICE_TABLE} (user, device, last) values (:user, :device, 0)`,
+      params: { user, device },
+    },
+    {
+      sql: `replace into ${REJECTED_TABLE} select user, device, :confirmed, last + 1, 'MUTATION_LOST',
+          'the server was restored to an earlier state, and lacks ' || (:confirmed - last) || ' of the mutations of this device'
+        from ${DEVICE_TABLE} where ${isBehind}`,
+      params,
+    },
+    { sql: `update ${DEVICE_TABLE} set last = :confirmed, failures = 0 where ${isBehind}`, params },
+  ])
+}
+
+/**
+ * Rejects the mutation `number` if it is the next one, and resolves with whether it was. It also
+ * deletes the rejections that the device has got, so a device leaves only its latest ones behind.
+ */
+export async function recordRejection(
+  db: Database,
+  { user, device }: DeviceIdentity,
+  { number, confirmed }: { number: number; confirmed: number },
+  { code, message }: SyncProblem,
+): Promise<boolean> {
+  const [, , claim] = await db.batch([
+    // The row at `confirmed` stays, because it may report a loss that the device has not seen yet.
+    {
+      sql: `delete from ${REJECTED_TABLE} where ${OWN} and number < :confirmed`,
+      params: { user, device, confirmed },
+    },
+    {
+      sql: `replace into ${REJECTED_TABLE} select user, device, :number, :number, :code, :message
+        from ${DEVICE_TABLE} where ${AT_NUMBER}`,
+      params: { user, device, number, code, message: message.slice(0, MESSAGE_CHARS_MAX) },
+    },
+    { sql: CLAIM_SQL, params: { user, device, number } },
+  ])
+  return claim!.changes === 1
+}
+
+/** Notes that the mutation `number` has thrown, and resolves with how often it has. */
+export async function countFailure(
+  db: Database,
+  { user, device }: DeviceIdentity,
+  number: number,
+): Promise<number> {
+  const sql = `update ${DEVICE_TABLE} set failures = failures + 1 where ${AT_NUMBER} returning failures`
+  const { rows } = await db.execute<{ failures: number | bigint }>(sql, { user, device, number })
+  return Number(rows[0]?.failures ?? 0)
+}
