@@ -9,7 +9,7 @@ import { open, sql } from 'quorumlite'
 
 const ACCOUNTS = 10
 /** Seven processes share the machine. Without this pause, their transfers would starve the moves. */
-const PAUSE_MS = 20
+const PAUSE_MS = 50
 const CHECK = `select (select sum(balance) from account) as total,
   (select count(*) from transfer where id = ?) as found`
 

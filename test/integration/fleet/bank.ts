@@ -48,7 +48,8 @@ export class Bank implements AsyncDisposable {
   async open(client: Client): Promise<void> {
     await client.createDatabase('bank')
     await client.database('bank').batch(SCHEMA)
-    await enableChanges(client.database('bank'))
+    // The feed is a part of the database, and each move would take longer if it grew without end.
+    await enableChanges(client.database('bank'), { keepBytes: 2 ** 20 })
     for (const i of this.processes.nodes.keys()) this.beginWork(i)
   }
 

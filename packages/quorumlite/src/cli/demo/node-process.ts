@@ -112,9 +112,19 @@ export class NodeProcess {
   }
 }
 
+/** The nodes share one listener, because Node warns about more than ten of them. */
+const children = new Set<ChildProcess>()
+
 /** Kills the node if this process ends without stopping it, for example after an error. */
 function endWithParent(child: ChildProcess): void {
-  const reap = (): void => void child.kill('SIGKILL')
-  process.prependOnceListener('exit', reap)
-  child.once('exit', () => process.off('exit', reap))
+  if (children.size === 0) process.prependOnceListener('exit', killChildren)
+  children.add(child)
+  child.once('exit', () => {
+    children.delete(child)
+    if (children.size === 0) process.off('exit', killChildren)
+  })
+}
+
+function killChildren(): void {
+  for (const child of children) child.kill('SIGKILL')
 }
