@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
-import type { Client } from '@quorumlite/client'
+import type { Client, Database } from '@quorumlite/client'
 import type { NodeStatus, SnapshotProgress } from '@quorumlite/wire'
 
 const PAGE_BYTES = 4096
@@ -19,7 +19,7 @@ export function rowsOf(databaseMib: number): number {
 
 /** Creates `kv(k, v)` with keys from 0 and incompressible values. Each row fills a page. */
 export async function fillDatabase(
-  client: Client,
+  client: Database,
   databaseMib: number,
   progress: (words: string) => void,
 ): Promise<void> {
