@@ -40,7 +40,7 @@ ${list}
   --seconds S   duration of each measurement (default: 10; for peers: 1; for leases: 2; for hostile and amplification: 15)
   --warm-up S   duration of the load before each measurement (default: 10; for peers: 3; for leases: 20)
   --repeats R   number of repeats (default: 3)
-  --mib N       size of the database for join, rejoin, space, large, large-faults, archive and hostile (default: 1024)
+  --mib N       size of the database for join, rejoin, space, large, large-faults, archive, fleet and hostile (default: 1024)
   --base DIR    another checkout for compare, http, feed, leases, peers, restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '; or one of 'A|B'
   --json FILE   writes machine, versions and results to this file, too

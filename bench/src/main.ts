@@ -21,6 +21,7 @@ import { databases } from './suites/databases.ts'
 import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
 import { feed } from './suites/feed.ts'
+import { fleet } from './suites/fleet.ts'
 import { fork } from './suites/fork.ts'
 import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
@@ -86,6 +87,7 @@ const SUITES: readonly Suite[] = [
   access,
   http,
   feed,
+  fleet,
   hostile,
   amplification,
 ]

@@ -1,0 +1,17 @@
+import type { Suite } from '../suite.ts'
+import { measureCallOverhead } from './fleet/call-overhead.ts'
+import { measureMovePauses, measureNeighbours } from './fleet/moves.ts'
+import { measureShares } from './fleet/shares.ts'
+
+export const fleet: Suite = {
+  name: 'fleet',
+  summary: 'several clusters: pauses in moves, the share of each node in the work, routed calls',
+  async run(options) {
+    return [
+      ...(await measureMovePauses(options)),
+      ...(await measureNeighbours(options)),
+      ...(await measureShares(options)),
+      ...(await measureCallOverhead(options)),
+    ]
+  },
+}
