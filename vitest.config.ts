@@ -72,6 +72,7 @@ const NIGHTLY_TESTS = [
   'test/integration/limits/{configured-times,query-memory}.test.ts',
   'test/integration/purge/real-disks.test.ts',
   'test/integration/read-replica/random.test.ts',
+  'test/integration/sync/random.test.ts',
   'test/unit/sql/databases/little-memory.test.ts',
   'test/unit/wire/malformed.test.ts',
 ]

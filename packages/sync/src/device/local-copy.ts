@@ -193,6 +193,8 @@ export class LocalCopy {
       }
       case 'alter':
         await this.#file.run(change.sql)
+        // Unlike CREATE TABLE, ALTER TABLE accepts a column with a function that this SQLite lacks.
+        await this.#file.runScript(`explain insert into ${quoteName(change.table)} default values`)
         return state
       case 'clear':
         await this.#file.run(`delete from ${quoteName(change.table)}`)

@@ -61,7 +61,7 @@ export type DeviceChange =
   | SchemaObjects
   | RowChanges
   | RejectedRange
-  | { readonly op: 'alter'; readonly sql: string }
+  | { readonly op: 'alter'; readonly table: string; readonly sql: string }
   | { readonly op: 'clear'; readonly table: string }
   | { readonly op: 'handled'; readonly last: number }
 

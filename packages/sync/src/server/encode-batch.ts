@@ -109,7 +109,7 @@ export class BatchEncoder {
   #encodeAlter({ sql }: SchemaChange): DeviceChange[] {
     const table = alteredTable(sql)
     if (table === undefined || !this.#isSynced(table)) return []
-    return [{ op: 'alter', sql: withoutHiddenKeys(sql, this.#isSynced) }]
+    return [{ op: 'alter', table, sql: withoutHiddenKeys(sql, this.#isSynced) }]
   }
 }
 

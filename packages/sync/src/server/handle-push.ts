@@ -171,9 +171,7 @@ function isFaultOfCluster(error: unknown): boolean {
 function toRejection(error: unknown, tables: ReadonlySet<string>): SyncProblem | undefined {
   if (error instanceof SyncError)
     return error.code === 'REJECTED' || error.code === 'INVALID_ARGUMENT' ? error : undefined
-  if (!(error instanceof QuorumliteError)) return undefined
-  if (error.code === 'TRANSACTION_ROLLED_BACK') return toRejection(error.cause, tables)
-  if (!error.code.startsWith('CONSTRAINT')) return undefined
+  if (!(error instanceof QuorumliteError && error.code.startsWith('CONSTRAINT'))) return undefined
   // SQLite does not say to which table a CHECK or an index on expressions belongs.
   const { table, constraint } = error.details
   const isHidden = table === undefined ? !isPlainName(constraint) : !tables.has(foldName(table))

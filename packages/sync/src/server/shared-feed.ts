@@ -4,7 +4,7 @@
 import type { Database } from '@quorumlite/client'
 import { originOf } from '@quorumlite/client/internal'
 import { changes, type ChangesOptions } from '@quorumlite/feed'
-import { Wakeup } from '@quorumlite/runtime'
+import { type Timer, Wakeup } from '@quorumlite/runtime'
 import { BatchEncoder, type EncodedBatch } from './encode-batch.ts'
 import { prepareDatabase } from './sync-tables.ts'
 
@@ -13,6 +13,8 @@ const KEPT_BATCHES = 1024
 const KEPT_CHARS = 4 * 1024 * 1024
 /** After an outage of this length, streams end, so that devices do not take themselves for current. */
 const OUTAGE_MS = 30_000
+/** A feed of selected tables does not report a new one, so a synced table that is missing is polled. */
+const PREPARE_AGAIN_MS = 5000
 
 /** The options of every reader. Devices get all rows by a snapshot, and not after a reload. */
 export const READER_OPTIONS: ChangesOptions = {
@@ -36,16 +38,14 @@ export class SharedFeed {
   /** The kept batches by the cursor before each, oldest first. */
   readonly #batches = new Map<string, EncodedBatch>()
   #keptChars = 0
+  #nextPreparation: Timer | undefined
 
   constructor(db: Database, tables: ReadonlySet<string>) {
     this.db = db
     this.#tables = tables
     this.encoder = new BatchEncoder(db, tables)
     this.news = new Wakeup(originOf(db).clock)
-    this.#read().catch((error: unknown) => {
-      this.failure = { error }
-      this.news.wake()
-    })
+    this.#read().catch((error: unknown) => this.#fail(error))
   }
 
   /** Returns the batch that follows a cursor, if it is kept. */
@@ -53,12 +53,24 @@ export class SharedFeed {
     return this.#batches.get(cursor)
   }
 
-  prepare(): Promise<void> {
-    return prepareDatabase(this.db, this.#tables)
+  async prepare(): Promise<void> {
+    const isComplete = await prepareDatabase(this.db, this.#tables)
+    this.#nextPreparation?.cancel()
+    if (isComplete || this.#closed.signal.aborted) return
+    this.#nextPreparation = originOf(this.db).clock.setTimer(PREPARE_AGAIN_MS, () => {
+      this.prepare().catch((error: unknown) => this.#fail(error))
+    })
   }
 
   close(): void {
     this.#closed.abort()
+    this.#nextPreparation?.cancel()
+  }
+
+  #fail(error: unknown): void {
+    this.failure ??= { error }
+    this.close()
+    this.news.wake()
   }
 
   async #read(): Promise<void> {

@@ -35,24 +35,27 @@ export const CLAIM_SQL: string = `update ${DEVICE_TABLE} set last = :number, fai
 
 /**
  * Creates the two tables, and makes the feed capture them and the synced ones. It writes only what
- * is missing, so a client needs the role `admin` only for that.
+ * is missing, so a client needs the role `admin` only for that. Resolves with false if the feed
+ * would not capture a synced table that does not exist yet.
  */
-export async function prepareDatabase(db: Database, synced: ReadonlySet<string>): Promise<void> {
+export async function prepareDatabase(db: Database, synced: ReadonlySet<string>): Promise<boolean> {
   const rows = await db.query<{ name: string }>(
     "select name from sqlite_schema where type = 'table' and sql not like 'create virtual%'",
   )
   const existing = new Set(rows.map(({ name }) => foldName(name)))
   if (!existing.has(DEVICE_TABLE) || !existing.has(REJECTED_TABLE)) await db.batch(SCHEMA)
   const settings = await changeSettings(db)
-  if (!settings) return enableChanges(db)
-  const { tables, keepMs, keepBytes, bytesMax } = settings
-  if (!tables) return
-  const captured = new Set(tables.map(foldName))
-  const needed = [DEVICE_TABLE, REJECTED_TABLE, ...[...synced].filter((it) => existing.has(it))]
-  const missing = needed.filter((it) => !captured.has(it))
-  if (missing.length === 0) return
-  const kept = tables.filter((it) => existing.has(foldName(it)))
-  await enableChanges(db, { tables: [...kept, ...missing], keep: keepMs, keepBytes, bytesMax })
+  if (!settings) await enableChanges(db)
+  if (!settings?.tables) return true
+  const { keepMs, keepBytes, bytesMax } = settings
+  const captured = new Set(settings.tables.map(foldName))
+  const missing = [DEVICE_TABLE, REJECTED_TABLE, ...synced].filter((it) => !captured.has(it))
+  // The feed accepts only the names of existing tables.
+  existing.add(DEVICE_TABLE).add(REJECTED_TABLE)
+  const tables = [...captured, ...missing].filter((it) => existing.has(it))
+  if (missing.some((it) => existing.has(it)))
+    await enableChanges(db, { tables, keep: keepMs, keepBytes, bytesMax })
+  return [...synced].every((it) => existing.has(it))
 }
 
 /** Resolves with the number of the last handled mutation, or with undefined for a new device. */
