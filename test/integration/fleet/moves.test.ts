@@ -76,6 +76,20 @@ test('a move waits for a transaction, and only `force` ends it', async () => {
   await world.until(() => copiesOf('a').length === 1, 'drop of the hidden copies')
 })
 
+test('a read-only transaction outlasts a move, until the former copy is dropped', async () => {
+  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet()
+  await create('a', 'c1')
+  const tx = await run(fleet.database('a').begin({ readOnly: true, timeoutMs: 600_000 }))
+  await run(fleet.move('a', 'c2'))
+  await run(fleet.database('a').execute('insert into t values (1)'))
+  expect(await run(tx.query('select * from t'))).toEqual([])
+  await world.clock.advance(2_000)
+  world.skipAgentTime(60_000)
+  await world.until(() => copiesOf('a').length === 1, 'drop of the released copy')
+  await world.clock.advance(10)
+  expect(await codeOf(tx.query('select * from t'))).toBe('SNAPSHOT_TOO_OLD')
+})
+
 test('a target without room refuses a move before it copies anything', async () => {
   const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({
     node: { limits: { diskReserveBytes: 1_000_000 } },

@@ -225,6 +225,8 @@ export interface OpenDatabaseCommand {
 export interface DropDatabaseCommand {
   readonly kind: 'dropDatabase'
   readonly database: number
+  /** The error of those requests and transactions. Default: DATABASE_NOT_FOUND. */
+  readonly failure?: Failure
 }
 /** Drops all databases and their size limits. The only command that runs after `corruption`. */
 export interface ResetDatabasesCommand {

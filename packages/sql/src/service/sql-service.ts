@@ -392,7 +392,7 @@ export class SqlService {
         this.#factory.adopt(command)
         return this.#memory.load(databases.get(command.database).store)
       case 'dropDatabase':
-        return databases.drop(command.database)
+        return databases.drop(command.database, command.failure)
       case 'resetDatabases':
         return this.#reset()
       case 'discardDatabases':

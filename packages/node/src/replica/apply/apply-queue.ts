@@ -6,7 +6,14 @@ import {
   type DropDatabaseCommand,
   type SqlClient,
 } from '@quorumlite/sql'
-import { COMMIT_HEADER, PAGE_BYTES, readCommitField } from '@quorumlite/wire'
+import {
+  COMMIT_HEADER,
+  errorToFailure,
+  type Failure,
+  PAGE_BYTES,
+  QuorumliteError,
+  readCommitField,
+} from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { ApplyResult } from '../state-machine/apply-result.ts'
 import { FragmentStaging } from './fragment-staging.ts'
@@ -232,7 +239,8 @@ export class ApplyQueue {
 function toCommand(
   change: Extract<DatabaseChange, { kind: 'created' | 'copied' | 'dropped' }>,
 ): CreateDatabaseCommand | CopyDatabaseCommand | DropDatabaseCommand {
-  const { id: database, name, checksum } = change.database
+  const { id: database, name, checksum, placement } = change.database
+  const hasMoved = placement?.state === 'released'
   switch (change.kind) {
     case 'created':
       return { kind: 'createDatabase', database, name, page1: change.page1.slice() }
@@ -241,6 +249,14 @@ function toCommand(
       return { kind: 'copyDatabase', database, name, source, checksum }
     }
     case 'dropped':
-      return { kind: 'dropDatabase', database }
+      return { kind: 'dropDatabase', database, ...(hasMoved && { failure: formerCopyDropped() }) }
   }
+}
+
+/** Ends a read that began before its database moved. The database itself still exists. */
+function formerCopyDropped(): Failure {
+  const message =
+    'the database has moved to another cluster, and the copy that this read uses is gone'
+  const hint = 'Begin the read again. A read can outlast a move only by about a minute.'
+  return errorToFailure(new QuorumliteError('SNAPSHOT_TOO_OLD', message, { hint }))
 }
