@@ -11,7 +11,7 @@ import {
 } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../sim/random.ts'
-import type { InlineCluster } from '../../support/inline-cluster.ts'
+import { InlineCluster } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 
@@ -509,3 +509,21 @@ test.each(seeds(3))(
         expect(await valuesOf(db, sql)).toEqual(await valuesOf(serial, sql))
     }),
 )
+
+test('a concurrent transaction that rolls back after a very large write runs again', async () => {
+  const node = { limits: { transactionPagesMax: 8, shortWriteSteps: 1_000 } }
+  const cluster = await InlineCluster.start({ seed: 1, nodes: 1, node })
+  const [db, other] = [await cluster.connect(), await cluster.connect()]
+  await cluster.run(db.execute(SCHEMA))
+  const large = `with recursive n(i) as (values (1) union all select i + 1 from n where i < 500)
+    insert into note select hex(randomblob(200)) from n`
+  const seen: SqlValue[] = []
+  const work = async (tx: Transaction): Promise<void> => {
+    seen.push(...(await valuesOf(tx, 'select count(*) from note')))
+    if (seen.length === 1) await other.execute(large)
+    await tx.rollback()
+  }
+  await cluster.run(db.transaction(work, CONCURRENT))
+  expect(seen).toEqual([0, 500])
+  await cluster.close()
+})

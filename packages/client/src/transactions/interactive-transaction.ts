@@ -124,7 +124,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   /**
    * Has the leader confirm the reads of a transaction that ended without a commit.
    *
-   * @throws QuorumliteError TRANSACTION_LOST if what it has read may be outdated or not committed
+   * @throws QuorumliteError TRANSACTION_LOST or TRANSACTION_CONFLICT if what it has read may be
+   * outdated or not committed
    */
   protected async confirm(): Promise<void> {
     const loss = this.#isUnconfirmed ? await this.#confirm() : undefined
@@ -137,8 +138,10 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
    */
   #confirm(): Promise<QuorumliteError | undefined> {
     const toLoss = (error: unknown): QuorumliteError => {
+      const { code } = toQuorumliteError(error)
       const isFinal =
-        this.#context.scope.reason ?? toQuorumliteError(error).code === 'TRANSACTION_LOST'
+        this.#context.scope.reason ??
+        (code === 'TRANSACTION_LOST' || code === 'TRANSACTION_CONFLICT')
       return isFinal ? toQuorumliteError(error) : lost(error)
     }
     return (this.#confirmation ??= this.#sendRollback(true).then(() => undefined, toLoss))

@@ -17,7 +17,7 @@ import {
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation-types.ts'
-import { unconfirmed } from '../replica/writes/write-service.ts'
+import { unconfirmed } from '../replica/writes/write-errors.ts'
 import type { ReadBasis } from '../replica/writes/writer-epochs.ts'
 import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'

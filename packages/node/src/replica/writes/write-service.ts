@@ -46,6 +46,15 @@ import {
 import type { PlacementGate } from './placement-gate.ts'
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
+import {
+  cancelledWrite,
+  readsOutdated,
+  revocationRefusal,
+  streamClosed,
+  transactionLost,
+  unconfirmed,
+  uploadLost,
+} from './write-errors.ts'
 import type { WriteOperation } from './write-operation-types.ts'
 import type { Epoch, ReadBasis, WriterEpochs } from './writer-epochs.ts'
 
@@ -305,12 +314,14 @@ export class WriteService {
    * so far in the term or epoch of `basis` are committed. To find that out, it appends an entry
    * that changes nothing, which also shows that this node still leads.
    *
-   * @throws QuorumliteError TRANSACTION_LOST if that term or epoch has ended
+   * @throws QuorumliteError TRANSACTION_LOST if that term has ended; TRANSACTION_CONFLICT if only
+   * the epoch has, which also happens without a fault, when a very large write commits
    */
   confirm(basis: ReadBasis): Promise<number> {
     const { commits, epochs } = this.#options
     return new Promise((resolve, reject) => {
-      const onLost = (): void => reject(unconfirmed())
+      const onLost = (): void =>
+        reject(basis.term === epochs.term && !epochs.holds(basis) ? readsOutdated() : unconfirmed())
       if (!epochs.holds(basis)) return onLost()
       const value = { sessions: [], lowWatermarks: [] }
       commits.proposeInternal(
@@ -585,40 +596,6 @@ function changedBy(operation: WriteOperation): string {
   return operation.kind === 'import' || operation.kind === 'setSizeLimit' ? operation.database : ''
 }
 
-/**
- * Refuses a waiting write whose login has ended, since the client may have lost its right by now.
- * The driver sends the write again, and it is authorized again.
- */
-function revocationRefusal(operation: WriteOperation): QuorumliteError | undefined {
-  return operation.origin?.hasLoginEnded ? streamClosed() : undefined
-}
-
-function streamClosed(): QuorumliteError {
-  return new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
-}
-
-function cancelledWrite(): QuorumliteError {
-  return new QuorumliteError('CANCELLED', 'the write was cancelled')
-}
-
 function isCancelled({ cancelled, request }: PendingWrite): boolean {
   return cancelled?.has(request.sequenceNumber) ?? false
-}
-
-function transactionLost(): QuorumliteError {
-  const message = 'the transaction was rolled back before its commit'
-  return new QuorumliteError('TRANSACTION_LOST', message)
-}
-
-export function unconfirmed(): QuorumliteError {
-  const message =
-    'the transaction was rolled back, and what it has read may be outdated or not committed'
-  return new QuorumliteError('TRANSACTION_LOST', message)
-}
-
-/**
- * This error is retryable: the driver uploads the content again, under the same sequence number.
- */
-function uploadLost(): QuorumliteError {
-  return new QuorumliteError('UNAVAILABLE', 'the commit was aborted, and its upload is used up')
 }
