@@ -56,6 +56,7 @@ const NIGHTLY_TESTS = [
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/page-memory.test.ts',
   'test/integration/databases/chinook.test.ts',
+  'test/integration/fleet/write-rate.test.ts',
   'test/integration/formation/addresses.test.ts',
   'test/integration/lifecycle/host-process.test.ts',
   'test/integration/server/leaks.test.ts',

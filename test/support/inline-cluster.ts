@@ -62,6 +62,8 @@ export interface InlineClusterOptions {
   readonly createMemory?: () => WebAssemblyMemory
   /** The clock of time limits in SQLite. By default that of the machine, which stands still while a statement runs. */
   readonly engineNowMs?: () => number
+  /** Defines the SQL function `spend(ms)`, which keeps the SQL worker busy for that virtual time. */
+  readonly hasSqlTime?: boolean
   /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
   /** Entries in a block of a page map, on new disks. */
@@ -245,6 +247,11 @@ export class InlineCluster {
     const engineClock = { nowMs, wallMs: () => clock.wallMs() }
     const engine = await createNodeEngine(engineClock, life, this.#options.createMemory?.())
     machine.engine = engine
+    let busyUntilMs = 0
+    const spend = (ms: unknown): number =>
+      (busyUntilMs = Math.max(busyUntilMs, clock.nowMs()) + Number(ms))
+    if (this.#options.hasSqlTime)
+      engine.defineFunctions([{ name: 'spend', argumentCount: 1, call: spend }])
     const createStore = engine.createStore.bind(engine)
     engine.createStore = (name) => {
       const store = createStore(name)
@@ -259,7 +266,9 @@ export class InlineCluster {
       random: life,
       compression: this.#options.compression ?? inlineCompression,
       portDelayMs: () => life.next() * 0.2,
-      portClock: heldClock(clock, () => machine.isWorkerHung === true),
+      portClock: heldClock(clock, () =>
+        machine.isWorkerHung ? HELD_POLL_MS : busyUntilMs - clock.nowMs(),
+      ),
       openStorage: async () => {
         const storage = await openStorage({
           ...machine.disk.open(),
@@ -392,10 +401,10 @@ export class InlineCluster {
   }
 }
 
-/** A clock whose timers are held back for as long as `isHeld`. They cannot be cancelled then. */
-function heldClock(clock: Clock, isHeld: () => boolean): Clock {
+/** A clock whose timers are held back while `heldMs` is positive. They cannot be cancelled then. */
+function heldClock(clock: Clock, heldMs: () => number): Clock {
   const hold = (callback: () => void) => (): void =>
-    isHeld() ? void clock.setTimer(HELD_POLL_MS, hold(callback)) : callback()
+    heldMs() > 0 ? void clock.setTimer(heldMs(), hold(callback)) : callback()
   return {
     nowMs: () => clock.nowMs(),
     wallMs: () => clock.wallMs(),

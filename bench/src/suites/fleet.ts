@@ -1,7 +1,9 @@
 import type { Suite } from '../suite.ts'
 import { measureCallOverhead } from './fleet/call-overhead.ts'
 import { measureMovePauses, measureNeighbours } from './fleet/moves.ts'
+import { measurePlanner } from './fleet/planner.ts'
 import { measureShares } from './fleet/shares.ts'
+import { measureVirtualRate } from './fleet/virtual-rate.ts'
 
 export const fleet: Suite = {
   name: 'fleet',
@@ -11,7 +13,9 @@ export const fleet: Suite = {
       ...(await measureMovePauses(options)),
       ...(await measureNeighbours(options)),
       ...(await measureShares(options)),
+      ...(await measureVirtualRate(options)),
       ...(await measureCallOverhead(options)),
+      ...(await measurePlanner(options)),
     ]
   },
 }

@@ -1,12 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { createTestCluster, createTestDatabase } from 'quorumlite/testing'
 import type { Database } from 'quorumlite'
 import { makeDirectory } from '../leftovers.ts'
 import { Latencies } from '../load/latencies.ts'
+import { retainedMemory } from '../retained-memory.ts'
 import { inTurns, type Measurement, type Suite } from '../suite.ts'
 
 const MIGRATIONS = {
@@ -62,12 +60,4 @@ function inARow(label: string, count: number, test: () => Promise<void>): Measur
     return { name: `${label}, ${count} times`, p50Ms, p99Ms, extra }
   }
   return { label, once }
-}
-
-async function retainedMemory(): Promise<NodeJS.MemoryUsage> {
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc()')
-  // Another thread frees the buffers.
-  await pause(100)
-  return process.memoryUsage()
 }

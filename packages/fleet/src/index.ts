@@ -2,7 +2,8 @@
 
 export { type AgentOptions, runAgent } from './agent/run-agent.ts'
 export { Clusters, type Seed } from './clusters/clusters.ts'
-export type { Fill } from './clusters/fill.ts'
+export { Directory } from './clusters/directory.ts'
+export { type Fill, fillOf } from './clusters/fill.ts'
 export {
   connectFleet,
   fleetAround,
@@ -10,7 +11,13 @@ export {
   joinFleet,
   toClustersOptions,
 } from './connect-fleet.ts'
-export type { PlannedMove } from './controller/plan-moves.ts'
+export {
+  type PlannedMove,
+  planMoves,
+  type PlannerCluster,
+  type PlannerDatabase,
+} from './controller/plan-moves.ts'
+export { rebuildDirectory } from './controller/rebuild-directory.ts'
 export type { Plan as FleetPlan } from './controller/survey-plan.ts'
 export { FleetClient } from './fleet-client.ts'
 export type * from './fleet-types.ts'

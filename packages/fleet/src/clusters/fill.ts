@@ -12,10 +12,14 @@ export interface Fill {
   readonly busy: number
 }
 
-export type Load = Pick<ClusterLoad, 'databases' | 'pages' | 'roomPages' | 'busy'>
+export interface Load extends Pick<ClusterLoad, 'databases' | 'pages' | 'roomPages' | 'busy'> {
+  /** Simulations of the planner raise this limit. */
+  readonly databasesMax?: number | undefined
+}
 
-export function fillOf({ databases, pages, roomPages = Infinity, busy }: Load): Fill {
+export function fillOf(load: Load): Fill {
+  const { databases, databasesMax = DATABASES_MAX, pages, roomPages = Infinity, busy } = load
   const disk = pages / (pages + roomPages) || 0
-  const count = databases / DATABASES_MAX
+  const count = databases / databasesMax
   return { fill: Math.max(disk, count, busy), disk, count, busy }
 }

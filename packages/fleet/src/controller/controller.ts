@@ -23,6 +23,8 @@ export interface ControllerOptions {
 const [PASS_MS, BUSY_PASS_MS] = [1_000, 200]
 /** The interval for comparing the directory with all databases, and for planning. */
 const FULL_PASS_MS = 30_000
+/** A full pass reads every name, so a large fleet waits this much longer for each database. */
+const FULL_PASS_MS_PER_DATABASE = 0.3
 const ANSWER_MS = 3_000
 const STEP_MS = 15_000
 /** The time limit of the steps that read or change all databases. */
@@ -180,6 +182,8 @@ export class Controller {
     }
     let listings: Listing[] = []
     const rebuilt = await rebuildDirectory(clusters, listAll, deadline)
+    for (const { copies } of listings)
+      this.#fullPassAtMs += copies.length * FULL_PASS_MS_PER_DATABASE
     if (rebuilt.listings.length > 0)
       for (const row of rebuilt.orphans) await this.#step((it) => settleRow(clusters, row, it))
     for (const listing of listings) await this.#endDrain(listing, deadline)

@@ -53,7 +53,8 @@ interface Planned {
 
 /**
  * Plans the moves that empty the draining clusters and, with `balances`, relieve the full ones. It
- * is a pure function. After its moves, the same load gives an empty plan.
+ * is a pure function. Its moves lower the mean fill, so the same load may need a few more plans,
+ * until one is empty.
  */
 export function planMoves(clusters: readonly PlannerCluster[], balances: boolean): PlannedMove[] {
   const all = clusters.map((cluster) => ({ cluster, load: cluster.load, ...fillOf(cluster.load) }))
@@ -152,6 +153,7 @@ function loadWith(load: Load, { pages, busy }: PlannerDatabase, sign: 1 | -1): L
   const { roomPages = Infinity } = load
   return {
     databases: load.databases + sign,
+    databasesMax: load.databasesMax,
     pages: load.pages + sign * pages,
     roomPages: roomPages - sign * pages,
     busy: load.busy + sign * busy,
