@@ -1469,6 +1469,11 @@ export interface FleetState {
   readonly unconfirmedIndex: number
   /** The index of the last entry that changed a placement or this state. */
   readonly changedIndex: number
+  /**
+   * The latest databases that were dropped soon after they had moved here, as "identity generation".
+   * Their sources may still have a released copy, which a recovery must not bring back.
+   */
+  readonly droppedArrivals: readonly string[]
 }
 
 export declare const FleetState: MessageCodec<FleetState>

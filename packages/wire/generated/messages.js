@@ -9843,6 +9843,7 @@ export const FleetState = {
     accessRevision: 0,
     unconfirmedIndex: 0,
     changedIndex: 0,
+    droppedArrivals: [],
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -9871,6 +9872,9 @@ export const FleetState = {
         : m.changedIndex !== 0)
     )
       w.uint32(40).uint64(m.changedIndex)
+    if (m.droppedArrivals != null && m.droppedArrivals.length) {
+      for (var i = 0; i < m.droppedArrivals.length; ++i) w.uint32(50).string(m.droppedArrivals[i])
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9924,6 +9928,12 @@ export const FleetState = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.changedIndex = v
           else m.changedIndex = 0
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if (!(m.droppedArrivals && m.droppedArrivals.length)) m.droppedArrivals = []
+          m.droppedArrivals.push(r.stringVerify())
           continue
         }
       }

@@ -193,3 +193,16 @@ test('empty nodes replace a lost home, and its directory is rebuilt from the oth
   expect(await codeOf(fleet.createDatabase('a', { cluster: 'c1' }))).toBe('DATABASE_EXISTS')
   expect(await codeOf(fleet.createDatabase('b', { cluster: 'c1' }))).toBe('ok')
 })
+
+test.each(['c1', 'c3'])(
+  'a database that was moved to %s and dropped stays dropped after a recovery',
+  async (target) => {
+    const { world, fleet, run, owners, settle } = await setUp([target])
+    await run(fleet.move('a', target))
+    await run(fleet.dropDatabase('a'))
+    const rewind = await prepareRecovery(world.cluster(target))
+    await rewind()
+    await settle()
+    expect(owners().get('a')).toBeUndefined()
+  },
+)

@@ -111,9 +111,10 @@ async function resolveAll(listings: readonly Listing[], deadline: Deadline): Pro
     for (const copy of copies)
       byName.set(copy.name, [...(byName.get(copy.name) ?? []), { cluster: link.name, copy }])
   }
+  const dropped = new Set(listings.flatMap(({ fleet }) => fleet!.droppedArrivals))
   for (const copies of byName.values()) {
     const generation = 1 + Math.max(...copies.map(({ copy }) => copy.placement.generation))
-    for (const step of resolveCopies(copies, unconfirmed)) {
+    for (const step of resolveCopies(copies, unconfirmed, dropped)) {
       const listing = listings.find(({ link }) => link.name === step.cluster)!
       const isKept = byName.get(keptNameOf(step.copy))?.some(({ copy }) => isServing(copy))
       if (step.action !== 'keep' || !isKept) await take(step, listing, generation, deadline)

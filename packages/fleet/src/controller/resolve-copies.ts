@@ -22,10 +22,12 @@ export interface Resolution extends PlacedCopy {
  * serves now, or else the one with the latest content. It is a pure function.
  *
  * @param unconfirmed for each unconfirmed cluster, the last log index that it has kept
+ * @param dropped the `droppedArrivals` of all clusters
  */
 export function resolveCopies(
   all: readonly PlacedCopy[],
   unconfirmed: ReadonlyMap<string, number>,
+  dropped: ReadonlySet<string>,
 ): Resolution[] {
   const isDoubted = ({ cluster }: PlacedCopy): boolean => unconfirmed.has(cluster)
   const hasDoubtedPeer = (it: PlacedCopy): boolean =>
@@ -46,8 +48,10 @@ export function resolveCopies(
     (it) => it === complete.find((other) => identityOf(other) === identityOf(it)),
   )
   // A latest copy that a confirmed cluster has taken over was dropped there, or is arriving there.
+  const hasEnded = ({ copy: { placement } }: PlacedCopy): boolean =>
+    placement.superseded || dropped.has(`${placement.identity} ${placement.generation + 1}`)
   const claims = latest.filter(
-    (it) => stateOf(it) !== 'released' || (hasDoubtedPeer(it) && !it.copy.placement.superseded),
+    (it) => stateOf(it) !== 'released' || (hasDoubtedPeer(it) && !hasEnded(it)),
   )
   const isUntouched = (it: PlacedCopy): boolean => !isDoubted(it) && !hasDoubtedPeer(it)
   const rankOf = (it: PlacedCopy): number[] => [

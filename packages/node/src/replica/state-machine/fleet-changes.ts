@@ -35,6 +35,9 @@ export interface FleetTables {
 type Outcome = ApplyResult | QuorumliteError
 
 const NONE: ApplyResult = { kind: 'none' }
+/** A source keeps its copy for a minute, or longer while a cluster or an archive is down. */
+const ARRIVAL_MS = 24 * 3_600_000
+const DROPPED_ARRIVALS_MAX = 100
 
 export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: number): Outcome {
   const { kind, value } = entry.change
@@ -67,6 +70,14 @@ export function needsFleetClient({ fleet }: Pick<FleetTables, 'fleet'>): boolean
   return fleet !== undefined && (fleet.config.clusters.length > 1 || fleet.unconfirmedIndex > 0)
 }
 
+/** Records the drop of a database whose source may still have a copy: see `droppedArrivals`. */
+export function recordDrop(state: FleetTables, { placement }: Database): void {
+  const { fleet, timeMs } = state
+  if (!fleet || !placement?.generation || timeMs - placement.changedAtMs > ARRIVAL_MS) return
+  const all = [...fleet.droppedArrivals, `${placement.identity} ${placement.generation}`]
+  state.fleet = { ...fleet, droppedArrivals: all.slice(-DROPPED_ARRIVALS_MAX) }
+}
+
 export function isHome({ cluster, config }: FleetState): boolean {
   return config.clusters[0]?.name === cluster
 }
@@ -86,7 +97,15 @@ function configure(state: FleetTables, request: ConfigureFleet, index: number): 
   // The revisions of rights are log indexes of the home, which may begin anew after its restore.
   const isSameHome = old?.config.clusters[0]?.timeline === config.clusters[0]?.timeline
   const accessRevision = old && isSameHome ? old.accessRevision : 0
-  state.fleet = { cluster, config, accessRevision, unconfirmedIndex, changedIndex: index }
+  const droppedArrivals = old?.droppedArrivals ?? []
+  state.fleet = {
+    cluster,
+    config,
+    accessRevision,
+    unconfirmedIndex,
+    changedIndex: index,
+    droppedArrivals,
+  }
   // A drained cluster learns of no more revocations.
   if (ownEntry(state.fleet)?.state === 'drained') state.access.clear()
   if (databases.isUnconfirmed === unconfirmedIndex > 0) return NONE

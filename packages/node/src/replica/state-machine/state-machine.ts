@@ -43,7 +43,7 @@ import { AccessTable, isJoinToken } from './access-table.ts'
 import type { ApplyResult, RejectionReason } from './apply-result.ts'
 import { DatabaseCatalog, type Database } from './database-catalog.ts'
 import { timeAfter } from './entry-time.ts'
-import { applyFleetChange, isHome, needsFleetClient } from './fleet-changes.ts'
+import { applyFleetChange, isHome, needsFleetClient, recordDrop } from './fleet-changes.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits } from './fragmented-commits.ts'
 import { termStartsAfter } from './term-starts.ts'
@@ -397,6 +397,7 @@ export class StateMachine {
   #dropDatabase(database: Database): ApplyResult {
     this.databases.drop(database)
     this.fragments.discard(database.id)
+    recordDrop(this, database)
     // Another cluster of a fleet gets its grants from the home.
     if (!this.fleet || isHome(this.fleet)) this.access.onDropped(database.name)
     return { kind: 'dropped', database }
