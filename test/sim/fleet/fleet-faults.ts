@@ -16,6 +16,7 @@ export const FLEET_FAULTS = [
   'home down',
   'lagging follower',
   'late mover',
+  'late request',
   'leader killed',
   'lost answers',
   'second mover',
@@ -38,6 +39,8 @@ export class FleetFaults {
   /** Each ends one fault that is in force. */
   readonly #undos = new Set<() => void>()
   #answersToLose = 0
+  /** The clusters in which the next pages of a mover are held back, with the time for that. */
+  readonly #holdsMs = new Map<string, number>()
 
   constructor(context: FleetContext) {
     this.#context = context
@@ -75,6 +78,8 @@ export class FleetFaults {
         return this.#after(random.pick([0, THAWED_MS, THAWED_MS]), () =>
           this.#addAgent(cluster, durationMs),
         )
+      case 'late request':
+        return void this.#holdsMs.set(cluster, durationMs)
       case 'leader killed': {
         const leader = machines.cluster.leader()
         return this.#crash(cluster, leader === undefined ? [] : [leader], durationMs)
@@ -87,8 +92,28 @@ export class FleetFaults {
     }
   }
 
+  onNode(cluster: string, peerId: string, node: InlineNode): void {
+    this.#loseAnswers(peerId, node)
+    this.#holdPages(cluster, node)
+  }
+
+  /** Lets a node take the pages of a mover only after another mover has had time to finish. */
+  #holdPages(cluster: string, { server: { replica } }: InlineNode): void {
+    const { writes, clock } = replica
+    const submit = writes.submit.bind(writes)
+    writes.submit = (key, operation, respond) => {
+      const holdMs = this.#holdsMs.get(cluster)
+      if (operation.kind !== 'putCommit' || !holdMs) return submit(key, operation, respond)
+      this.#holdsMs.delete(cluster)
+      this.#context.note('pages held back', cluster)
+      clock.setTimer(holdMs, () => submit(key, operation, respond))
+      this.#after(0, () => this.#addAgent(cluster, holdMs))
+      return true
+    }
+  }
+
   /** Lets the connections to a node break right after it has answered a write with DATABASE_MOVED. */
-  onNode(peerId: string, { server: { replica } }: InlineNode): void {
+  #loseAnswers(peerId: string, { server: { replica } }: InlineNode): void {
     const { world, peerIds, note } = this.#context
     const { writes } = replica
     const submit = writes.submit.bind(writes)
@@ -108,6 +133,7 @@ export class FleetFaults {
   /** Ends all faults. Machines that are down stay so. */
   stop(): void {
     this.#answersToLose = 0
+    this.#holdsMs.clear()
     for (const undo of this.#undos) undo()
     this.#undos.clear()
   }

@@ -1,9 +1,11 @@
 // What the clients of a fleet do beside the workload of the full layer: they move databases, create
 // and drop tenants, change rights, drain a cluster, and follow the ledger.
 
+import type { OperationOptions } from '@quorumlite/client'
 import { changes, liveQuery } from '@quorumlite/feed'
 import type { Fleet } from '@quorumlite/fleet'
 import { QuorumliteError } from '@quorumlite/wire'
+import { disconnect, reconnect } from '../full/faults/scenario.ts'
 import { EXPECTED_CODES } from '../full/workload/expected-errors.ts'
 import type { History } from '../full/workload/history.ts'
 import { LEDGER } from '../full/workload/schema.ts'
@@ -20,6 +22,7 @@ export const FLEET_CODES: ReadonlySet<string> = new Set([
 ])
 const COUNT = 'select count(*) as n from journal'
 const MOVE_MS = 6_000
+const CUT_OFF_MS = 100
 
 export class FleetWorkload {
   /** The numbers of the writes that the change feed has reported. */
@@ -169,11 +172,31 @@ export class FleetWorkload {
     const { id } = await access.createToken(principal)
     await pause(this.#context, random.scale(1, 500))
     const revokesToken = random.chance(0.5)
-    const revoke = (): Promise<unknown> =>
-      revokesToken ? access.revokeToken(id) : access.revokeGrant(principal, LEDGER)
+    const revoke = (options = {}): Promise<unknown> =>
+      revokesToken
+        ? access.revokeToken(id, options)
+        : access.revokeGrant(principal, LEDGER, options)
+    const isCutOff = !this.#plan.isCalm && random.chance(0.3)
+    const first = isCutOff ? this.#withoutLastCluster(revoke) : revoke()
     // A repeated revocation finds nothing at the home, and says so only when no cluster has the right.
-    await revoke().catch(() => succeeds(revoke(), 'TOKEN_NOT_FOUND', 'GRANT_NOT_FOUND'))
+    await first.catch(() => succeeds(revoke(), 'TOKEN_NOT_FOUND', 'GRANT_NOT_FOUND'))
     if (!this.mayForget) owners.onRevoked(revokesToken ? id : `${principal} ${LEDGER}`)
+  }
+
+  /** Makes a call while no client reaches the last cluster, with a time limit that ends earlier. */
+  async #withoutLastCluster(call: (options: OperationOptions) => Promise<unknown>): Promise<void> {
+    const { machines, peerIds, note } = this.#context
+    const last = [...machines.values()].at(-1)!
+    const nodes = last.cluster.machines.map(({ peerId }) => peerId)
+    disconnect(last, peerIds, nodes)
+    try {
+      await call({ timeoutMs: CUT_OFF_MS })
+    } catch (error) {
+      if ((error as QuorumliteError).code === 'ACCESS_INCOMPLETE') note('revocation incomplete')
+      throw error
+    } finally {
+      reconnect(last, peerIds, nodes)
+    }
   }
 
   async #readMirror(): Promise<void> {

@@ -43,6 +43,9 @@ const FAULTY_STEPS: readonly (readonly PlacementState[])[] = [
   ['sealed', 'released', 'active'],
 ]
 
+/** One mover sleeps on a sealed copy while another finishes. Other faults mostly disturb that. */
+const RIVAL_MOVERS = { faults: [], fleetFaults: ['late mover'], faultySteps: ['sealed'] } as const
+
 export function drawFleetPlan(random: SeededRandom): FleetPlan {
   const { nodes: _nodes, scenarios: _scenarios, ...full } = drawPlan(random)
   const isCalm = random.chance(0.2)
@@ -65,5 +68,6 @@ export function drawFleetPlan(random: SeededRandom): FleetPlan {
     drains: random.chance(0.15),
     recovers: !isCalm && random.chance(0.3),
     fillsDisk: random.chance(0.1),
+    ...(!isCalm && random.chance(0.1) && RIVAL_MOVERS),
   }
 }

@@ -179,7 +179,7 @@ class FleetRun {
 
   watchAnswers(name: string, machine: number): void {
     const { peerId, node } = this.#context.world.cluster(name).machines[machine]!
-    this.#faults.onNode(peerId, node!)
+    this.#faults.onNode(name, peerId, node!)
   }
 
   async run(): Promise<void> {

@@ -3,7 +3,7 @@ import { mutantsOf, type Mutant } from './mutant.ts'
 const MOVER = 'fleet/src/agent/mover.ts'
 const LEFTOVERS = 'fleet/src/controller/leftovers.ts'
 
-export const FLEET_MUTANTS: readonly Mutant[] = mutantsOf('fleet', {
+const SIMULATED = mutantsOf('fleet', {
   'a release ignores the fence': [
     [
       MOVER,
@@ -54,11 +54,6 @@ export const FLEET_MUTANTS: readonly Mutant[] = mutantsOf('fleet', {
       "if (ageMs < KEEP_MS && state !== 'released') continue",
     ],
   ],
-  'a read lease outlives the release': [
-    'node/src/replica/leases/required-indexes.ts',
-    "  'fragment',\n",
-    "  'fragment',\n  'changeFleet',\n",
-  ],
   'a revocation returns although a cluster lacks it': [
     'fleet/src/changes/copy-access.ts',
     'if (takesAway && lacking.length > 0)',
@@ -70,3 +65,20 @@ export const FLEET_MUTANTS: readonly Mutant[] = mutantsOf('fleet', {
     'fleet.unconfirmedIndex && appliedIndex',
   ],
 })
+
+export const FLEET_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED,
+  ...mutantsOf(
+    {
+      file: 'test/integration/fleet/leases.test.ts',
+      name: 'does not read the old copy under its lease',
+    },
+    {
+      'a read lease outlives the release': [
+        'node/src/replica/leases/required-indexes.ts',
+        "  'fragment',\n",
+        "  'fragment',\n  'changeFleet',\n",
+      ],
+    },
+  ),
+]
