@@ -15,6 +15,8 @@ export type SyncErrorCode =
   | 'NOT_SYNCED'
   | 'STORAGE_FAILED'
   | 'STORAGE_LOCKED'
+  | 'UNSUPPORTED'
+  | 'WORKER_FAILED'
   | 'CLOSED'
   | 'UNAVAILABLE'
   | 'AUTHENTICATION_FAILED'

@@ -33,8 +33,8 @@ export interface CopyState extends Pick<SchemaObjects, 'indexes' | 'triggers'> {
 export type MutationRun = (tx: MutationTransaction) => Promise<unknown>
 
 /**
- * Without `cache_spill = off`, SQLite may write uncommitted pages to the file, which wa-sqlite's VFS
- * for IndexedDB keeps after a crash.
+ * Without `cache_spill = off`, SQLite may write the pages of pending mutations to the file, and
+ * only the storage's recovery would remove them after a crash.
  */
 const SETTINGS = 'pragma cache_spill = off; pragma temp_store = memory'
 /** The server has checked the constraints of its changes, and has sent the effects of its cascades. */

@@ -1,0 +1,187 @@
+import type { Device, DeviceEvent } from '../api/device.ts'
+import type { Row, SqlParameters } from '../api/mutations.ts'
+import { messageOf, SyncError, toProblem } from '../api/sync-error.ts'
+import type { Outcome, Rejection, SyncStatus } from '../api/synced-database.ts'
+import {
+  type Answer,
+  type Call,
+  type Method,
+  namesOf,
+  type Notice,
+  type OwnerState,
+  type ToOwner,
+} from './messages.ts'
+import { type Channel, platform } from './platform.ts'
+import { TabWorker, type TabWorkerOptions } from './tab-worker.ts'
+
+const EVENTS: readonly DeviceEvent[] = ['status', 'data', 'outcomes']
+
+interface OpenCall {
+  readonly call: Call
+  readonly resolve: (value: never) => void
+  readonly reject: (error: SyncError) => void
+}
+
+/**
+ * The device of the owner, as a tab uses it. When another worker becomes the owner, the proxy
+ * repeats its unanswered calls. The device recognises a repeated mutation by its id.
+ */
+export class DeviceProxy implements Device {
+  readonly #tab = crypto.randomUUID()
+  readonly #listeners = new Set<(event: DeviceEvent) => void>()
+  readonly #calls = new Map<number, OpenCall>()
+  readonly #mutating = new Set<Promise<void>>()
+  readonly #toOwner: Channel<ToOwner>
+  readonly #channels: readonly { close(): void }[]
+  readonly #worker: TabWorker
+  readonly #ended = new AbortController()
+  #lastCallId = 0
+  #state: OwnerState | undefined
+  #status: SyncStatus = {
+    online: false,
+    pending: 0,
+    syncedAt: undefined,
+    progress: undefined,
+    error: undefined,
+  }
+
+  /** Resolves when the tab's worker could take over, and an owner has answered. */
+  static async open(options: TabWorkerOptions): Promise<DeviceProxy> {
+    const proxy = new DeviceProxy(options)
+    await Promise.all([proxy.#worker.ready, proxy.outcomes([])])
+    return proxy
+  }
+
+  private constructor(options: TabWorkerOptions) {
+    this.#worker = new TabWorker(options, (error) => this.#fail(error))
+    const names = namesOf(options.name)
+    const notices = new platform.BroadcastChannel<never, Notice>(names.tabs)
+    const answers = new platform.BroadcastChannel<never, Answer>(names.tab(this.#tab))
+    notices.addEventListener('message', ({ data }) => this.#onNotice(data))
+    answers.addEventListener('message', ({ data }) => this.#onAnswer(data))
+    this.#toOwner = new platform.BroadcastChannel(names.owner)
+    this.#channels = [notices, answers, this.#toOwner]
+    this.#toOwner.postMessage({ kind: 'hello' })
+    // A stream can stay open for minutes on a network that is gone, so `offline` ends it.
+    for (const type of ['online', 'offline'])
+      platform.addEventListener(type, () => this.reconnect(), { signal: this.#ended.signal })
+  }
+
+  get status(): SyncStatus {
+    return this.#status
+  }
+
+  subscribe(listener: (event: DeviceEvent) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  query(sql: string, params: SqlParameters): Promise<Row[]> {
+    return this.#call('query', sql, params)
+  }
+
+  mutate(id: string, name: string, args: unknown): Promise<void> {
+    const answered = this.#call<void>('mutate', id, name, args)
+    this.#mutating.add(answered)
+    return answered.finally(() => this.#mutating.delete(answered))
+  }
+
+  outcomes(ids: readonly string[]): Promise<(Outcome | 'pending' | 'unknown')[]> {
+    return this.#call('outcomes', ids)
+  }
+
+  rejections(): Promise<Rejection[]> {
+    return this.#call('rejections')
+  }
+
+  dismiss(id: string): Promise<void> {
+    return this.#call('dismiss', id)
+  }
+
+  reconnect(): void {
+    // The call fails only if this proxy has ended, and then there is nothing to connect.
+    this.#call('reconnect').catch(() => {})
+  }
+
+  clear(): Promise<void> {
+    return this.#call('clear')
+  }
+
+  async close(): Promise<void> {
+    // The owner may have queued an unanswered mutation, so its caller must not be told CLOSED.
+    await Promise.allSettled(this.#mutating)
+    this.#end(new SyncError('CLOSED', 'the database is closed'))
+    await this.#worker.close()
+  }
+
+  #call<T>(method: Method, ...args: unknown[]): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      this.#ended.signal.throwIfAborted()
+      const call = { id: ++this.#lastCallId, method, args: copyOf(args) }
+      this.#calls.set(call.id, { call, resolve, reject })
+      this.#send(call)
+    })
+  }
+
+  #send(call: Call): void {
+    if (!this.#state) return
+    this.#toOwner.postMessage({ kind: 'call', owner: this.#state.owner, tab: this.#tab, ...call })
+  }
+
+  #onNotice({ event, ...state }: Notice): void {
+    if (state.owner === this.#state?.owner) {
+      this.#adopt(state)
+      if (event && event !== 'status') this.#emit(event)
+    } else if (!event) {
+      this.#state = state
+      this.#status = state.status
+      for (const { call } of this.#calls.values()) this.#send(call)
+      for (const each of EVENTS) this.#emit(each)
+    }
+  }
+
+  #onAnswer({ id, value, problem, ...state }: Answer): void {
+    // A late answer of the previous owner does not count: the present one has the call by now.
+    if (state.owner !== this.#state?.owner) return
+    this.#adopt(state)
+    const open = this.#calls.get(id)
+    this.#calls.delete(id)
+    if (problem) open?.reject(new SyncError(problem.code, problem.message))
+    else open?.resolve(value as never)
+  }
+
+  #adopt(state: OwnerState): void {
+    if (state.version <= this.#state!.version) return
+    this.#state = state
+    this.#status = state.status
+    this.#emit('status')
+  }
+
+  #emit(event: DeviceEvent): void {
+    for (const listener of this.#listeners) listener(event)
+  }
+
+  /** The events make live queries and `settled` call again, and so they get the error. */
+  #fail(error: SyncError): void {
+    this.#end(error)
+    this.#status = { ...this.#status, online: false, error: toProblem(error, error.code) }
+    for (const each of EVENTS) this.#emit(each)
+  }
+
+  #end(error: SyncError): void {
+    this.#ended.abort(error)
+    for (const channel of this.#channels) channel.close()
+    for (const { reject } of this.#calls.values()) reject(error)
+    this.#calls.clear()
+  }
+}
+
+/** A repeated call must have the arguments of the first one, even if the caller has changed them. */
+function copyOf(args: unknown[]): unknown[] {
+  try {
+    return structuredClone(args)
+  } catch (cause) {
+    const message = `arguments must be plain data, without functions or proxies: ${messageOf(cause)}`
+    throw new SyncError('INVALID_ARGUMENT', message, { cause })
+  }
+}

@@ -1,0 +1,99 @@
+import type { SyncOptions } from '../api/device.ts'
+import { messageOf, SyncError, toProblem } from '../api/sync-error.ts'
+import { namesOf, type ToPage, type ToWorker } from './messages.ts'
+import { platform, type Port } from './platform.ts'
+
+/** The part of a `Worker` that a page uses. */
+export interface WorkerHandle {
+  postMessage(message: unknown): void
+  addEventListener(type: 'message' | 'error', listener: (event: unknown) => void): void
+  terminate(): void
+}
+
+export interface TabWorkerOptions extends Pick<SyncOptions, 'url' | 'name' | 'headers'> {
+  /**
+   * Starts the script that calls `serveSynced`. It is called again if that worker ends. Bundlers
+   * find the script only in this form: `() => new Worker(new URL('./sync-worker.js', import.meta.url), { type: 'module' })`.
+   */
+  readonly worker: () => WorkerHandle
+}
+
+/**
+ * The worker of one tab, which is started again whenever it ends. It loads SQLite before it is the
+ * owner, because the network may be gone by then.
+ */
+export class TabWorker {
+  /** Resolves when the first worker has loaded SQLite. It stays pending if that fails. */
+  readonly ready: Promise<void>
+  readonly #options: TabWorkerOptions
+  readonly #onFailure: (error: SyncError) => void
+  #current: WorkerHandle | undefined
+  /** Resolves when the current worker has ended. Undefined until that worker is ready. */
+  #gone: Promise<void> | undefined
+  #stopped = false
+
+  constructor(options: TabWorkerOptions, onFailure: (error: SyncError) => void) {
+    this.#options = options
+    this.#onFailure = onFailure
+    this.ready = new Promise((resolve) => this.#start(resolve))
+  }
+
+  /** Resolves when the worker has closed its files, and ended. */
+  async close(): Promise<void> {
+    this.#stopped = true
+    if (this.#gone) this.#current?.postMessage({ kind: 'close' } satisfies ToWorker)
+    else this.#current?.terminate()
+    await this.#gone
+  }
+
+  #start(onReady: () => void): void {
+    const { url, name } = this.#options
+    const id = crypto.randomUUID()
+    this.#gone = undefined
+    try {
+      this.#current = this.#options.worker()
+    } catch (cause) {
+      queueMicrotask(() => this.#fail(notStarted(messageOf(cause))))
+      return
+    }
+    this.#current.addEventListener('error', (event) => {
+      // A later error is an exception in a running worker, which the browser reports itself.
+      if (this.#gone) return
+      this.#fail(notStarted((event as { message?: string }).message ?? 'its script did not load'))
+    })
+    const port = this.#current as Port<ToWorker, ToPage>
+    port.addEventListener('message', ({ data }) => {
+      switch (data.kind) {
+        case 'listening':
+          return port.postMessage({ kind: 'start', id, url, name })
+        case 'ready':
+          this.#gone = platform.navigator.locks.request(namesOf(name).workerLock(id), {}, () => {
+            if (!this.#stopped) this.#start(onReady)
+          })
+          return onReady()
+        case 'headers':
+          return void this.#sendHeaders(port, data.id)
+        case 'failed':
+          return this.#fail(new SyncError(data.problem.code, data.problem.message))
+      }
+    })
+  }
+
+  async #sendHeaders(port: Port<ToWorker, ToPage>, id: number): Promise<void> {
+    try {
+      port.postMessage({ kind: 'headers', id, headers: { ...(await this.#options.headers?.()) } })
+    } catch (error) {
+      port.postMessage({ kind: 'headers', id, problem: toProblem(error, 'UNAVAILABLE') })
+    }
+  }
+
+  #fail(error: SyncError): void {
+    this.#stopped = true
+    this.#current?.terminate()
+    this.#onFailure(error)
+  }
+}
+
+function notStarted(reason: string): SyncError {
+  return new SyncError('WORKER_FAILED', `the worker did not start: ${reason}`)
+}

@@ -1,0 +1,5 @@
+// @quorumlite/sync/worker: what the worker of a page imports. Each storage is an entry point of its
+// own, because a bundler copies the .wasm file of any module that it reads, even of an unused one.
+
+export type { BrowserStorage } from './browser-storage.ts'
+export { serveSynced, type WorkerSyncOptions } from './serve-synced.ts'

@@ -1,0 +1,307 @@
+// Sync in Chromium with a profile on disk, against a real node, with each storage.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { SyncError } from '@quorumlite/sync'
+import { type BrowserContext, chromium } from 'playwright-core'
+import { type Database, open, type Quorumlite } from 'quorumlite'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { CHROMIUM } from '../console-tab.ts'
+import { SCHEMA, SyncSite } from './sync-site.ts'
+import { type StopPoint, SUMMARY, SyncTab, toLines } from './sync-tab.ts'
+
+/** These rows fill 25 pages, and the worker's cache has 10. */
+const SPILLING = { count: 100, bytes: 900 }
+const NIGHTLY = { tags: ['nightly'] }
+
+describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-sync-browser-'))
+  let node: Quorumlite
+  let site: SyncSite
+  let browser: BrowserContext
+  let server: Database
+  let errors: string[] = []
+  let databases = 0
+
+  async function launch(): Promise<void> {
+    browser = await chromium.launchPersistentContext(join(directory, 'profile'), {
+      executablePath: CHROMIUM!,
+      args: ['--disable-gpu', '--host-resolver-rules=MAP insecure.test 127.0.0.1'],
+      ignoreDefaultArgs: ['--disable-back-forward-cache'],
+    })
+    browser.on('weberror', (it) => errors.push(String(it.error().stack)))
+    browser.on('console', (message) => {
+      // Chromium itself logs each request that finds no network.
+      const isOutage = /net::ERR_/.test(message.text()) && /\/sync\//.test(message.location().url)
+      if (['error', 'warning'].includes(message.type()) && !isOutage) errors.push(message.text())
+    })
+  }
+
+  beforeAll(async () => {
+    const opening = open({ dataDir: join(directory, 'node'), bootstrap: true, threads: 'inline' })
+    ;[node] = await Promise.all([opening, launch()])
+    site = await SyncSite.start(node.client)
+  })
+
+  afterAll(async () => {
+    await browser.close()
+    await site[Symbol.asyncDispose]()
+    await node.close()
+    rmSync(directory, { recursive: true })
+  })
+
+  beforeEach(async () => {
+    await node.client.createDatabase(`db-${++databases}`)
+    server = node.client.database(`db-${databases}`)
+    await server.execute(SCHEMA)
+    site.set('up')
+    site.snapshots = 0
+    errors = []
+  })
+
+  afterEach(async () => {
+    // Chromium ends with its last tab, so the first one stays.
+    await Promise.all(browser.pages().map((page, i) => i > 0 && page.close()))
+    await browser.setOffline(false)
+    expect(errors).toEqual([])
+  })
+
+  async function addOnServer(label: string, { count = 1, bytes = 0 } = {}): Promise<void> {
+    await server.batch([
+      `with recursive n(i) as (values (1) union all select i + 1 from n where i < ${count})
+       insert into item (label, side, padding) select '${label}', 'server', zeroblob(${bytes}) from n`,
+      `update total set items = items + ${count}`,
+    ])
+  }
+
+  /** A damaged copy would be replaced by a snapshot, so this also expects that there was only the first. */
+  async function expectConverged(tab: SyncTab, lines: string[]): Promise<void> {
+    await tab.waitFor({ online: true, pending: 0 })
+    expect(toLines(await server.query(SUMMARY))).toEqual(lines)
+    await expect.poll(() => tab.summary(), { interval: 10 }).toEqual(lines)
+    expect(toLines(await tab.query('select * from pragma_integrity_check'))).toEqual(['ok'])
+    expect(site.snapshots).toBe(1)
+  }
+
+  describe.each(['opfs', 'indexedDb'])('with %s', (storage) => {
+    const openTab = (place: Parameters<typeof SyncTab.open>[0] = browser): Promise<SyncTab> =>
+      SyncTab.open(place, site.url, { name: server.name, storage })
+
+    test('mutations that are made offline survive a reload, and are applied once', async () => {
+      let tab = await openTab()
+      expect(await (await tab.add({ label: 'confirmed' }))()).toEqual({ status: 'applied' })
+      site.set('down')
+      await tab.waitFor({ online: false })
+      await tab.add({ label: 'queued' })
+      await tab.handle.evaluate(async ({ db }) => void (await db.mutate.refusedByServer()))
+      await addOnServer('missed')
+
+      tab = await openTab(tab.page)
+      expect(await tab.status()).toMatchObject({ online: false, pending: 2 })
+      expect(await tab.summary()).toEqual(['confirmed server 1', 'queued device 1', 'total 2'])
+      site.set('up')
+      const lines = ['confirmed server 1', 'missed server 1', 'queued server 1', 'total 3']
+      await expectConverged(tab, lines)
+      expect(await tab.handle.evaluate(({ db }) => db.rejections())).toMatchObject([
+        { name: 'refusedByServer', error: { code: 'REJECTED', message: 'The server says no.' } },
+      ])
+    })
+
+    test('a second tab takes over without a network, and its calls and listeners continue', async () => {
+      const first = await openTab()
+      const second = await openTab()
+      const seen = await second.handle.evaluateHandle(({ db }) => {
+        const latest = { items: -1, pending: -1, rejections: [] as string[] }
+        db.onStatus(({ pending }) => (latest.pending = pending))
+        db.onRejected(({ error }) => latest.rejections.push(error.code))
+        void (async () => {
+          for await (const [row] of db.live<{ items: number }>('select items from total'))
+            latest.items = row!.items
+        })()
+        return latest
+      })
+      const expectSeen = (latest: object): Promise<void> =>
+        expect.poll(() => seen.jsonValue(), { interval: 10 }).toEqual(latest)
+      await first.add({ label: 'first' })
+      await second.handle.evaluate(async ({ db }) => void (await db.mutate.refusedByServer()))
+      await expectSeen({ items: 1, pending: 0, rejections: ['REJECTED'] })
+
+      await browser.setOffline(true)
+      await second.waitFor({ online: false })
+      const outcome = await second.add({ label: 'before' })
+      // The owner has stored the first of these calls but not answered it, and not begun the others.
+      let calls!: Promise<unknown>
+      await first.stopAt({ after: /^insert into mutation/ }, async () => {
+        calls = second.handle.evaluate(async ({ db }) => {
+          const stored = db.mutate.add({ label: 'stored' })
+          const waiting = db.mutate.add({ label: 'waiting' })
+          const rows = db.query('select label from item order by id')
+          await Promise.all([stored, waiting, db.mutate.refusedByServer()])
+          return (await rows).map(({ label }) => label)
+        })
+      })
+      await first.page.close()
+      expect(await calls).toEqual(['first', 'before', 'stored', 'waiting'])
+      await expectSeen({ items: 4, pending: 4, rejections: ['REJECTED'] })
+
+      await browser.setOffline(false)
+      expect(await outcome()).toEqual({ status: 'applied' })
+      await expectSeen({ items: 4, pending: 0, rejections: ['REJECTED', 'REJECTED'] })
+      const lines = ['before', 'first', 'stored'].map((label) => `${label} server 1`)
+      await expectConverged(second, [...lines, 'total 4', 'waiting server 1'])
+    })
+
+    /** Kills the worker at each point of a rebase over pending mutations, which are too large for the cache. */
+    async function killInRebases(points: readonly StopPoint[]): Promise<void> {
+      const tab = await openTab()
+      await (
+        await tab.add({ label: 'confirmed', ...SPILLING })
+      )()
+      site.set('holding pushes')
+      await tab.handle.evaluate(async ({ db }) => void (await db.mutate.mark('confirmed')))
+      await tab.add({ label: 'queued', ...SPILLING })
+      // A live query makes each rebase run the pending mutations again at once.
+      await tab.handle.evaluate(({ db }) => {
+        void (async () => {
+          for await (const _ of db.live('select items from total'));
+        })()
+      })
+      const linesWith = (remote: number, queuedBy: string): string[] => [
+        'confirmed! server 100',
+        `queued ${queuedBy} 100`,
+        ...(remote > 0 ? [`remote server ${remote}`] : []),
+        `total ${200 + remote}`,
+      ]
+      for (const [i, point] of points.entries()) {
+        const [before, after] = [linesWith(100 * i, 'device'), linesWith(100 * (i + 1), 'device')]
+        await expect.poll(() => tab.summary(), { interval: 10 }).toEqual(before)
+        await tab.stopAt(point, () => addOnServer('remote', SPILLING))
+        site.set('down')
+        await tab.killWorker()
+        expect([before, after]).toContainEqual(await tab.summary())
+        expect(toLines(await tab.query('select * from pragma_integrity_check'))).toEqual(['ok'])
+        expect(await tab.handle.evaluate((it) => it.workersStarted())).toBe(i + 2)
+        site.set('holding pushes')
+        await expect.poll(() => tab.summary(), { interval: 10 }).toEqual(after)
+      }
+      site.set('up')
+      await expectConverged(tab, linesWith(100 * points.length, 'server'))
+    }
+
+    test('a worker that is killed inside a rebase loses no mutation, and keeps no uncommitted row', () =>
+      killInRebases([
+        { after: /^insert or abort into "item"/ },
+        { after: /^commit/ },
+        { after: /^update total/ },
+      ]))
+
+    // Chromium takes two seconds to end a worker that does not yield.
+    test('the same holds if it is killed between the writes of a commit', NIGHTLY, () =>
+      killInRebases([1, 2, 5, 12, 20, 26].map((write) => ({ write }))),
+    )
+
+    test('a full disk fails a mutation without a trace, and later ones work', async () => {
+      // Chromium grants space in advance, so the quota is set for an origin that has none yet.
+      const { origin } = new URL(site.url.replace('127.0.0.1', `${server.name}.localhost`))
+      const page = await browser.newPage()
+      const devTools = await browser.newCDPSession(page)
+      // OPFS reserves a MiB for each of the six files.
+      const quotaSize = storage === 'opfs' ? 7_500_000 : 1_000_000
+      await devTools.send('Storage.overrideQuotaForOrigin', { origin, quotaSize })
+      const tab = await SyncTab.open(page, origin, { name: server.name, storage })
+      await (
+        await tab.add({ label: 'confirmed' })
+      )()
+      site.set('down')
+      const { stored, code } = await tab.handle.evaluate(async ({ db }) => {
+        const noise = (): string => crypto.getRandomValues(new BigUint64Array(8000)).join()
+        for (let count = 0; count < 30; count++) {
+          const addition = { label: 'queued', noise: noise() }
+          const error = await db.mutate.add(addition).catch((it: SyncError) => it)
+          if ('code' in error) return { stored: count, code: error.code }
+        }
+        return { stored: -1, code: undefined }
+      })
+      expect(code).toBe('STORAGE_FAILED')
+      expect(await tab.summary()).toContain(`queued device ${stored}`)
+      await devTools.send('Storage.overrideQuotaForOrigin', { origin })
+      await tab.add({ label: 'queued' })
+      const reloaded = await SyncTab.open(page, origin, { name: server.name, storage })
+      expect(await reloaded.status()).toMatchObject({ pending: stored + 1 })
+      site.set('up')
+      const lines = ['confirmed server 1', `queued server ${stored + 1}`, `total ${stored + 2}`]
+      await expectConverged(reloaded, lines)
+    })
+
+    test('the copy and the queue survive a restart of the browser', NIGHTLY, async () => {
+      const tab = await openTab()
+      await (
+        await tab.add({ label: 'confirmed' })
+      )()
+      site.set('down')
+      await tab.add({ label: 'queued' })
+      await browser.close()
+      await launch()
+      const restarted = await openTab()
+      expect(await restarted.summary()).toEqual([
+        'confirmed server 1',
+        'queued device 1',
+        'total 2',
+      ])
+      site.set('up')
+      await expectConverged(restarted, ['confirmed server 1', 'queued server 1', 'total 2'])
+    })
+
+    test('clearing in one tab deletes the data of all, and closing hands over', async () => {
+      const first = await openTab()
+      const second = await openTab()
+      await (
+        await first.add({ label: 'confirmed' })
+      )()
+      site.set('down')
+      await first.add({ label: 'dropped' })
+      await second.handle.evaluate(({ db }) => db.clear())
+      await first.waitFor({ pending: 0, syncedAt: undefined })
+      await first.handle.evaluate(({ db }) => db.close())
+      await expect(first.summary()).rejects.toThrow('the database is closed')
+      await expect(second.summary()).rejects.toThrow('this device has no copy yet')
+      site.snapshots = 0
+      site.set('up')
+      await expectConverged(second, ['confirmed server 1', 'total 1'])
+    })
+  })
+
+  test('a tab that goes to another page hands over', async () => {
+    const options = { name: server.name, storage: 'opfs' }
+    const first = await SyncTab.open(browser, site.url, options)
+    const second = await SyncTab.open(browser, site.url, options)
+    await (
+      await first.add({ label: 'first' })
+    )()
+    await first.page.goto(`${site.url}?elsewhere`)
+    await second.add({ label: 'second' })
+    await expectConverged(second, ['first server 1', 'second server 1', 'total 2'])
+  })
+
+  test('what is missing or wrong gets a typed error', async () => {
+    const page = await browser.newPage()
+    const failureOf = async (url: string, options: string): Promise<string> => {
+      await page.goto(url)
+      return page.evaluate(`openTab({ name: '${server.name}', storage: 'opfs', ${options} })
+        .then(({ db }) => db.mutate.add({ label: () => {} }))
+        .catch((it) => it.name + ' ' + it.code + ': ' + it.message)`)
+    }
+    const insecure = site.url.replace('127.0.0.1', 'insecure.test')
+    expect(await failureOf(insecure, '')).toMatch(/^SyncError UNSUPPORTED: .*HTTPS/)
+    for (const [options, failure] of [
+      [`storage: 'missing opfs'`, /^SyncError UNSUPPORTED: .*use indexedDb\(\)/],
+      [`worker: undefined`, /^SyncError INVALID_ARGUMENT: `worker`/],
+      [`name: '../x'`, /^SyncError INVALID_ARGUMENT: `name`/],
+      [`worker: () => new Worker('/missing.js')`, /^SyncError WORKER_FAILED: .*did not load/],
+      ['', /^SyncError INVALID_ARGUMENT: arguments must be plain data/],
+    ] as const)
+      expect(await failureOf(site.url, options)).toMatch(failure)
+    errors = errors.filter((text) => !text.includes('404'))
+  })
+})
