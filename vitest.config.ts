@@ -52,7 +52,7 @@ const NIGHTLY_TESTS = [
   'test/deploy/*.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
   'test/docs/tutorial.test.ts',
-  'test/examples/{fastify-kysely,tenants}.test.ts',
+  'test/examples/{fastify-kysely,offline,tenants}.test.ts',
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/page-memory.test.ts',
   'test/integration/databases/chinook.test.ts',

@@ -1,0 +1,117 @@
+// The story of examples/offline in Chromium. With QUORUMLITE_PICTURES=docs, it takes docs/offline.png anew.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Browser } from 'playwright-core'
+import { afterAll, expect, test } from 'vitest'
+import { ROOT } from '../architecture/sources.ts'
+import { CHROMIUM, ConsoleTab, launchChromium } from '../browser/console-tab.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-offline-'))
+
+afterAll(() => rmSync(directory, { recursive: true }))
+
+test.runIf(CHROMIUM)('two windows book one seat offline, and one is told why not', async () => {
+  await using service = await startService()
+  await using browser = await launchChromium()
+  await using ann = await ConsoleTab.open(browser, `${service.url}/?user=Ann`)
+  await using bob = await ConsoleTab.open(browser, `${service.url}/?user=Bob`)
+  for (const tab of [ann, bob]) {
+    await tab.see('100 credits')
+    await tab.page.getByRole('switch').check()
+    await tab.see('Offline, nothing waiting')
+    await tab.click('B4, free')
+    await tab.see('Offline, 1 change waiting')
+    await tab.see('80 credits')
+  }
+  await bob.click('B5, free')
+  await bob.see('60 credits')
+
+  // The page, the worker and SQLite now have to come from the service worker.
+  await bob.page.evaluate('navigator.serviceWorker.ready.then(() => {})')
+  await bob.page.context().setOffline(true)
+  await service.pause(async () => {
+    await bob.page.reload()
+    await seeSeat(bob, 'B4, not confirmed')
+    await bob.see('Offline, 2 changes waiting')
+  })
+  await bob.page.context().setOffline(false)
+
+  await ann.page.getByRole('switch').uncheck()
+  await seeSeat(ann, 'B4, yours')
+  await bob.page.getByRole('switch').uncheck()
+  await bob.see('Ann booked it first.')
+  await seeSeat(bob, 'B4, taken by Ann')
+  await seeSeat(bob, 'B5, yours')
+  await seeSeat(ann, 'B5, taken by Bob')
+  for (const tab of [ann, bob]) {
+    await tab.see('Online, all saved')
+    await tab.see('80 credits')
+  }
+  await bob.audit()
+  const pictures = process.env['QUORUMLITE_PICTURES']
+  if (pictures) await takePicture(browser, [ann, bob], join(pictures, 'offline.png'))
+
+  await bob.page.reload()
+  await bob.click('Dismiss')
+  await bob.click('B5, yours')
+  await seeSeat(ann, 'B5, free')
+  await bob.page.reload()
+  await bob.see('100 credits')
+  expect(await bob.page.getByRole('alert').count()).toBe(0)
+})
+
+function seeSeat(tab: ConsoleTab, name: string): Promise<void> {
+  return tab.page.getByRole('button', { name }).waitFor()
+}
+
+/** Puts the windows side by side. */
+async function takePicture(browser: Browser, tabs: ConsoleTab[], path: string): Promise<void> {
+  let html = '<body style="display: flex; gap: 16px; margin: 0">'
+  for (const { page } of tabs) {
+    await page.setViewportSize({ width: 500, height: 560 })
+    await page.mouse.move(0, 0)
+    const png = await page.screenshot({ style: '.hint { display: none }' })
+    html += `<img style="border: 1px solid #cdd2dc; border-radius: 10px" src="data:image/png;base64,${png.toString('base64')}">`
+  }
+  await using page = await browser.newPage({ viewport: { width: 1020, height: 562 } })
+  await page.setContent(html)
+  await page.screenshot({ path, omitBackground: true })
+}
+
+interface Service extends AsyncDisposable {
+  readonly url: string
+  /** Stops the processes during `work`, so that no request can be answered. */
+  pause(work: () => Promise<void>): Promise<void>
+}
+
+async function startService(): Promise<Service> {
+  const child = spawn('npm', ['start', '--silent'], {
+    cwd: join(ROOT, 'examples/offline'),
+    env: { ...process.env, NODE_ENV: 'production', DATA_DIR: directory, PORT: '0' },
+    stdio: ['ignore', 'pipe', 'inherit'],
+    detached: true,
+  })
+  const closed = once(child, 'close')
+  const signalAll = (signal: NodeJS.Signals): boolean => process.kill(-child.pid!, signal)
+  for await (const line of createInterface({ input: child.stdout })) {
+    child.stdout.resume()
+    return {
+      url: /http:[^?]+(?=\/\?)/.exec(line)![0],
+      async pause(work) {
+        signalAll('SIGSTOP')
+        await work().finally(() => signalAll('SIGCONT'))
+      },
+      async [Symbol.asyncDispose]() {
+        signalAll('SIGTERM')
+        child.stdout.resume()
+        await closed
+      },
+    }
+  }
+  throw new Error('the example did not start')
+}
