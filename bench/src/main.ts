@@ -46,6 +46,7 @@ import { rotation } from './suites/rotation.ts'
 import { rolling } from './suites/rolling.ts'
 import { space } from './suites/space.ts'
 import { sqlite } from './suites/sqlite.ts'
+import { sync } from './suites/sync.ts'
 import { testing } from './suites/testing.ts'
 import { vectors } from './suites/vectors.ts'
 import { writes } from './suites/writes.ts'
@@ -88,6 +89,7 @@ const SUITES: readonly Suite[] = [
   http,
   feed,
   fleet,
+  sync,
   hostile,
   amplification,
 ]

@@ -86,6 +86,19 @@ test('leases compares many tenants with one, and their memory with its budget', 
   expect(out).toMatch(/^tenants: memory of 20, SQL worker .*( +[\d.,]+){5} +connection.*: met$/m)
 })
 
+test('sync compares devices with the gateway, and writes with and without idle devices', () => {
+  const { status, out } = benchWith(
+    { QUORUMLITE_BENCH_DEVICES: '3' },
+    'sync',
+    '--only',
+    'latency:|idle:',
+    ...SHORT,
+  )
+  expect(status).toBe(0)
+  expect(out).toMatch(/^latency: device to device, in files( +[\d.,]+){3} +the first row/m)
+  expect(out).toMatch(/^idle: insert beside 3 devices( +[\d.,]+){7} +bar: /m)
+})
+
 test('inserts are measured on three processes', () => {
   const { status, out } = bench('writes', '--only', 'callers=1 connections=1', ...SHORT)
   expect(status).toBe(0)

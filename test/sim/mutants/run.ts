@@ -16,6 +16,7 @@ import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
+import { SYNC_MUTANTS } from './sync.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -32,6 +33,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...FLEET_MUTANTS,
+  ...SYNC_MUTANTS,
 ]
 
 export interface MutantOptions {

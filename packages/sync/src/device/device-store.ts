@@ -80,6 +80,12 @@ export class DeviceStore {
     return (this.#copy?.state.last ?? Infinity) < this.queue.state.confirmed
   }
 
+  /** Whether the copy has outcomes that the queue has failed to record. */
+  get isUnsettled(): boolean {
+    const state = this.#copy?.state
+    return !!state && (state.last > this.queue.state.confirmed || state.rejected.length > 0)
+  }
+
   /** Makes the next pull ask for a snapshot. */
   requireSnapshot(): void {
     this.#hasDiverged = true

@@ -132,12 +132,16 @@ export class SyncSession {
   }
 
   async #continueSnapshot(store: DeviceStore, batch: Batch): Promise<void> {
-    await store.continueSnapshot(batch, Date.now())
+    try {
+      await store.continueSnapshot(batch, Date.now())
+    } finally {
+      // The new copy may be in use although a later step has failed.
+      if (!store.progress) this.#context.emit('data')
+    }
     this.#context.emit('status')
     if (store.progress) return
     this.#pullFailures = 0
     this.syncedAt = store.syncedAt
-    this.#context.emit('data')
     this.#context.emit('outcomes')
     this.#pushAgain()
   }
@@ -151,7 +155,7 @@ export class SyncSession {
       const syncedAt = last.current ? Date.now() : (this.syncedAt ?? store.syncedAt)
       const hasChanges = batches.some(({ changes }) => changes.length > 0)
       try {
-        const isNews = hasChanges || last.cursor !== store.cursor
+        const isNews = hasChanges || last.cursor !== store.cursor || store.isUnsettled
         if (isNews && (await store.rebase(batches, syncedAt))) this.#context.emit('outcomes')
       } catch (error) {
         // A damaged file and a diverged copy both end with the next snapshot. A full disk does not.

@@ -15,7 +15,7 @@ const KEY_ACTIONS =
 const BEFORE_TABLE = /(?:^| )(?:(?<!distinct )from|join|into|in|(?<!do )update(?: or \w+)?)$/
 /** Each of these ends a FROM clause, so that a comma no longer precedes a table. */
 const AFTER_FROM = new Set(
-  'where group order limit window union except intersect select values ;'.split(' '),
+  'where group order limit window union except intersect select values with set ;'.split(' '),
 )
 
 /** Returns the indexes and the triggers of the synced tables. A trigger that needs another is left out. */
@@ -73,8 +73,8 @@ function tablesInTrigger(sql: string): string[] {
     if (word === '(') inFrom.push(isTable && previous !== 'in')
     else if (word === ')') inFrom.pop()
     else if (word === 'from' && previous !== 'distinct') inFrom[inFrom.length - 1] = true
-    else if (AFTER_FROM.has(word) || word === 'with') inFrom[inFrom.length - 1] = false
-    else if (isTable && word !== 'or' && !(word.startsWith('json') && words[i + 1] === '('))
+    else if (AFTER_FROM.has(word)) inFrom[inFrom.length - 1] = false
+    else if (isTable && word !== 'or' && !/^jsonb?_(each|tree)$/.test(word))
       tables.push(unquoteName(tokens[words[i + 1] === '.' ? i + 2 : i]!.text))
   }
   return tables

@@ -1,0 +1,147 @@
+// Devices with real files, sockets and processes.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { defineMutations } from '@quorumlite/sync'
+import { file, openSynced } from '@quorumlite/sync/node'
+import { createSyncHandler } from '@quorumlite/sync/server'
+import { open, type Quorumlite } from 'quorumlite'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ROOT } from '../../architecture/sources.ts'
+
+const ADD = 'update counter set n = n + 1'
+const mutations = defineMutations({ add: (tx) => tx.execute(ADD) })
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-sync-'))
+const server = createServer()
+const offline = (): Promise<never> => Promise.reject(new TypeError('offline'))
+let ql: Quorumlite
+let url: string
+
+beforeAll(async () => {
+  ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, threads: 'inline' })
+  const handler = createSyncHandler(ql.db, {
+    mutations,
+    tables: ['counter'],
+    requestsPerUserMax: 5,
+    authorize: (_, { name, incoming }) =>
+      incoming && { database: name, user: 'ann', canWrite: true },
+  })
+  await once(server.on('request', handler.listener).listen(0, '127.0.0.1'), 'listening')
+  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/any/path/`
+})
+
+afterAll(async () => {
+  server.close().closeAllConnections()
+  await ql.close()
+  rmSync(directory, { recursive: true })
+})
+
+async function createCounter(
+  name: string,
+): Promise<Parameters<typeof openSynced<typeof mutations>>[0]> {
+  await ql.db.createDatabase(name)
+  await ql.db.database(name).execute('create table counter (n); insert into counter values (0)')
+  return { url, name, mutations, storage: file(directory) }
+}
+
+test('a process that is killed has locked its files until then, and loses no mutation', async () => {
+  const options = await createCounter('killed')
+  const program = `import { file, openSynced } from '@quorumlite/sync/node'
+    const mutations = { add: (tx) => tx.execute('${ADD}') }
+    const db = await openSynced({ url: '${url}', name: 'killed', mutations, storage: file(process.argv[1]) })
+    for (let count = 1; count <= 2000; count++) {
+      await db.mutate.add()
+      console.log(count)
+      await new Promise((resolve) => setTimeout(resolve, 1))
+    }`
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', program, directory], {
+    cwd: ROOT,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const exit = once(child, 'exit')
+  let acknowledged = 0
+  for await (const line of createInterface(child.stdout)) {
+    if ((acknowledged = Number(line)) !== 40) continue
+    const refusal = await openSynced(options).catch((error: unknown) => error)
+    child.kill('SIGKILL')
+    expect(refusal).toMatchObject({ code: 'STORAGE_LOCKED' })
+  }
+  await exit
+
+  const before = await openSynced({ ...options, fetch: offline })
+  const [row] = await before.query<{ n: number }>('select n from counter')
+  await before.close()
+  expect(row!.n - acknowledged).toBeOneOf([0, 1])
+  await using after = await openSynced(options)
+  await expect.poll(() => after.status.pending).toBe(0)
+  expect([...(await ql.db.database('killed').query('select n from counter'))]).toEqual([row])
+})
+
+test('a damaged copy is fetched again, the queue stays, and clear leaves no copy', async () => {
+  const options = await createCounter('damaged')
+  let isOnline = true
+  const first = await openSynced({
+    ...options,
+    fetch: (...args) => (isOnline ? fetch(...args) : offline()),
+  })
+  await first.query('select 1')
+  isOnline = false
+  await first.mutate.add()
+  await first.close()
+  writeFileSync(join(directory, 'damaged', 'data-0.db'), 'x'.repeat(8192))
+
+  await using second = await openSynced({
+    ...options,
+    fetch: (...args) => (isOnline ? fetch(...args) : offline()),
+  })
+  expect(second.status).toMatchObject({ pending: 1, syncedAt: undefined })
+  isOnline = true
+  second.reconnect()
+  expect(await second.query('select n from counter')).toEqual([{ n: 1 }])
+
+  isOnline = false
+  await second.clear()
+  expect(readdirSync(join(directory, 'damaged')).filter((it) => it.startsWith('data'))).toEqual([])
+})
+
+test('a stream whose socket is closed no longer counts against its user', async () => {
+  await using device = await openSynced(await createCounter('restless'))
+  for (let i = 0; i < 8; i++) {
+    await expect.poll(() => device.status.online, { interval: 5 }).toBe(true)
+    device.reconnect()
+    expect(device.status.online).toBe(false)
+  }
+})
+
+test('a name cannot lead out of the directory', async () => {
+  for (const name of ['..', '../other', '', 'a/b'])
+    await expect(
+      openSynced({ url, name, mutations, storage: file(directory) }),
+    ).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+})
+
+test('a body without an end is refused after the limit', async () => {
+  await createCounter('flooded')
+  const body = new ReadableStream({
+    pull: (controller) => controller.enqueue(new Uint8Array(65_536)),
+  })
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+    duplex: 'half',
+  } as const
+  const stop = new AbortController()
+  const response = await fetch(`${url}push?protocol=1&name=flooded&device=a`, {
+    ...init,
+    signal: stop.signal,
+  })
+  expect(await response.json()).toMatchObject({ error: { code: 'REQUEST_TOO_LARGE' } })
+  stop.abort()
+})

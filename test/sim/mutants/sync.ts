@@ -1,0 +1,38 @@
+// Planted bugs in the sync of devices.
+
+import { type Mutant, mutantsOfTests } from './mutant.ts'
+
+const COPY = 'sync/src/device/local-copy.ts'
+
+export const SYNC_MUTANTS: readonly Mutant[] = mutantsOfTests(
+  'test/integration/sync/random.test.ts',
+  {
+    'devices of a cluster converge': {
+      'a doubled push claims a number again': [
+        'sync/src/server/sync-tables.ts',
+        'and last = :number - 1',
+        'and last <= :number',
+      ],
+      'a rebase commits the pending mutations': [
+        COPY,
+        "this.#hasPending = false\n    if (this.#file.inTransaction) await this.#file.runScript('rollback')",
+        "this.#hasPending = false\n    if (this.#file.inTransaction) await this.#file.runScript('commit')",
+      ],
+      'cascades run again for the feed': [
+        COPY,
+        'pragma foreign_keys = off',
+        'pragma foreign_keys = on',
+      ],
+      'a pending mutation that fails keeps its first statements': [
+        COPY,
+        'rollback to mutation; ',
+        '',
+      ],
+      'the answer to a push confirms its mutations': [
+        'sync/src/device/sync-session.ts',
+        'failures = 0\n      } catch',
+        'await this.#withStore((it) => it.queue.settle(this.#pushed, []))\n      } catch',
+      ],
+    },
+  },
+)
