@@ -120,6 +120,18 @@ test('@quorumlite/raft has no dependencies and imports nothing, not even from No
   expect(imports.filter(({ from }) => !from.startsWith('.'))).toEqual([])
 })
 
+test('what a browser loads of @quorumlite/sync imports nothing from Node or from the driver', () => {
+  const shared = sourcesOf('@quorumlite/sync').filter(
+    (path) => !/\/src\/(server|node)\//.test(path),
+  )
+  const wrong = shared.flatMap((path) =>
+    importsOf(path)
+      .filter(({ from }) => /^(node:|@?quorumlite)|\/(server|node)\//.test(from))
+      .map(({ from }) => `${path} imports ${from}`),
+  )
+  expect(wrong).toEqual([])
+})
+
 describe('folders and imports', () => {
   const packages = [...table.keys()].map((name) => name.replace('@quorumlite/', ''))
 

@@ -88,6 +88,11 @@ export const CHECKS = {
     works(project, 'node duckdb.js')
   },
 
+  sync(project, packages) {
+    project.install(packages.find(({ name }) => name === '@quorumlite/sync').tarball)
+    works(project, 'node sync.js')
+  },
+
   pnpm(project) {
     project.configure(settingOf('pnpm 10'))
     assert.doesNotMatch(

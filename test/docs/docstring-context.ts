@@ -12,6 +12,8 @@ import type { ChangesetTarget, Cursor } from 'quorumlite/changes'
 import type { Fleet } from 'quorumlite/fleet'
 import type { DuckDBSync } from '@quorumlite/duckdb'
 import type { PrismaQuorumlite } from '@quorumlite/prisma'
+import type { MutationFunction, SyncedDatabase } from '@quorumlite/sync'
+import type { SyncHandler } from '@quorumlite/sync/server'
 
 declare global {
   // Objects of quorumlite.
@@ -20,17 +22,20 @@ declare global {
   const cluster: Cluster
   const db: core.Database
   const fleet: Fleet
+  const handler: SyncHandler
+  const mutations: { book: MutationFunction<{ id: string; seat: number }> }
   const node: core.Quorumlite
   const ql: core.Quorumlite
   const replica: core.ReadReplica
   const sqlite3: core.WaSqliteApi
   const sync: DuckDBSync
+  const synced: SyncedDatabase<typeof mutations>
   const tx: core.Transaction
   const waSqlite: core.WaSqlite
 
   // Settings and values of the application.
   const addresses: string[], peers: string[]
-  const cert: string, key: string, dataDir: string, oldFingerprint: string, secret: string
+  const cert: string, key: string, dataDir: string, oldFingerprint: string, secret: string, url: string
   const session: core.WriteHandle['session'], sequenceNumber: number, statement: number
   const response: import('node:http').ServerResponse
   const signal: AbortSignal
@@ -43,6 +48,7 @@ declare global {
   const https: typeof import('node:https')
   const DatabaseSync: new (path: string, options: object) => ChangesetTarget
   const DuckDBInstance: typeof import('@duckdb/node-api').DuckDBInstance
+  const v: typeof import('valibot')
   const Kysely: typeof import('kysely').Kysely
   const createKnex: (config: object) => { migrate: { latest(): Promise<unknown> } }
   const knex: ReturnType<typeof createKnex>

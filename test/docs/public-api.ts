@@ -18,6 +18,9 @@ const ENTRY_POINTS = [
   '@quorumlite/kysely',
   '@quorumlite/orms',
   '@quorumlite/prisma',
+  '@quorumlite/sync',
+  '@quorumlite/sync/node',
+  '@quorumlite/sync/server',
 ]
 
 /** A declaration that a user can reach from an entry point. Overloads are separate declarations. */

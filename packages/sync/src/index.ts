@@ -1,4 +1,9 @@
-// @quorumlite/sync: the definitions of mutations, and the device. Nothing here imports from Node.
+/**
+ * What the devices and the server of an application that works offline share: the definitions of
+ * mutations, errors and types. Nothing here imports from Node.
+ *
+ * @module @quorumlite/sync
+ */
 
 export type { SyncOptions } from './api/device.ts'
 export {

@@ -25,7 +25,7 @@ let url: string
 
 beforeAll(async () => {
   ql = await open({ dataDir: join(directory, 'node'), bootstrap: true, threads: 'inline' })
-  const handler = createSyncHandler(ql.db, {
+  const handler = createSyncHandler(ql.client, {
     mutations,
     tables: ['counter'],
     requestsPerUserMax: 5,
@@ -45,8 +45,8 @@ afterAll(async () => {
 async function createCounter(
   name: string,
 ): Promise<Parameters<typeof openSynced<typeof mutations>>[0]> {
-  await ql.db.createDatabase(name)
-  await ql.db.database(name).execute('create table counter (n); insert into counter values (0)')
+  await ql.client.createDatabase(name)
+  await ql.client.database(name).execute('create table counter (n); insert into counter values (0)')
   return { url, name, mutations, storage: file(directory) }
 }
 
@@ -80,7 +80,7 @@ test('a process that is killed has locked its files until then, and loses no mut
   expect(row!.n - acknowledged).toBeOneOf([0, 1])
   await using after = await openSynced(options)
   await expect.poll(() => after.status.pending).toBe(0)
-  expect([...(await ql.db.database('killed').query('select n from counter'))]).toEqual([row])
+  expect([...(await ql.client.database('killed').query('select n from counter'))]).toEqual([row])
 })
 
 test('a damaged copy is fetched again, the queue stays, and clear leaves no copy', async () => {
@@ -129,7 +129,7 @@ test('a name cannot lead out of the directory', async () => {
 test('a body without an end is refused after the limit', async () => {
   await createCounter('flooded')
   const body = new ReadableStream({
-    pull: (controller) => controller.enqueue(new Uint8Array(65_536)),
+    start: (controller) => controller.enqueue(new Uint8Array(2 ** 20 + 1)),
   })
   const init = {
     method: 'POST',

@@ -114,8 +114,6 @@ export function defineMutations<M extends Mutations>(mutations: M): M {
  * as Zod, Valibot or ArkType. Arguments that do not fit are refused with INVALID_ARGUMENT.
  *
  * @example
- * import * as v from 'valibot'
- *
  * const mutations = defineMutations({
  *   cancel: mutation(v.object({ id: v.string() }), async (tx, { id }, { user }) => {
  *     await tx.execute('delete from booking where id = ? and owner = ?', [id, user])

@@ -1,4 +1,8 @@
-// @quorumlite/sync/node: a device in Node, and its storages.
+/**
+ * A device in Node, and its storages.
+ *
+ * @module @quorumlite/sync/node
+ */
 
 import type { SyncOptions } from '../api/device.ts'
 import type { Mutations } from '../api/mutations.ts'

@@ -57,7 +57,7 @@ const PASSING_CODES = /^(ABORTED|CLOSED|CURSOR_|OUTCOME_UNKNOWN|TRANSACTION_LOST
 
 /**
  * Creates the handler through which devices sync with the databases of `client`, which may also be
- * `ql.db` or the client of a fleet.
+ * `ql.client` or the client of a fleet.
  *
  * At the first request for a database, it creates the tables `sync_device` and `sync_rejected`
  * there, and turns the change feed on if it is off. That needs the role `admin`, and all later

@@ -1,4 +1,8 @@
-// @quorumlite/sync/server: the handler through which devices reach a cluster.
+/**
+ * The handler through which devices reach a cluster.
+ *
+ * @module @quorumlite/sync/server
+ */
 
 export { createSyncHandler, type SyncHandler } from './create-sync-handler.ts'
 export type { AuthorizeContext, SyncAccess, SyncHandlerOptions } from './options.ts'
