@@ -201,7 +201,7 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
       killInRebases([1, 2, 5, 12, 20, 26].map((write) => ({ write }))),
     )
 
-    test('a full disk fails a mutation without a trace, and later ones work', async () => {
+    test('a full disk fails a mutation without a trace, and later ones work', NIGHTLY, async () => {
       // Chromium grants space in advance, so the quota is set for an origin that has none yet.
       const { origin } = new URL(site.url.replace('127.0.0.1', `${server.name}.localhost`))
       const page = await browser.newPage()
@@ -253,26 +253,30 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
       await expectConverged(restarted, ['confirmed server 1', 'queued server 1', 'total 2'])
     })
 
-    test('clearing in one tab deletes the data of all, and closing hands over', async () => {
-      const first = await openTab()
-      const second = await openTab()
-      await (
-        await first.add({ label: 'confirmed' })
-      )()
-      site.set('down')
-      await first.add({ label: 'dropped' })
-      await second.handle.evaluate(({ db }) => db.clear())
-      await first.waitFor({ pending: 0, syncedAt: undefined })
-      await first.handle.evaluate(({ db }) => db.close())
-      await expect(first.summary()).rejects.toThrow('the database is closed')
-      await expect(second.summary()).rejects.toThrow('this device has no copy yet')
-      site.snapshots = 0
-      site.set('up')
-      await expectConverged(second, ['confirmed server 1', 'total 1'])
-    })
+    test(
+      'clearing in one tab deletes the data of all, and closing hands over',
+      NIGHTLY,
+      async () => {
+        const first = await openTab()
+        const second = await openTab()
+        await (
+          await first.add({ label: 'confirmed' })
+        )()
+        site.set('down')
+        await first.add({ label: 'dropped' })
+        await second.handle.evaluate(({ db }) => db.clear())
+        await first.waitFor({ pending: 0, syncedAt: undefined })
+        await first.handle.evaluate(({ db }) => db.close())
+        await expect(first.summary()).rejects.toThrow('the database is closed')
+        await expect(second.summary()).rejects.toThrow('this device has no copy yet')
+        site.snapshots = 0
+        site.set('up')
+        await expectConverged(second, ['confirmed server 1', 'total 1'])
+      },
+    )
   })
 
-  test('a tab that goes to another page hands over', async () => {
+  test('a tab that goes to another page hands over', NIGHTLY, async () => {
     const options = { name: server.name, storage: 'opfs' }
     const first = await SyncTab.open(browser, site.url, options)
     const second = await SyncTab.open(browser, site.url, options)
@@ -285,6 +289,8 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
   })
 
   test('what is missing or wrong gets a typed error', async () => {
+    // This tab's worker answers the next tab, whose own worker may still fail after that.
+    await SyncTab.open(browser, site.url, { name: server.name, storage: 'opfs' })
     const page = await browser.newPage()
     const failureOf = async (url: string, options: string): Promise<string> => {
       await page.goto(url)
@@ -297,6 +303,7 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
     for (const [options, failure] of [
       [`storage: 'missing opfs'`, /^SyncError UNSUPPORTED: .*use indexedDb\(\)/],
       [`worker: undefined`, /^SyncError INVALID_ARGUMENT: `worker`/],
+      [`url: undefined`, /^SyncError INVALID_ARGUMENT: `url`/],
       [`name: '../x'`, /^SyncError INVALID_ARGUMENT: `name`/],
       [`worker: () => new Worker('/missing.js')`, /^SyncError WORKER_FAILED: .*did not load/],
       ['', /^SyncError INVALID_ARGUMENT: arguments must be plain data/],

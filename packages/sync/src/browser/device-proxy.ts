@@ -109,7 +109,7 @@ export class DeviceProxy implements Device {
 
   async close(): Promise<void> {
     // The owner may have queued an unanswered mutation, so its caller must not be told CLOSED.
-    await Promise.allSettled(this.#mutating)
+    while (this.#mutating.size > 0) await Promise.allSettled(this.#mutating)
     this.#end(new SyncError('CLOSED', 'the database is closed'))
     await this.#worker.close()
   }

@@ -1,4 +1,8 @@
-// @quorumlite/sync/browser: what a page imports. Its worker imports @quorumlite/sync/worker.
+/**
+ * A device in a browser, as its page uses it.
+ *
+ * @module @quorumlite/sync/browser
+ */
 
 export { type BrowserSyncOptions, openSynced } from './open-synced.ts'
 export type { WorkerHandle } from './tab-worker.ts'

@@ -40,13 +40,19 @@ export async function openSynced<M extends Mutations = Mutations>(
     throw new SyncError('INVALID_ARGUMENT', '`worker` must be a function that starts a worker')
   if (typeof name !== 'string' || name === '')
     throw new SyncError('INVALID_ARGUMENT', '`name` must be a string that is not empty')
-  if (typeof url !== 'string' || !URL.canParse(url, platform.document.baseURI))
-    throw new SyncError('INVALID_ARGUMENT', '`url` must be a URL, such as /sync')
+  const absolute = toAbsolute(url)
   // The copy works without the permission, and a user may never answer the question.
   if (persist) platform.navigator.storage?.persist?.().catch(() => {})
-  // A worker would resolve a relative URL against the address of its script.
-  const absolute = new URL(url, platform.document.baseURI).href
   return createSyncedDatabase<M>(await DeviceProxy.open({ url: absolute, name, worker, headers }))
+}
+
+/** A worker would resolve a relative URL against the address of its script, so the page does it. */
+function toAbsolute(url: string): string {
+  try {
+    return new URL(url.trim(), platform.document.baseURI).href
+  } catch (cause) {
+    throw new SyncError('INVALID_ARGUMENT', '`url` must be a URL, such as /sync', { cause })
+  }
 }
 
 function requireBrowser(): void {

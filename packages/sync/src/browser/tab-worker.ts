@@ -23,10 +23,10 @@ export interface TabWorkerOptions extends Pick<SyncOptions, 'url' | 'name' | 'he
  * owner, because the network may be gone by then.
  */
 export class TabWorker {
-  /** Resolves when the first worker has loaded SQLite. It stays pending if that fails. */
+  /** Resolves when the first worker has loaded SQLite, and rejects if it fails before that. */
   readonly ready: Promise<void>
   readonly #options: TabWorkerOptions
-  readonly #onFailure: (error: SyncError) => void
+  #onFailure!: (error: SyncError) => void
   #current: WorkerHandle | undefined
   /** Resolves when the current worker has ended. Undefined until that worker is ready. */
   #gone: Promise<void> | undefined
@@ -34,8 +34,13 @@ export class TabWorker {
 
   constructor(options: TabWorkerOptions, onFailure: (error: SyncError) => void) {
     this.#options = options
-    this.#onFailure = onFailure
-    this.ready = new Promise((resolve) => this.#start(resolve))
+    this.ready = new Promise((resolve, reject) => {
+      this.#onFailure = (error) => {
+        reject(error)
+        onFailure(error)
+      }
+      this.#start(resolve)
+    })
   }
 
   /** Resolves when the worker has closed its files, and ended. */

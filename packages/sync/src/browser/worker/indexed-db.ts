@@ -1,3 +1,9 @@
+/**
+ * A browser's storage in IndexedDB.
+ *
+ * @module @quorumlite/sync/indexed-db
+ */
+
 import createModule from 'wa-sqlite/dist/wa-sqlite-async.mjs'
 import type { DeviceFiles } from '../../api/storage.ts'
 import { SyncError } from '../../api/sync-error.ts'

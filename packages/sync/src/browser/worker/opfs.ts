@@ -1,3 +1,9 @@
+/**
+ * A browser's storage in the Origin Private File System.
+ *
+ * @module @quorumlite/sync/opfs
+ */
+
 // oxlint-disable-next-line typescript/triple-slash-reference
 /// <reference path="./wa-sqlite.d.ts" />
 
