@@ -1,13 +1,15 @@
 import type { Result, Suite } from '../suite.ts'
+import { download } from './sync/download.ts'
+import { firstSync } from './sync/first-sync.ts'
 import { idleDevices } from './sync/idle-devices.ts'
 import { latency } from './sync/latency.ts'
 
 /** Each part is a file in sync/. It starts no cluster unless `--only` selects one of its rows. */
-const PARTS: readonly Suite['run'][] = [latency, idleDevices]
+const PARTS: readonly Suite['run'][] = [latency, idleDevices, firstSync, download]
 
 export const sync: Suite = {
   name: 'sync',
-  summary: 'how soon a mutation shows on another device, and what idle devices cost',
+  summary: 'latency between devices, the cost of idle ones, and a first sync in Chromium',
   // A measurement has to include a heartbeat of each idle device.
   defaults: { seconds: 15, warmUpSeconds: 5 },
   async run(options) {
