@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeAddresses } from 'quorumlite'
+import { checkOfflineGuide } from './offline.mjs'
 import { blocksOf } from './project.mjs'
 import { checkContents, ROOT } from './tarballs.mjs'
 
@@ -14,7 +15,9 @@ const TOOLS = {
   oldestTypescript: 'typescript@5.7.3',
   pnpm: 'pnpm@10.34.10',
   tsx: 'tsx@4.23.16',
+  valibot: 'valibot@1.6.0',
   vite: 'vite@8.3.8',
+  vitePwa: 'vite-plugin-pwa@2.0.0',
   vitest: 'vitest@4.1.12',
   webpack: 'webpack@5.114.1 webpack-cli@7.3.3',
   yarn: '@yarnpkg/cli-dist@4.18.1',
@@ -153,6 +156,10 @@ export const CHECKS = {
     works(project, 'node dist/server.js')
     project.write('vite.config.js', 'export default { ssr: { noExternal: true } }')
     project.fails('npx vite build --ssr server.js', NOT_BUNDLED)
+  },
+
+  offline(project, packages) {
+    return checkOfflineGuide(project, packages, [TOOLS.valibot, TOOLS.vite, TOOLS.vitePwa])
   },
 
   async next(project) {

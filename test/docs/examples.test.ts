@@ -14,9 +14,11 @@ const code = [
   // The example for Prisma needs a generated client: test/adapters/run.mjs runs it.
   // Those with `http` need other clients: test/http-clients/run.mjs runs them.
   // Those with `orms` need Knex and the like: test/adapters/run.mjs compiles and runs them.
+  // Those with `vite` are files of a project for browsers: test/consumers/offline.mjs runs them.
   ...fences.filter(
     ({ language, info }) =>
-      (language === 'ts' || language === 'js') && !['prisma', 'http', 'orms'].includes(info),
+      (language === 'ts' || language === 'js') &&
+      !['prisma', 'http', 'orms', 'vite'].includes(info),
   ),
   // Fragments use the result of `open()`; programs with imports can run on their own.
   ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),

@@ -7,7 +7,7 @@ const { names, declarations } = readPublicApi()
 
 /** Users never call these methods: quorumlite or an ORM calls them, on objects that users pass. */
 const NOT_CALLED_BY_USERS =
-  /^(ChangesetTarget|DuckDB\w+Like|GatewayArchive|GatewayLogger|ImportFile|PrismaQuorumlite|QuorumliteDialect|Random|Real|Sqlite3\w+)\./
+  /^(ChangesetTarget|DuckDB\w+Like|GatewayArchive|GatewayLogger|ImportFile|PrismaQuorumlite|QuorumliteDialect|Random|Real|Sqlite3\w+|WorkerHandle)\./
 
 /** Adds the imports of our names. A name of two packages, like `migrate`, is taken from the example's own. */
 function withImports(code: string, { entryPoint }: PublicDeclaration): string {

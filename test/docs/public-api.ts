@@ -21,6 +21,10 @@ const ENTRY_POINTS = [
   '@quorumlite/sync',
   '@quorumlite/sync/node',
   '@quorumlite/sync/server',
+  '@quorumlite/sync/browser',
+  '@quorumlite/sync/worker',
+  '@quorumlite/sync/opfs',
+  '@quorumlite/sync/indexed-db',
 ]
 
 /** A declaration that a user can reach from an entry point. Overloads are separate declarations. */
