@@ -106,7 +106,7 @@ describe('a push', () => {
         ...THEATRE.mutations,
         checked: mutation(
           v.object({ seat: v.pipe(v.string(), v.transform(Number)) }),
-          THEATRE.mutations.book,
+          (tx, args, mutationContext) => THEATRE.mutations.book(tx, args, mutationContext),
         ),
       })
       await using service = await SyncService.start(context, { ...THEATRE, mutations })

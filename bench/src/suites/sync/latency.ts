@@ -59,14 +59,14 @@ export async function latency(options: SuiteOptions): Promise<Result[]> {
     })),
   )
   const referenceMs = results.find(({ name }) => name === REFERENCE)?.p50Ms
-  return results.map(({ extra: _, ...result }) =>
+  return results.map((result) =>
     referenceMs && [IN_FILES, IN_MEMORY].includes(result.name)
       ? {
           ...result,
           extra: { ratio: result.p50Ms! / referenceMs },
           reference: 'the first row; bar: ratio at most 3',
         }
-      : result,
+      : { ...result, extra: {} },
   )
 }
 

@@ -91,7 +91,7 @@ export class ServerLink {
     try {
       const own = await within(headers?.())
       const response = await within(
-        send(`${url.replace(/\/$/, '')}/${path}?${query}`, {
+        send(`${url.replace(/\/$/, '')}/${path}?${query.toString()}`, {
           signal: request.signal,
           ...(body === undefined
             ? { headers: { ...own, accept: 'text/event-stream' } }
