@@ -52,7 +52,7 @@ void showSeats()
 
 async function showBalance() {
   for await (const [wallet] of db.live('select balance from wallet where owner = ?', [user]))
-    $('balance').textContent = `${wallet?.balance ?? 0} credits`
+    $('balance').textContent = `${Number(wallet?.balance ?? 0)} credits`
 }
 
 async function showSeats() {

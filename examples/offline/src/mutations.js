@@ -11,7 +11,7 @@ export const mutations = defineMutations({
   book: mutation(Booking, async (tx, { id, seat }, { user, side, reject }) => {
     // The constraints of the schema would refuse these too, but could not say why in such words.
     const [taken] = await tx.query('select owner from booking where seat = ?', [seat])
-    if (taken) reject(`${taken.owner} booked it first. You have not been charged.`)
+    if (taken) reject(`${String(taken.owner)} booked it first. You have not been charged.`)
     const { changes } = await tx.execute(
       'update wallet set balance = balance - ? where owner = ? and balance >= ?',
       [PRICE, user, PRICE],

@@ -62,7 +62,7 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
 
   afterEach(async () => {
     // Chromium ends with its last tab, so the first one stays.
-    await Promise.all(browser.pages().map((page, i) => i > 0 && page.close()))
+    for (const page of browser.pages().slice(1)) await page.close()
     await browser.setOffline(false)
     expect(errors).toEqual([])
   })
@@ -121,8 +121,9 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
         })()
         return latest
       })
-      const expectSeen = (latest: object): Promise<void> =>
-        expect.poll(() => seen.jsonValue(), { interval: 10 }).toEqual(latest)
+      const expectSeen = async (latest: object): Promise<void> => {
+        await expect.poll(() => seen.jsonValue(), { interval: 10 }).toEqual(latest)
+      }
       await first.add({ label: 'first' })
       await second.handle.evaluate(async ({ db }) => void (await db.mutate.refusedByServer()))
       await expectSeen({ items: 1, pending: 0, rejections: ['REJECTED'] })
