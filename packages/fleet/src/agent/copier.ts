@@ -69,7 +69,7 @@ export class Copier {
     })
     const catalog = await this.#scope.race(stream.catalog())
     const state = catalog.databases.find(({ id }) => id === original.id)
-    if (!state) throw sourceIsGone()
+    if (!state) throw this.#sourceHasLeft()
     let [batch, pages, reportAtMs] = [
       new CommitBatch(state.pageCount),
       0,
@@ -158,7 +158,7 @@ export class Copier {
     }
     if (!('database' in event) || event.database?.id !== id) return undefined
     if (event.kind === 'adopted') throw needsRound()
-    if (event.kind === 'dropped' || !isServing(event.database)) throw sourceIsGone()
+    if (event.kind === 'dropped' || !isServing(event.database)) throw this.#sourceHasLeft()
     return { pagesMax: event.database.pagesMax }
   }
 
@@ -184,6 +184,11 @@ export class Copier {
     this.#lastPutIndex = index
     if (yields && isShared)
       await deadline.sleep(Math.min((clock.nowMs() - startMs) * PAUSE_RATIO, PAUSE_MS_MAX))
+  }
+
+  /** The template of a new database may have moved, and the next attempt looks for it again. */
+  #sourceHasLeft(): QuorumliteError {
+    return this.copy.placement.copyOf ? needsRound() : sourceIsGone()
   }
 
   #record(fields: Partial<CopyProgress>, isComplete = false): Promise<void> {
