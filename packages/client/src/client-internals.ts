@@ -46,6 +46,18 @@ export function fleetStateOf(client: Client): FleetState | undefined {
   return asRemote(client).fleetState
 }
 
+/**
+ * Keeps a job that concerns all databases from silently missing those of other clusters.
+ *
+ * @throws QuorumliteError FLEET_REQUIRED for the client of one cluster of several
+ */
+export function requireAllDatabases(client: object, job: string): void {
+  if (!(client instanceof RemoteClient) || 'overview' in client) return
+  if ((client.fleetState?.config.clusters.length ?? 1) === 1) return
+  const message = `${job} needs all databases, and this client reaches only one cluster of a fleet`
+  throw new QuorumliteError('FLEET_REQUIRED', message)
+}
+
 /** Requests to one given node, or to the leader. For @quorumlite/cluster. */
 export function nodeRequestsOf(
   client: Client,

@@ -15,6 +15,7 @@ export {
   administer,
   type DatabaseOrigin,
   fleetStateOf,
+  requireAllDatabases,
   forwarding,
   nodeRequestsOf,
   originOf,

@@ -4,7 +4,7 @@
 
 import { isPromise } from 'node:util/types'
 import type { Client } from '@quorumlite/client'
-import type { Deadline } from '@quorumlite/client/internal'
+import { type Deadline, requireAllDatabases } from '@quorumlite/client/internal'
 import { type CommitListener, watchAllCommits, watchCommits } from '@quorumlite/feed'
 import { backoffMs, Wakeup } from '@quorumlite/runtime'
 import { type LogPosition, OptionError, QuorumliteError, toHex } from '@quorumlite/wire'
@@ -222,6 +222,7 @@ export class SyncRounds {
     this.#needsList = false
     const stored = await this.#copier.stored()
     const { timeoutMs } = options
+    requireAllDatabases(client, 'syncToDuckDB')
     const listed = await deadline.race(client.databases(timeoutMs ? { timeoutMs } : {}))
     this.#versions = new Map(
       listed

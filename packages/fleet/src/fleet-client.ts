@@ -350,9 +350,10 @@ export class FleetClient extends RemoteClient implements Fleet {
     using deadline = this.createDeadline({ timeoutMs: Infinity, ...options })
     using beginning = clusters.deadline(this.context.timeoutMs, deadline)
     if (isGlobal) await router.findCopy(name, beginning)
+    // A client without the role sees no global names, so even a change that seems needless is sent.
     await clusters.configure(({ globals }) => {
-      if (globals.includes(name) === isGlobal) return undefined
-      return { globals: isGlobal ? [...globals, name] : globals.filter((it) => it !== name) }
+      const others = globals.filter((it) => it !== name)
+      return { globals: isGlobal ? [...others, name] : others }
     }, beginning)
     const hasIt = (copy: Copy): boolean => isServing(copy) || copy.placement.state === 'mirror'
     while (isGlobal) {

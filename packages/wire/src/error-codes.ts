@@ -188,7 +188,7 @@ export const ERROR_CODES = {
   // Databases.
   DATABASE_NOT_FOUND: {
     retryable: false,
-    hint: 'Correct the name, or create the database with `createDatabase` or `quorumlite databases create`.',
+    hint: 'Correct the name, or create the database with `createDatabase` or `quorumlite databases create`. In a fleet, a client from `connect` reaches only one cluster.',
   },
   DATABASE_EXISTS: {
     retryable: false,
@@ -220,11 +220,11 @@ export const ERROR_CODES = {
   },
   FLEET_REQUIRED: {
     retryable: false,
-    hint: 'This change concerns all clusters of the fleet. Make it through `ql.fleet` or `connectFleet`.',
+    hint: 'This concerns all clusters of the fleet. Do it through `ql.fleet` or `connectFleet`.',
   },
   ACCESS_INCOMPLETE: {
     retryable: false,
-    hint: 'The change is stored, and the named clusters get it as soon as they answer. Until then they apply the former rights.',
+    hint: 'The change is stored, and the named clusters get it as soon as they and the home run. Until then they apply the former rights. A repeated revocation fails with TOKEN_NOT_FOUND or GRANT_NOT_FOUND once all have it.',
   },
   DATABASE_FULL: {
     retryable: false,

@@ -48,6 +48,7 @@ test("a tenant's token works wherever its database is, and gains nothing on any 
       drain: () => user.drain('c2'),
       undrain: () => user.undrain('c2'),
       setGlobal: () => user.setGlobal('shop', true),
+      unsetGlobal: () => user.setGlobal('bank', false),
       setPolicy: () => user.setPolicy({ balance: 'off' }),
       setSizeLimit: () => user.setSizeLimit(4096),
       plan: () => user.plan(),

@@ -145,3 +145,14 @@ test('DuckDB keeps a tenant that moves, and gets only its new rows', async () =>
   expect(warnings).toEqual([])
   await inStep(sync.close())
 })
+
+test('a job for all databases refuses the client of one cluster', async () => {
+  const { world, run, codeOf } = await startFleet()
+  const client = await world.home.connect()
+  const migrations = [{ name: '001', sql: 'create table added (v)' }]
+  expect(await codeOf(migrateAll(client, migrations))).toBe('FLEET_REQUIRED')
+  expect(
+    await codeOf(deliverMessages(client, { noted: () => ({ database: 'main', statements: [] }) })),
+  ).toBe('FLEET_REQUIRED')
+  await run(client.close())
+})

@@ -24,6 +24,8 @@ export interface ArchiveProgress {
 }
 
 export interface ArchiverStatus {
+  /** For the archiver of a fleet: the cluster that this status is about. */
+  readonly cluster?: string
   /**
    * With `following`, commits can be restored as soon as they are uploaded. With `starting` and
    * `bridging`, the latest commits can be restored only after the running round has written its LTX

@@ -5,7 +5,7 @@
 // racing, a process that has lost its last race gives the others a head start.
 
 import type { Client, Database } from '@quorumlite/client'
-import { Deadline, originOf, Semaphore } from '@quorumlite/client/internal'
+import { Deadline, originOf, Semaphore, requireAllDatabases } from '@quorumlite/client/internal'
 import { backoffMs } from '@quorumlite/runtime'
 import {
   checkOption,
@@ -154,6 +154,7 @@ class Delivery implements MessageDelivery {
 
   /** Wakes the databases that have changed since the last scan, and all of them the first time. */
   async scan(): Promise<void> {
+    requireAllDatabases(this.#client, 'deliverMessages')
     const listed = await this.#client.databases()
     for (const { name, checksum } of listed)
       if (this.#checksums.get(name) !== checksum) this.#wake(name)

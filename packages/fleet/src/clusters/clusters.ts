@@ -224,7 +224,9 @@ export class Clusters {
     const seed = this.#seedOf(name)
     if (!seed) {
       const message = `the fleet has no cluster '${name}', only ${this.members.join(', ')}`
-      throw new QuorumliteError('INVALID_ARGUMENT', message)
+      const hint =
+        'Correct the name. A new cluster joins a few seconds after its nodes have started.'
+      throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
     }
     const connecting = this.#options
       .connect(seed.addresses, this.#closing.signal)

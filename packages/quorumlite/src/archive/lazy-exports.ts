@@ -23,7 +23,8 @@ export async function openArchive(url: string, options?: base.StoreOptions): Pro
 /**
  * Archives a cluster continuously from this process, until `signal` aborts, and reports to its
  * nodes for their status and metrics. The client needs the role `admin` for all databases. With the
- * option `archive` of `open`, the leader does this.
+ * option `archive` of `open`, the leader does this. With the client of a fleet, it archives all
+ * clusters, and each status names its `cluster`.
  *
  * @throws OptionError; QuorumliteError CLOSED, PERMISSION_DENIED, AUTHENTICATION_FAILED,
  *   WRONG_CLUSTER; ARCHIVE_INCOMPLETE at the end, if the archive still lacks acknowledged writes
@@ -32,6 +33,8 @@ export async function openArchive(url: string, options?: base.StoreOptions): Pro
  * await runArchiver(client, { url: 's3://backups/shop', keep: '7d', signal })
  */
 export async function runArchiver(client: Client, options: base.ArchiverOptions): Promise<void> {
+  if (isFleet(client))
+    return (await import('./run-fleet-archiver.ts')).runFleetArchiver(client, options)
   return (await import('./reporting-archiver.ts')).runReportingArchiver(client, options, 0)
 }
 
@@ -51,7 +54,10 @@ export async function backup(
   url: string,
   options?: base.BackupOptions,
 ): Promise<base.BackupResult> {
-  if ((client as Partial<Fleet> | undefined)?.overview)
-    return (await import('./backup-fleet.ts')).backupFleet(client as Fleet, url, options)
+  if (isFleet(client)) return (await import('./backup-fleet.ts')).backupFleet(client, url, options)
   return (await import('@quorumlite/archive')).backup(client, url, options)
+}
+
+function isFleet(client: Client): client is Fleet {
+  return (client as Partial<Fleet> | undefined)?.overview !== undefined
 }

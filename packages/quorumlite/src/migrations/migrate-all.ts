@@ -1,6 +1,6 @@
 import { isPromise } from 'node:util/types'
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { MIGRATION_TIMEOUT_MS, requireAllDatabases } from '@quorumlite/client/internal'
 import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
@@ -165,6 +165,7 @@ async function select(
   { databases = () => true, signal }: MigrateAllOptions,
 ): Promise<{ id: string; name: string; cluster?: string }[]> {
   if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))
+  requireAllDatabases(client, 'migrateAll')
   const all = await client.databases({ ...(signal && { signal }) })
   const selected = all.filter(({ name }) => {
     const answer: unknown = !isCopyOfDryRun(name) && databases(name)

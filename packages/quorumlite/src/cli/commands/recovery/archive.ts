@@ -6,11 +6,10 @@ import type {
   RestorableRange,
 } from '@quorumlite/archive'
 import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/archive'
-import { connect } from '@quorumlite/client'
-import { fleetStateOf } from '@quorumlite/client/internal'
-import { archiveUrlOf, HOME_CLUSTER, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/lazy-exports.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
+import { connectToAll } from '../../../connect-to-all.ts'
 import {
   EVERY_HELP,
   KEEP_HELP,
@@ -127,8 +126,8 @@ function defineRun(command: Command, io: CommandIo, isJson: () => boolean): void
   // The help of the parent command `archive` lists --json already.
   connected.options.find(({ long }) => long === '--json')?.hideHelp()
   connected
-    .summary('archives a cluster until it is stopped')
-    .description(`Archives a cluster from this process, until it is stopped. It needs the secret, or
+    .summary('archives a cluster or a fleet until it is stopped')
+    .description(`Archives a cluster, or all clusters of its fleet, from this process, until it is stopped. It needs the secret, or
 a token with the role admin for all databases. It outlasts failovers, and outages of the cluster
 and of the store. 'quorumlite status' and the metrics of the nodes show its lag. It exits if the
 store refuses it at the start, or if the cluster does not accept it any more, as after a restore. When
@@ -155,10 +154,9 @@ it is stopped, it uploads the last commits; the exit code is 1 if the archive st
       await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })
-      await using client = await connect(settings)
+      await using client = await connectToAll(settings)
       const onStatus = logChanges(isJson(), io)
-      const own = archiveUrlOf(url, fleetStateOf(client)?.cluster ?? HOME_CLUSTER)
-      await runArchiver(client, { ...archive, url: own, startAnew, signal, onStatus })
+      await runArchiver(client, { ...archive, startAnew, signal, onStatus })
     })
 }
 
@@ -170,14 +168,21 @@ const STATES: Readonly<Record<ArchiverStatus['state'], string>> = {
 
 function logChanges(json: boolean, io: CommandIo): (status: ArchiverStatus) => void {
   const logger = createLogger({ logLevel: 'info', ...(json && { json }) }, io)
-  let last: ArchiverStatus | undefined
+  const latest = new Map<string | undefined, ArchiverStatus>()
   return (status) => {
-    const { state, error, range } = status
+    const { state, error, range, cluster } = status
+    const last = latest.get(cluster)
+    const of = cluster ? `${cluster}: ` : ''
     if (error && error.code !== last?.error?.code)
-      logger.error({ event: 'archiveFailed', code: error.code }, printable(describeFailure(error)))
-    if (!error && last?.error) logger.info({ event: 'archiveRecovered' }, 'the archive works again')
-    if (state !== last?.state) logger.info({ event: 'archiveState', state, range }, STATES[state])
-    last = status
+      logger.error(
+        { event: 'archiveFailed', code: error.code },
+        of + printable(describeFailure(error)),
+      )
+    if (!error && last?.error)
+      logger.info({ event: 'archiveRecovered' }, `${of}the archive works again`)
+    if (state !== last?.state)
+      logger.info({ event: 'archiveState', state, range, cluster }, of + STATES[state])
+    latest.set(cluster, status)
   }
 }
 

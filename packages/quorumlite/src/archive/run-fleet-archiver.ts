@@ -1,0 +1,62 @@
+import { ArchiveError, type ArchiverOptions } from '@quorumlite/archive'
+import type { Fleet } from '@quorumlite/fleet'
+import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
+import { archiveUrlOf } from '@quorumlite/wire'
+import { runReportingArchiver } from './reporting-archiver.ts'
+
+/** A cluster that joins the fleet gets its archiver within this time. */
+const SURVEY_MS = 10_000
+
+/** Runs an archiver for each cluster of a fleet, also for those that join later. They end together. */
+export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): Promise<void> {
+  const { clock = systemClock, onStatus } = options
+  using all = new AbortScope(options.signal)
+  const call = { signal: all.signal }
+  const running = new Map<string, { readonly scope: AbortScope; readonly ended: Promise<void> }>()
+  const errors: unknown[] = []
+  const fail = (error: unknown): void => {
+    errors.push(error)
+    all.abort()
+  }
+  const start = async (cluster: string): Promise<void> => {
+    const client = await fleet.cluster(cluster, call)
+    const scope = new AbortScope(all.signal)
+    const own: ArchiverOptions = {
+      ...options,
+      url: archiveUrlOf(options.url, cluster),
+      signal: scope.signal,
+      onStatus: (status) => onStatus?.({ ...status, cluster }),
+    }
+    // A drained cluster has no databases, and may stop before its archiver has ended.
+    const onError = (error: unknown): void => void (members.includes(cluster) && fail(error))
+    running.set(cluster, { scope, ended: runReportingArchiver(client, own, 0).catch(onError) })
+  }
+  // An outage ends nothing. The next survey tries again.
+  const unlessOutage = (error: { readonly retryable?: boolean }): void => {
+    if (!error.retryable && !all.signal.aborted) fail(error)
+  }
+  let members: readonly string[] = []
+  while (!all.signal.aborted) {
+    const overview = await fleet.overview(call).catch(unlessOutage)
+    const serving = overview?.clusters.filter(
+      ({ state }) => !['joining', 'drained'].includes(state),
+    )
+    members = serving?.map(({ name }) => name) ?? members
+    for (const [cluster, { scope, ended }] of running) {
+      if (members.includes(cluster)) continue
+      scope.abort()
+      await ended
+      running.delete(cluster)
+    }
+    const missing = members.filter((cluster) => !running.has(cluster))
+    await Promise.all(missing.map((cluster) => start(cluster).catch(unlessOutage)))
+    await sleep(clock, SURVEY_MS, all.signal).catch(() => undefined)
+  }
+  await Promise.all([...running.values()].map(({ ended }) => ended))
+  if (errors.length > 0) throw errors[0]
+  const unreached = members.filter((cluster) => !running.has(cluster))
+  if (members.length === 0 || unreached.length > 0) {
+    const message = `the archiver has not reached ${unreached.join(', ') || 'the fleet'}`
+    throw new ArchiveError('ARCHIVE_INCOMPLETE', message)
+  }
+}
