@@ -48,7 +48,7 @@ const QUICK_OTHER_TESTS = [
  */
 const NIGHTLY_TESTS = [
   'test/installed.test.ts',
-  'test/browser/site.test.ts',
+  'test/browser/{fleet,site}.test.ts',
   'test/deploy/*.test.ts',
   'test/docs/{deployment,grow-and-shrink}.test.ts',
   'test/docs/tutorial.test.ts',
@@ -56,7 +56,11 @@ const NIGHTLY_TESTS = [
   'test/integration/bench/suites.test.ts',
   'test/integration/checkpoint/page-memory.test.ts',
   'test/integration/databases/chinook.test.ts',
+  'test/integration/cli/fleet.test.ts',
   'test/integration/fleet/write-rate.test.ts',
+  'test/integration/http/fleet.test.ts',
+  'test/integration/outbox/random.test.ts',
+  'test/integration/sync/random-http.test.ts',
   'test/integration/formation/addresses.test.ts',
   'test/integration/lifecycle/host-process.test.ts',
   'test/integration/server/leaks.test.ts',
