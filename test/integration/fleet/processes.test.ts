@@ -48,8 +48,10 @@ test(
       await fleet.move('bank', target, { wait: false })
       await untilPhase(fleet, target, PHASES[randomInteger(random, 0, PHASES.length - 1)]!)
       await Promise.all(victims.map((i) => processes.nodes[i]!.kill()))
-      const arrival = expect.poll(() => fleet.locate('bank')).toMatchObject({ cluster: target })
-      await Promise.all([arrival, ...victims.map((i) => bank.restart(i))])
+      const arrive = async (): Promise<void> => {
+        await expect.poll(() => fleet.locate('bank')).toMatchObject({ cluster: target })
+      }
+      await Promise.all([arrive(), ...victims.map((i) => bank.restart(i))])
       source = target
     }
     await bank.acknowledgeMore(20)
