@@ -2,15 +2,15 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as archives from '@quorumlite/archive'
 import { type Clock, systemClock } from '@quorumlite/runtime'
-import { archiveUrlOf } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { backupFleet } from '../../../packages/quorumlite/src/archive/backup-fleet.ts'
+import { runFleetArchiver } from '../../../packages/quorumlite/src/archive/run-fleet-archiver.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { sample, sha256Of, temporaryDirectory } from '../archive/archived-cluster.ts'
 import { startFleet } from './start-fleet.ts'
 
-async function setUp() {
-  const test = await startFleet()
+async function setUp(clusters = 2) {
+  const test = await startFleet({ clusters })
   const { world, fleet, run } = test
   const s3 = new FakeS3(world.clock)
   const directory = temporaryDirectory()
@@ -35,18 +35,12 @@ async function setUp() {
 }
 
 test('one URL restores a database from the cluster in which it was at that time', async () => {
-  const { world, fleet, run, create, copiesOf, s3, clock, restore, write } = await setUp()
+  const { world, fleet, run, create, copiesOf, s3, clock, restore, write } = await setUp(1)
   const stop = new AbortController()
-  const archivers = ['c1', 'c2'].map(async (name) =>
-    archives.runArchiver(await fleet.cluster(name), {
-      url: archiveUrlOf(s3.url, name),
-      ...s3.options,
-      clock: world.clock,
-      ltxEvery: '5s',
-      signal: stop.signal,
-    }),
-  )
-  await world.clock.advance(3_000)
+  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEvery: '5s' }
+  const archiving = runFleetArchiver(fleet, { ...options, signal: stop.signal })
+  await world.addCluster()
+  await world.clock.advance(13_000)
   await create('a', 'c1')
   const states = [await write('a')]
   for (const cluster of ['c2', 'c1', 'c2']) {
@@ -83,7 +77,7 @@ test('one URL restores a database from the cluster in which it was at that time'
     code: 'ARCHIVE_AMBIGUOUS',
   })
   stop.abort()
-  await run(Promise.all(archivers))
+  await run(archiving)
 })
 
 test('a backup, the retirement of a key and a decryption cover all clusters', async () => {

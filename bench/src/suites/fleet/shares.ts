@@ -94,9 +94,11 @@ async function readTotals(processes: ProcessFleet, fleet: Fleet): Promise<Share[
   const totals: Share[] = []
   for (const cluster of processes.clusterNames) {
     const client = await fleet.cluster(cluster)
+    const tenant = (await fleet.databases()).find((it) => it.cluster === cluster)
     for (const i of processes.indexesOf(cluster)) {
       const { nodeId, pid } = processes.nodes[i]!.ready
-      await client.query('SELECT 1', [], { readFrom: nodeId })
+      // A linearizable read waits until the node has applied all entries.
+      await client.database(tenant!.name).query('SELECT 1', [], { readFrom: nodeId })
       const [status, { metrics }] = [await client.status(nodeId), await client.metrics(nodeId)]
       totals.push({
         entries: status.lastIndex,

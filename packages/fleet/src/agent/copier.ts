@@ -32,7 +32,8 @@ export class Copier {
   readonly #advanced: Wakeup
   #stream: CommitStream | undefined
   #following: Promise<void> | undefined
-  #lastPutIndex = Infinity
+  /** The log index of this object's last entry in the target. Any later entry is another's write. */
+  #lastOwnIndex = Infinity
 
   constructor(clusters: Clusters, target: ClusterLink, copy: Copy, source: Found, scope: Deadline) {
     this.copy = copy
@@ -49,6 +50,7 @@ export class Copier {
     using deadline = this.#clusters.deadline(STEP_MS, this.#scope)
     const conditions = isComplete ? { checksum, pagesMax } : {}
     this.copy = await this.#target.place(this.copy, fields, deadline, conditions)
+    this.#lastOwnIndex = this.copy.placement.revision
   }
 
   /**
@@ -180,8 +182,8 @@ export class Copier {
     using deadline = this.#clusters.deadline(STEP_MS, this.#scope)
     const value = { name, revision: placement.revision, pages, isChecked }
     const { index } = await this.#target.client.submit({ kind: 'putCommit', value }, deadline)
-    const isShared = index > this.#lastPutIndex + 1
-    this.#lastPutIndex = index
+    const isShared = index > this.#lastOwnIndex + 1
+    this.#lastOwnIndex = index
     if (yields && isShared)
       await deadline.sleep(Math.min((clock.nowMs() - startMs) * PAUSE_RATIO, PAUSE_MS_MAX))
   }

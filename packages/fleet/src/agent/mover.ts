@@ -3,7 +3,14 @@
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, type Placement, QuorumliteError } from '@quorumlite/wire'
-import { type ClusterLink, type Copy, hasCode, ignoring } from '../clusters/cluster-link.ts'
+import {
+  type ClusterLink,
+  type Copy,
+  hasCode,
+  ignoring,
+  STATUS_REQUEST,
+  within,
+} from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { type Found, follows } from '../routing/mirrors.ts'
 import type { Router } from '../routing/router.ts'
@@ -14,6 +21,8 @@ const LAG_MS = 100
 /** Slow disks or links never get that close. After this many attempts, ten times as much is enough. */
 const CLOSE_ATTEMPTS = 10
 const RETRY_MS = 250
+/** A move waits for the checkpoints of its target for as long as its pages took, and at most this long. */
+const CHECKPOINT_MS_MAX = 10_000
 /** A move fails after this many rounds of pages, or refusals of a busy database. */
 const SETBACKS_MAX = 20
 /** A move fails if it has made no progress for this long, unless its copy is sealed. */
@@ -78,16 +87,37 @@ export class Mover {
     using attempt = clusters.deadline(Infinity, scope)
     const copier = new Copier(clusters, own, { ...copy, placement }, source, attempt)
     try {
+      const beganMs = clusters.clock.nowMs()
       await copier.copyPages(this.#setbacks > 0)
       this.#advancedAtMs = clusters.clock.nowMs()
       void copier.follow()
-      if (copy.placement.state === 'arriving') return await this.#handOver(copier, source)
+      if (copy.placement.state === 'arriving') {
+        await this.#awaitCheckpoints(Math.min(this.#advancedAtMs - beganMs, CHECKPOINT_MS_MAX))
+        return await this.#handOver(copier, source)
+      }
       await copier.reach(source.position.index)
       await copier.stop()
       await copier.place({ state: 'created', peer: undefined, ...NO_PROGRESS }, true)
     } finally {
       attempt.end(new QuorumliteError('ABORTED', 'the attempt has ended'))
     }
+  }
+
+  /**
+   * Waits until the nodes of this cluster have stored the copied pages, but not for longer than
+   * `limitMs`. A checkpoint slows each commit of the switch, for which the writes of the source wait.
+   */
+  async #awaitCheckpoints(limitMs: number): Promise<void> {
+    const { clusters, own, scope } = this.#options
+    if (limitMs < RETRY_MS) return
+    using deadline = clusters.deadline(limitMs, scope)
+    const isWriting = ({ nodeId }: { nodeId: number }): Promise<boolean> =>
+      within(deadline, (it) => own.client.requestNode(nodeId, STATUS_REQUEST, 'status', it)).then(
+        ({ storage }) => storage.checkpointRunning,
+        () => false,
+      )
+    do await scope.sleep(RETRY_MS)
+    while ((await Promise.all(own.client.members.map(isWriting))).includes(true))
   }
 
   async #handOver(copier: Copier, source: Found): Promise<void> {

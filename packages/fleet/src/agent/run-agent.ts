@@ -6,7 +6,13 @@ import { type Deadline, Semaphore } from '@quorumlite/client/internal'
 import { onAbort } from '@quorumlite/runtime'
 import { type FleetCluster, QuorumliteError } from '@quorumlite/wire'
 import { isUnderway } from '../changes/move-database.ts'
-import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
+import {
+  type ClusterLink,
+  hasCode,
+  type Listing,
+  STATUS_REQUEST,
+  within,
+} from '../clusters/cluster-link.ts'
 import { Clusters, type ClustersOptions, type Seed } from '../clusters/clusters.ts'
 import { Controller, REGISTER_MS } from '../controller/controller.ts'
 import { Router } from '../routing/router.ts'
@@ -77,9 +83,8 @@ class Agent {
       try {
         using deadline = clusters.deadline(STEP_MS, scope)
         // A status is answered without a majority, so an idle agent costs the cluster nothing.
-        const request = { kind: 'status', value: { withoutDatabases: true } } as const
         const { fleet } = await within(deadline, (it) =>
-          own.client.requestLeader(request, 'status', it),
+          own.client.requestLeader(STATUS_REQUEST, 'status', it),
         )
         if (fleet?.changedIndex !== this.#seenIndex)
           await this.#start(await own.list('unsettled', deadline), deadline)

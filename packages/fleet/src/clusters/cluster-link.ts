@@ -136,6 +136,9 @@ export class ClusterLink {
   }
 }
 
+/** Asks a node for its status, without the list of its databases. */
+export const STATUS_REQUEST = { kind: 'status', value: { withoutDatabases: true } } as const
+
 /** The state machine sets these fields. */
 const UNSET = { revision: 0, changedAtMs: 0 }
 const WITHOUT_FLEET: Placement = { state: 'active', identity: '', generation: 0, ...UNSET }

@@ -1,5 +1,5 @@
 import type { Deadline } from '@quorumlite/client/internal'
-import { type Copy, type Listing, within } from '../clusters/cluster-link.ts'
+import { type Copy, type Listing, within, STATUS_REQUEST } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { Directory } from '../clusters/directory.ts'
 
@@ -64,11 +64,7 @@ export class Leftovers {
 /** Whether the archive of a cluster, if it has one, has all commits that are older than `ageMs`. */
 async function hasArchived({ link }: Listing, ageMs: number, deadline: Deadline): Promise<boolean> {
   const { archive, archiveCheck } = await within(deadline, (options) =>
-    link.client.requestLeader(
-      { kind: 'status', value: { withoutDatabases: true } },
-      'status',
-      options,
-    ),
+    link.client.requestLeader(STATUS_REQUEST, 'status', options),
   )
   if (!archive) return !archiveCheck
   // Half of the age allows for a first sight of the copy shortly before its activation.

@@ -18,7 +18,7 @@ interface Snapshot {
   progress: NonNullable<SyncStatus['progress']>
 }
 
-/** Its caller has to wait for each call before it makes the next. */
+/** The queue and the copy of a device. A caller has to wait for each call before it makes the next. */
 export class DeviceStore {
   readonly queue: MutationQueue
   readonly #files: DeviceFiles

@@ -14,7 +14,7 @@ import {
 import { type IdbDatabase, type IdbRequest, type IdbStore, platform } from '../platform.ts'
 import { resultCodeOf } from './browser-storage.ts'
 
-/** Its keys are `[file, page number]`, from 0. */
+/** The object store of all pages. A key is `[file, page number]`, and the first page has number 0. */
 const STORE = 'pages'
 /** SQLite's default. It writes a database only in whole pages. */
 const PAGE_BYTES = 4096
