@@ -38,9 +38,15 @@ test('one URL restores a database from the cluster in which it was at that time'
   const { world, fleet, run, create, copiesOf, s3, clock, restore, write } = await setUp(1)
   const stop = new AbortController()
   const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEvery: '5s' }
-  const archiving = runFleetArchiver(fleet, { ...options, signal: stop.signal })
+  const archivers = new Map<string | undefined, string>()
+  const archiving = runFleetArchiver(fleet, {
+    ...options,
+    signal: stop.signal,
+    onStatus: ({ cluster, state }) => archivers.set(cluster, state),
+  })
   await world.addCluster()
-  await world.clock.advance(13_000)
+  const isArchived = (cluster: string): boolean => archivers.get(cluster) === 'following'
+  await world.until(() => ['c1', 'c2'].every(isArchived), 'archiver for each cluster')
   await create('a', 'c1')
   const states = [await write('a')]
   for (const cluster of ['c2', 'c1', 'c2']) {
@@ -48,6 +54,8 @@ test('one URL restores a database from the cluster in which it was at that time'
     states.push(await write('a'))
   }
   const check = async (): Promise<archives.Archive> => {
+    // An archiver confirms a time without writes only with its next round.
+    await world.clock.advance(10_000)
     const copy = s3.copy()
     const archive = await archives.openArchive(copy.url, { ...copy.options, clock })
     for (const { at, position, sha256 } of states) {
@@ -60,7 +68,6 @@ test('one URL restores a database from the cluster in which it was at that time'
   await check()
   await world.until(() => copiesOf('a').length === 1, 'drop of the released copies')
   await run(fleet.dropDatabase('a'))
-  await world.clock.advance(10_000)
   const archive = await check()
   const listed = (await archive.list()).flatMap(({ cluster, databases }) =>
     databases.map(({ name, placement }) => `${cluster} ${name} ${placement?.state ?? ''}`.trim()),
