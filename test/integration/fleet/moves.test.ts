@@ -90,6 +90,22 @@ test('a read-only transaction outlasts a move, until the former copy is dropped'
   expect(await codeOf(tx.query('select * from t'))).toBe('SNAPSHOT_TOO_OLD')
 })
 
+test('a copy succeeds although its template moves meanwhile', async () => {
+  const { world, fleet, run, create } = await startFleet({ clusters: 3 })
+  await create('template', 'c1')
+  await run(fleet.database('template').execute('insert into t values (randomblob(1000000))'))
+  world.network.setDelay({ minMs: 5, maxMs: 10 })
+  // With each delay, the template leaves at another step of the copy.
+  for (let round = 0; round < 8; round++) {
+    const moving = fleet.move('template', round % 2 ? 'c1' : 'c2')
+    await world.clock.advance(round * 40)
+    const name = `copy-${round}`
+    await run(Promise.all([moving, fleet.copyDatabase('template', name, { cluster: 'c3' })]))
+    const rows = await run(fleet.database(name).query('select length(v) n from t'))
+    expect(rows).toEqual([{ n: 1_000_000 }])
+  }
+})
+
 test('a target without room refuses a move before it copies anything', async () => {
   const { world, fleet, run, codeOf, create, copiesOf } = await startFleet({
     node: { limits: { diskReserveBytes: 1_000_000 } },

@@ -27,6 +27,13 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
         "return 'code' in first ||",
       ],
     },
+    'rolls back after a very large write runs again': {
+      'a rollback after a very large write loses the transaction': [
+        'node/src/replica/writes/write-service.ts',
+        'basis.term === epochs.term && !epochs.holds(basis) ? readsOutdated() : unconfirmed()',
+        'basis.term !== epochs.term ? readsOutdated() : unconfirmed()',
+      ],
+    },
     'keeps the time and the random values of each statement': {
       'later statements continue the random values of a concurrent transaction': [
         ENGINE,

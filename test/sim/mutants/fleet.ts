@@ -1,4 +1,4 @@
-import { mutantsOf, type Mutant } from './mutant.ts'
+import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 const MOVER = 'fleet/src/agent/mover.ts'
 const LEFTOVERS = 'fleet/src/controller/leftovers.ts'
@@ -81,4 +81,29 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
       ],
     },
   ),
+  ...mutantsOfTests('test/integration/fleet/moves.test.ts', {
+    'a read-only transaction outlasts a move': {
+      'a read that outlasts a move is told that its database was dropped': [
+        'node/src/replica/apply/apply-queue.ts',
+        "hasMoved = placement?.state === 'released'",
+        "hasMoved = placement?.state === 'sealed'",
+      ],
+    },
+    'a copy succeeds although its template moves meanwhile': {
+      'a copy gives up when its template has moved': [
+        'fleet/src/agent/copier.ts',
+        'this.copy.placement.copyOf ? needsRound() : sourceIsGone()',
+        'sourceIsGone()',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/integration/fleet/recovery.test.ts', {
+    'and dropped stays dropped after a recovery': {
+      'a recovery brings back a database that was moved and dropped': [
+        'fleet/src/controller/resolve-copies.ts',
+        '${placement.generation + 1}',
+        '${placement.generation}',
+      ],
+    },
+  }),
 ]
