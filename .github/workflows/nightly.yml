@@ -10,6 +10,10 @@ permissions:
 
 jobs:
   long-runs:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, programs, protocols, clusters, mutants, coverage]
     runs-on: ubuntu-latest
     # Debian 12, whose compiler reproduces the WebAssembly files. The script installs it as root.
     container:
@@ -29,4 +33,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/nightly
+      - run: .ci/nightly ${{ matrix.part }}

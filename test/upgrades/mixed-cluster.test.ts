@@ -55,6 +55,7 @@ afterEach(() => cluster[Symbol.asyncDispose]())
 
 test.runIf(release)(
   `snapshots in both directions, and ${ROUNDS} rounds of SIGKILL under leaders of both releases, lose and duplicate nothing`,
+  { tags: ['nightly'], timeout: (ROUNDS + 5) * ROUND_TIMEOUT_MS },
   async () => {
     const random = createSeededRandom(SEED)
     cluster = await ProcessCluster.prepare(3)
@@ -90,7 +91,6 @@ test.runIf(release)(
     await acknowledgeMore(cluster, load, 20)
     await expectExactlyOnce(cluster, load, client)
   },
-  (ROUNDS + 5) * ROUND_TIMEOUT_MS,
 )
 
 test.runIf(release)(

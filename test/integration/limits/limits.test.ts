@@ -53,26 +53,30 @@ test('the page has the names and values of the code', () => {
   )
 })
 
-test.each(ENTRIES)('beyond $name, another client still writes', async ({ name, code }) => {
-  const { exceed, cluster: options } = CASES[name]!
-  const cluster = await InlineCluster.start({ seed: 1, ...options })
-  const [client, other] = [await cluster.connect(), await cluster.connect()]
-  await cluster.run(other.batch(['create table t(v)', 'create table other(v)']))
-  let peers = 0
-  const openRaw = async (token?: string): Promise<RawClient> =>
-    RawClient.open(cluster, await cluster.awaitLeader(), `raw-${peers++}`, undefined, token)
-  const stop = new AbortController()
-  const gapMs = longestGapMs(cluster, other, stop.signal)
+test.each(ENTRIES)(
+  'beyond $name, another client still writes',
+  { tags: ['nightly'] },
+  async ({ name, code }) => {
+    const { exceed, cluster: options } = CASES[name]!
+    const cluster = await InlineCluster.start({ seed: 1, ...options })
+    const [client, other] = [await cluster.connect(), await cluster.connect()]
+    await cluster.run(other.batch(['create table t(v)', 'create table other(v)']))
+    let peers = 0
+    const openRaw = async (token?: string): Promise<RawClient> =>
+      RawClient.open(cluster, await cluster.awaitLeader(), `raw-${peers++}`, undefined, token)
+    const stop = new AbortController()
+    const gapMs = longestGapMs(cluster, other, stop.signal)
 
-  const exceeded = exceed({ cluster, client, openRaw })
-  const message: unknown = expect.stringContaining(`(${describeLimit(name)})`)
-  await (code ? expect(exceeded).rejects.toMatchObject({ code, message }) : exceeded)
+    const exceeded = exceed({ cluster, client, openRaw })
+    const message: unknown = expect.stringContaining(`(${describeLimit(name)})`)
+    await (code ? expect(exceeded).rejects.toMatchObject({ code, message }) : exceeded)
 
-  stop.abort()
-  expect(await cluster.run(gapMs)).toBeLessThanOrEqual(GAP_MS_MAX)
-  expect(cluster.failures).toEqual([])
-  await cluster.close()
-})
+    stop.abort()
+    expect(await cluster.run(gapMs)).toBeLessThanOrEqual(GAP_MS_MAX)
+    expect(cluster.failures).toEqual([])
+    await cluster.close()
+  },
+)
 
 /** Writes until `signal` aborts, and once after that. */
 async function longestGapMs(
