@@ -34,7 +34,13 @@ export async function measureMovePauses(options: SuiteOptions): Promise<Result[]
 async function measurePauses(name: string, mib: number, options: SuiteOptions): Promise<Result[]> {
   const { repeats, warmUpSeconds, progress } = options
   await using processes = await ProcessFleet.create()
-  const fleet = await startWithDatabase(processes, mib, progress)
+  const fleet = await start(processes)
+  // The clusters share the cores and the disk of one machine, which delays writes without any move.
+  await fleet.createDatabase('beside', { cluster: 'c2' })
+  const beside = await NumberedWrites.start(fleet.database('beside'), CALLERS, REST_MS)
+  await pause(warmUpSeconds * 1000)
+  const filling = await beside.pausesDuring(() => fill(fleet, mib, progress))
+  await beside.stopAndCheck()
   const writes = await NumberedWrites.start(fleet.database('moving'), CALLERS, REST_MS)
   await pause(warmUpSeconds * 1000)
   const moves: (Pauses & { seconds: number })[] = []
@@ -57,26 +63,21 @@ async function measurePauses(name: string, mib: number, options: SuiteOptions): 
   await writes.stopAndCheck()
   const referenceMs = medianOf(transfersMs)
   const reference = `leadership transfer, worst ${Math.round(Math.max(...transfersMs))} ms`
-  const row = (what: string, pausesMs: number[]): Result => {
+  const moveSeconds = medianOf(moves.map(({ seconds }) => seconds))
+  const row = (what: string, key: keyof Pauses, more?: Record<string, number>): Result => {
+    const pausesMs = moves.map((it) => it[key])
     const [pauseMs, worstMs] = [medianOf(pausesMs), Math.max(...pausesMs)]
     const ratio = pauseMs / referenceMs
-    const moveSeconds = medianOf(moves.map(({ seconds }) => seconds))
     return {
       name: `${name}, ${what}`,
       callers: CALLERS,
-      extra: { pauseMs, worstMs, referenceMs, moveSeconds, ratio },
+      extra: { pauseMs, worstMs, referenceMs, moveSeconds, ratio, ...more },
       reference: againstBar(reference, ratio, { max: 3 }),
     }
   }
   return [
-    row(
-      'at the switch',
-      moves.map((it) => it.switchMs),
-    ),
-    row(
-      'longest write of the whole move',
-      moves.map((it) => it.longestMs),
-    ),
+    row('at the switch', 'switchMs'),
+    row('longest write of the whole move', 'longestMs', { besideFillMs: filling.longestMs }),
   ]
 }
 
@@ -87,7 +88,8 @@ export async function measureNeighbours(options: SuiteOptions): Promise<Result[]
   const name = `neighbours: ${mib} MiB move`
   if (!options.selects(name)) return []
   await using processes = await ProcessFleet.create()
-  const fleet = await startWithDatabase(processes, mib, progress)
+  const fleet = await start(processes)
+  await fill(fleet, mib, progress)
   const neighbours = new Map<string, NumberedWrites>()
   for (const cluster of processes.clusterNames) {
     await fleet.createDatabase(`in-${cluster}`, { cluster })
@@ -127,16 +129,14 @@ async function ratesDuring(
   return { rates: writes.map((it, i) => (it.acknowledged - before[i]!) / seconds), seconds }
 }
 
-/** Starts two clusters, and fills the database `moving` in the first. */
-async function startWithDatabase(
-  processes: ProcessFleet,
-  mib: number,
-  progress: SuiteOptions['progress'],
-): Promise<Fleet> {
+async function start(processes: ProcessFleet): Promise<Fleet> {
   await processes.grow(2)
-  const fleet = await processes.connect()
+  return processes.connect()
+}
+
+/** Creates and fills the database `moving` in the first cluster. */
+async function fill(fleet: Fleet, mib: number, progress: SuiteOptions['progress']): Promise<void> {
   await fleet.createDatabase('moving', { cluster: 'c1' })
   await fillDatabase(fleet.database('moving'), mib, progress)
   await untilCheckpointed(await fleet.cluster('c1'))
-  return fleet
 }
