@@ -109,7 +109,7 @@ export class InlineFleet {
 
   /** As `connect`, for tests that advance the clock themselves. */
   async connecting(options: Partial<ConnectOptions> = {}, peerId?: string): Promise<Fleet> {
-    const groups = this.#seeds().map(({ addresses }) => addresses)
+    const groups = this.seeds.map(({ addresses }) => addresses)
     const all = { ...this.#process(peerId ?? `user-${this.#processes++}`), ...options }
     const { fleet } = await joinFleet(all, options.addresses ? [options.addresses] : groups, [])
     this.#clients.push(fleet)
@@ -125,11 +125,10 @@ export class InlineFleet {
     await this.home.until(condition, what, limitMs)
   }
 
-  /** Starts an agent of a cluster. Tests use it for a second one, beside that of the leader. */
-  startAgent(name: string): Agent {
+  /** Starts an agent of a cluster. Tests use it for a second one, or for one with a wrong list. */
+  startAgent(name: string, seeds: readonly Seed[] = this.seeds): Agent {
     const peerId = `${name}-agent-${this.#processes++}`
     const clock = (this.#options.agentClock ?? createStoppableClock)(this.clock)
-    const seeds = this.#seeds()
     const own = seeds.find((seed) => seed.name === name)!
     const options = toClustersOptions({ ...this.#process(peerId), clock }, seeds)
     const { signal } = new AbortController()
@@ -184,7 +183,7 @@ export class InlineFleet {
     }
   }
 
-  #seeds(): Seed[] {
+  get seeds(): Seed[] {
     return [...this.clusters].map(([name, { machines }]) => ({
       name,
       addresses: machines.map(({ peerId }) => address(peerId)),

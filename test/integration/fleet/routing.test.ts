@@ -132,3 +132,22 @@ test('a global database can be attached anywhere, and shows every acknowledged w
   expect(await codeOf(count())).toBe('DATABASES_APART')
   expect(world.problems).toEqual([])
 })
+
+test.each([0, 1])(
+  'agents whose list has lost cluster %i report it, and change nothing',
+  async (lost) => {
+    const { world, fleet, run, create } = await startFleet({ clusters: 3 })
+    await create('a', 'c2')
+    const layout = async (): Promise<unknown> =>
+      (await run(fleet.overview())).clusters.map(({ name, addresses }) => [name, addresses])
+    const before = await layout()
+    const seeds = world.seeds.toSpliced(lost, 1).map((it, i) => ({ ...it, name: `c${i + 1}` }))
+    const agents = seeds.slice(lost).map(({ name }) => world.startAgent(name, seeds))
+    await world.clock.advance(10_000)
+    for (const agent of agents) agent.kill()
+    expect(world.problems).toContainEqual(expect.stringContaining('for cluster c2 belong to c3'))
+    expect(await layout()).toEqual(before)
+    await run(fleet.move('a', 'c3'))
+    expect(await run(fleet.database('a').query('select * from t'))).toEqual([])
+  },
+)

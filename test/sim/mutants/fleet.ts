@@ -97,6 +97,15 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/fleet/routing.test.ts', {
+    'report it, and change nothing': {
+      'an agent takes its cluster for another one': [
+        'fleet/src/clusters/cluster-link.ts',
+        '    if (misnamed) throw misnamed\n',
+        '',
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/fleet/recovery.test.ts', {
     'and dropped stays dropped after a recovery': {
       'a recovery brings back a database that was moved and dropped': [

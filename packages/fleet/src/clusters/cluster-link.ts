@@ -66,6 +66,8 @@ export class ClusterLink {
       typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
     const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
     const { fleet, load, databasePagesMax } = list
+    const misnamed = misnamedCluster(this.name, fleet)
+    if (misnamed) throw misnamed
     const position = this.context.reads.observe(list.position)
     const timeline = toHex(position.timelineId)
     if (fleet) {
@@ -142,6 +144,21 @@ export const STATUS_REQUEST = { kind: 'status', value: { withoutDatabases: true 
 /** The state machine sets these fields. */
 const UNSET = { revision: 0, changedAtMs: 0 }
 const WITHOUT_FLEET: Placement = { state: 'active', identity: '', generation: 0, ...UNSET }
+
+/**
+ * Returns an error if a cluster has another name than the one for which this process takes it. A
+ * list of peers that has lost or reordered entries would otherwise confuse two clusters.
+ */
+export function misnamedCluster(
+  name: string,
+  fleet: FleetState | undefined,
+): QuorumliteError | undefined {
+  if (!name || !fleet?.cluster || fleet.cluster === name) return undefined
+  const message = `the nodes that the option fleet takes for cluster ${name} belong to ${fleet.cluster}`
+  const hint =
+    'Give fleet.peers its former order, with the entries of drained clusters, or correct fleet.cluster. Only nodes with empty directories can get another name.'
+  return new QuorumliteError('INVALID_ARGUMENT', message, { hint })
+}
 
 export function hasCode(error: unknown, ...codes: ErrorCode[]): error is QuorumliteError {
   return error instanceof QuorumliteError && codes.includes(error.code)

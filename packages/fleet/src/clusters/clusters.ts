@@ -1,5 +1,5 @@
 import type { Client } from '@quorumlite/client'
-import { Deadline } from '@quorumlite/client/internal'
+import { Deadline, fleetStateOf } from '@quorumlite/client/internal'
 import { AbortScope, type Clock, type Random } from '@quorumlite/runtime'
 import {
   type FleetCluster,
@@ -8,7 +8,13 @@ import {
   QuorumliteError,
   toHex,
 } from '@quorumlite/wire'
-import { ClusterLink, ignoring, type Listing, type Selection } from './cluster-link.ts'
+import {
+  ClusterLink,
+  ignoring,
+  type Listing,
+  misnamedCluster,
+  type Selection,
+} from './cluster-link.ts'
 
 export interface ClustersOptions {
   /** Opens the client of one cluster. */
@@ -230,7 +236,12 @@ export class Clusters {
     }
     const connecting = this.#options
       .connect(seed.addresses, this.#closing.signal)
-      .then((client) => {
+      .then(async (client) => {
+        const misnamed = misnamedCluster(name, fleetStateOf(client))
+        if (misnamed) {
+          await client.close()
+          throw misnamed
+        }
         this.#opened.add(client)
         return this.#links.get(name) ?? this.adopt(name, client, true)
       })

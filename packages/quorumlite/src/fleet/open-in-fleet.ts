@@ -1,7 +1,15 @@
 // What `open` does for its option `fleet`. It imports this file only if that option is given.
 
+import { fleetStateOf } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
-import { Clusters, type Fleet, FleetClient, joinFleet, toClustersOptions } from '@quorumlite/fleet'
+import {
+  Clusters,
+  type Fleet,
+  FleetClient,
+  joinFleet,
+  misnamedCluster,
+  toClustersOptions,
+} from '@quorumlite/fleet'
 import {
   type NodeHealth,
   type NodeInfo,
@@ -63,7 +71,12 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
       signal: starting.signal,
     },
     options.archive,
-  )
+  ).then(async (node) => {
+    const misnamed = misnamedCluster(own.name, fleetStateOf(node.client))
+    if (!misnamed) return node
+    await node.close()
+    throw misnamed
+  })
   const failure = await Promise.race([opening, routed]).then(
     () => undefined,
     (error: unknown) => ({ error }),
