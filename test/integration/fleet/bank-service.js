@@ -10,6 +10,8 @@ import { open, sql } from 'quorumlite'
 const ACCOUNTS = 10
 /** Seven processes share the machine. Without this pause, their transfers would starve the moves. */
 const PAUSE_MS = 50
+/** ProcessFleet gives up a start after a minute, and then shows what the process has printed. */
+const COMPLAINT_MS = 55_000
 const CHECK = `select (select sum(balance) from account) as total,
   (select count(*) from transfer where id = ?) as found`
 
@@ -18,7 +20,10 @@ const { values } = parseArgs({
   options: Object.fromEntries(flags.map((flag) => [flag, { type: 'string' }])),
   allowPositionals: true,
 })
+let waitsFor = 'open()'
+const complaint = setTimeout(() => console.error(`still waiting: ${waitsFor}`), COMPLAINT_MS)
 const ql = await open({
+  onWaiting: (reason) => (waitsFor = reason),
   dataDir: values.data,
   name: values.name,
   listen: [values.listen],
@@ -44,7 +49,8 @@ process.once('SIGTERM', async () => {
   await ql.close()
 })
 // Outside the home, `open` may resolve before the node has started.
-while (!ql.health().ready) await pause(PAUSE_MS)
+for (; !ql.health().ready; await pause(PAUSE_MS)) waitsFor = JSON.stringify(ql.health())
+clearTimeout(complaint)
 report(JSON.stringify({ ...ql.node, pid: process.pid }))
 
 /** The line is in the pipe before the call returns, so SIGKILL cannot lose it. */

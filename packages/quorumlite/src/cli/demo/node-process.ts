@@ -81,7 +81,10 @@ export class NodeProcess {
     if (typeof ready === 'string') {
       return new NodeProcess(child, JSON.parse(ready) as ReadyLine, exited)
     }
-    throw new QuorumliteError('UNAVAILABLE', `a node did not start:\n${errors.join('\n')}`)
+    const end = child.killed
+      ? `within ${START_TIMEOUT_MS / 1000} s`
+      : `(it ended with ${child.signalCode ?? `exit code ${ready}`})`
+    throw new QuorumliteError('UNAVAILABLE', `a node did not start ${end}:\n${errors.join('\n')}`)
   }
 
   get running(): boolean {
