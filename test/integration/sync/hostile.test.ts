@@ -231,6 +231,33 @@ describe('a user', () => {
       await first.body!.cancel()
       expect((await service.send('ann', 'pull')).status).toBe(200)
     }))
+
+  test('has a limited size of pushes in progress, and gets it back when they end', () =>
+    run(async (context) => {
+      let open!: () => void
+      const gate = new Promise<void>((resolve) => (open = resolve))
+      let waiting = 0
+      const schema = v.pipeAsync(
+        v.unknown(),
+        v.transformAsync(() => (waiting++, gate)),
+      )
+      const mutations = defineMutations({ wait: mutation(schema, () => Promise.resolve()) })
+      await using service = await SyncService.start(context, { ...THEATRE, mutations })
+      const body = JSON.stringify(pushOf('wait', null)).padEnd(2 ** 20)
+      const push = (user: string, device: number): Promise<string> =>
+        outcomeOf(service.send(user, `push?protocol=1&name=test&device=${device}`, body))
+      const admitted = [1, 2, 3, 4].map((device) => push('ann', device))
+      await service.until(() => waiting === 4)
+
+      let outcome: string | undefined
+      void push('ann', 5).then((it) => (outcome = it))
+      await service.until(() => outcome ?? waiting > 4)
+      admitted.push(push('bob', 1))
+      open()
+      expect(outcome).toBe('503 UNAVAILABLE')
+      expect(new Set(await Promise.all(admitted))).toEqual(new Set(['200 1']))
+      expect(await push('ann', 5)).toBe('200 1')
+    }))
 })
 
 test('a device learns nothing of tables that are not listed, and nothing of old values', () =>

@@ -8,7 +8,7 @@ import { originOf } from '@quorumlite/client/internal'
 import { AbortScope, onAbort } from '@quorumlite/runtime'
 import { foldName, QuorumliteError } from '@quorumlite/wire'
 import { SyncError, type SyncProblem } from '../api/sync-error.ts'
-import type { PushResponse, Welcome } from '../protocol/messages.ts'
+import { PUSH_BYTES_MAX, type PushResponse, type Welcome } from '../protocol/messages.ts'
 import { DeviceStream } from './device-stream.ts'
 import { handlePush, parsePush } from './handle-push.ts'
 import {
@@ -20,6 +20,7 @@ import {
 } from './http-messages.ts'
 import { checkHandlerOptions, type SyncAccess, type SyncHandlerOptions } from './options.ts'
 import { SharedFeed } from './shared-feed.ts'
+import { UserQuota } from './user-quota.ts'
 
 /** Answers the requests of devices. It keeps no state of its own, so any number can serve one cluster. */
 export interface SyncHandler extends AsyncDisposable {
@@ -52,6 +53,8 @@ export interface SyncHandler extends AsyncDisposable {
 /** A stream lasts for this long after its user has lost the right to it, plus at most a heartbeat. */
 const AUTHORIZATION_MS = 60_000
 const USER_CHARS_MAX = 256
+/** Parsed JSON can take thirty times the memory of its text, so a user's pushes are limited in sum. */
+const PUSH_CHARS_PER_USER_MAX = 4 * PUSH_BYTES_MAX
 /** Errors of the driver that are not marked as retryable, and need no attention either. */
 const PASSING_CODES = /^(ABORTED|CLOSED|CURSOR_|OUTCOME_UNKNOWN|TRANSACTION_LOST|TIMELINE_CHANGED)/
 
@@ -102,7 +105,8 @@ class Handler {
   readonly #cursorPrefix: string
   readonly #onError: (error: unknown) => void
   readonly #feeds = new Map<string, SharedFeed>()
-  readonly #requestsOfUsers = new Map<string, number>()
+  readonly #requests: UserQuota
+  readonly #pushChars = new UserQuota(PUSH_CHARS_PER_USER_MAX, 'large pushes in progress')
   readonly #pushes = new Set<Promise<unknown>>()
   readonly #closed = new AbortController()
 
@@ -113,6 +117,7 @@ class Handler {
     const hash = createHash('sha256').update(JSON.stringify([...this.#tables]))
     this.#cursorPrefix = `${hash.digest('hex').slice(0, 12)}.`
     this.#onError = options.onError ?? console.error
+    this.#requests = new UserQuota(options.requestsPerUserMax ?? 100, 'open requests')
   }
 
   async answer(request: Request, incoming: IncomingMessage | undefined): Promise<Response> {
@@ -151,8 +156,10 @@ class Handler {
   async #push(request: Request, { device }: DeviceRequest, access: SyncAccess): Promise<Response> {
     const { database, user, canWrite } = access
     if (canWrite !== true) throw new SyncError('PERMISSION_DENIED', 'this user may only read')
-    using _ = this.#countRequest(user)
-    const push = parsePush(await readBody(request))
+    using _request = this.#requests.take(user, 1)
+    const body = await readBody(request)
+    using _chars = this.#pushChars.take(user, body.length)
+    const push = parsePush(body)
     const context = {
       db: this.#client.database(database),
       identity: { user, device },
@@ -174,7 +181,7 @@ class Handler {
   ): Response {
     const db = this.#client.database(access.database)
     const { clock } = originOf(db)
-    const counted = this.#countRequest(access.user)
+    const counted = this.#requests.take(access.user, 1)
     const feed = this.#joinFeed(db)
     const ended = new AbortScope(this.#closed.signal, request.signal)
     onAbort(ended.signal, () => {
@@ -220,21 +227,6 @@ class Handler {
     if (--feed.users > 0) return
     feed.close()
     if (this.#feeds.get(feed.db.name) === feed) this.#feeds.delete(feed.db.name)
-  }
-
-  /** Counts a request against its user until the result is disposed. */
-  #countRequest(user: string): Disposable {
-    const counts = this.#requestsOfUsers
-    const count = counts.get(user) ?? 0
-    if (count >= (this.#options.requestsPerUserMax ?? 100))
-      throw new SyncError('UNAVAILABLE', 'this user has too many open requests')
-    counts.set(user, count + 1)
-    return {
-      [Symbol.dispose]() {
-        if (counts.get(user) === 1) counts.delete(user)
-        else counts.set(user, counts.get(user)! - 1)
-      },
-    }
   }
 
   /** Returns what the device is told of an error. That is never a text of the cluster or the service. */
