@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -117,6 +117,23 @@ test('a stream whose socket is closed no longer counts against its user', async 
     device.reconnect()
     expect(device.status.online).toBe(false)
   }
+})
+
+test('streams that wait behind another one end with their socket', async () => {
+  await createCounter('pipelined')
+  const { port, pathname } = new URL(url)
+  const path = `${pathname}pull?protocol=1&name=pipelined&device=a`
+  const accepted = once(server, 'connection')
+  const socket = connect(Number(port), '127.0.0.1')
+  socket.write(`GET ${path} HTTP/1.1\r\nhost: service\r\n\r\n`.repeat(5))
+  await once(socket, 'data')
+  socket.destroy()
+  const [peer] = (await accepted) as [Socket]
+  await new Promise((resolve) => peer.once('close', resolve))
+
+  const pulls = await Promise.all([1, 2, 3].map(() => fetch(new URL(path, url))))
+  for (const { body } of pulls) await body!.cancel()
+  expect(pulls.map(({ status }) => status)).toEqual([200, 200, 200])
 })
 
 test('a name cannot lead out of the directory', async () => {

@@ -17,6 +17,7 @@ import {
   readBody,
   respondError,
   respondEvents,
+  signalOfHangUp,
 } from './http-messages.ts'
 import { checkHandlerOptions, type SyncAccess, type SyncHandlerOptions } from './options.ts'
 import { SharedFeed } from './shared-feed.ts'
@@ -126,8 +127,9 @@ class Handler {
       const authorize = (): Promise<SyncAccess> => this.#authorize(request, parsed, incoming)
       const access = await authorize()
       if (this.#closed.signal.aborted) throw new SyncError('UNAVAILABLE', 'the server is stopping')
-      if (parsed.kind === 'pull') return this.#pull(request, parsed, access, authorize)
-      return await this.#push(request, parsed, access)
+      if (parsed.kind === 'push') return await this.#push(request, parsed, access)
+      const signal = incoming ? signalOfHangUp(incoming) : request.signal
+      return this.#pull(signal, parsed, access, authorize)
     } catch (error) {
       return respondError(this.#describe(error))
     }
@@ -174,7 +176,7 @@ class Handler {
   }
 
   #pull(
-    request: Request,
+    signal: AbortSignal,
     { device, after }: DeviceRequest,
     access: SyncAccess,
     authorize: () => Promise<SyncAccess>,
@@ -183,7 +185,7 @@ class Handler {
     const { clock } = originOf(db)
     const counted = this.#requests.take(access.user, 1)
     const feed = this.#joinFeed(db)
-    const ended = new AbortScope(this.#closed.signal, request.signal)
+    const ended = new AbortScope(this.#closed.signal, signal)
     onAbort(ended.signal, () => {
       counted[Symbol.dispose]()
       this.#leaveFeed(feed)

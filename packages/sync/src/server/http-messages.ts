@@ -1,5 +1,6 @@
 // Reads the requests of devices, and makes the responses.
 
+import type { IncomingMessage } from 'node:http'
 import { SyncError, type SyncErrorCode, type SyncProblem } from '../api/sync-error.ts'
 import { PROTOCOL, PUSH_BYTES_MAX } from '../protocol/messages.ts'
 
@@ -68,6 +69,21 @@ export async function readBody(request: Request): Promise<string> {
   }
   if (bytes <= PUSH_BYTES_MAX) return Buffer.concat(chunks).toString()
   throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_BYTES_MAX} bytes`)
+}
+
+/**
+ * Returns a signal that is aborted when the connection of a request closes. The response cannot tell
+ * that: Node never closes one that waits behind another on its connection (HTTP pipelining).
+ */
+export function signalOfHangUp(incoming: IncomingMessage): AbortSignal {
+  const { socket } = incoming
+  const hangUp = new AbortController()
+  const check = (): void => {
+    if (socket.destroyed) hangUp.abort()
+  }
+  incoming.once('close', check)
+  check()
+  return hangUp.signal
 }
 
 export function respondError(error: SyncProblem): Response {
