@@ -308,6 +308,23 @@ describe('a mutation on the server', () => {
     }))
 })
 
+test('a mutation that ends before a function that it has started fails as a whole', () =>
+  run(async (context) => {
+    const mutations = defineMutations({
+      async careless(tx, seats: number[], mutationContext) {
+        for (const seat of seats)
+          THEATRE.mutations.book(tx, { seat }, mutationContext).catch(() => 0)
+      },
+    })
+    await using service = await SyncService.start(context, { ...THEATRE, mutations })
+    const ann = await service.device('ann')
+    await expect(ann.mutate.careless([1, 2])).rejects.toMatchObject({
+      code: 'MUTATION_FAILED',
+      message: expect.stringContaining('await'),
+    })
+    expect(await ann.query(SEATS)).toEqual([])
+  }))
+
 test('a live query yields when its rows change, and ends with its signal', () =>
   run(async (context) => {
     await using service = await SyncService.start(context, THEATRE)

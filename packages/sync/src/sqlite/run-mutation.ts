@@ -14,16 +14,20 @@ export interface StatementRunner {
 
 /** Any other statement could end the transaction, or change the schema. */
 const KEYWORDS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
+const ENDED_EARLY =
+  'the mutation has ended before its statements: await each function that uses `tx`'
 
 /**
  * Runs `work`, whose statements run one after another. It throws what `work` throws, or the error
- * of a statement that is fatal or was not awaited. No statement runs after it has ended.
+ * of a statement that is fatal or was not awaited. No statement runs after it has ended. So it also
+ * throws if other code still waits for a statement then, because that code would be cut off midway.
  */
 export async function runMutation(
   work: (tx: MutationTransaction) => Promise<unknown>,
   runner: StatementRunner,
 ): Promise<void> {
   const failures: { readonly call: Call<unknown>; readonly error: unknown }[] = []
+  const running = new Set<Call<unknown>>()
   let fatal: { readonly error: unknown } | undefined
   let last: Promise<unknown> = Promise.resolve()
   let hasEnded = false
@@ -38,13 +42,21 @@ export async function runMutation(
     })
   }
   const enqueue = <T>(sql: string, params: SqlParameters, isQuery: boolean): Promise<T> => {
-    if (hasEnded) return Promise.reject(new SyncError('CLOSED', 'the mutation has ended'))
+    if (hasEnded) return Promise.reject(new SyncError('CLOSED', ENDED_EARLY))
     const result = last.then(async () => {
       const { changes, rows } = await run(sql, toSqlValues(params))
       return (isQuery ? rows : { changes, rows }) as T
     })
     const call = new Call<T>((resolve, reject) => void result.then(resolve, reject))
-    last = Promise.prototype.then.call(call, undefined, (error) => failures.push({ call, error }))
+    running.add(call)
+    last = Promise.prototype.then.call(
+      call,
+      () => running.delete(call),
+      (error) => {
+        running.delete(call)
+        failures.push({ call, error })
+      },
+    )
     return call
   }
 
@@ -58,9 +70,11 @@ export async function runMutation(
     thrown = { error }
   }
   hasEnded = true
+  const unfinished = [...running]
   await last
   const failure = fatal ?? thrown ?? failures.find(({ call }) => !call.isAwaited)
   if (failure) throw failure.error
+  if (unfinished.some((call) => call.isAwaited)) throw new SyncError('MUTATION_FAILED', ENDED_EARLY)
 }
 
 /** The promise of a statement. `await` calls the method `then` of a subclass, which notes that. */
