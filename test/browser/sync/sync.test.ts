@@ -304,6 +304,9 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
     for (const [options, failure] of [
       [`storage: 'missing opfs'`, /^SyncError UNSUPPORTED: .*use indexedDb\(\)/],
       [`worker: undefined`, /^SyncError INVALID_ARGUMENT: `worker`/],
+      [`header: () => ({})`, /^SyncError INVALID_ARGUMENT: `header` is not an option/],
+      [`headers: {}`, /^SyncError INVALID_ARGUMENT: `headers`/],
+      [`storage: 'misspelled option'`, /^SyncError INVALID_ARGUMENT: `localScheme`/],
       [`url: undefined`, /^SyncError INVALID_ARGUMENT: `url`/],
       [`name: '../x'`, /^SyncError INVALID_ARGUMENT: `name`/],
       [`worker: () => new Worker('/missing.js')`, /^SyncError WORKER_FAILED: .*did not load/],

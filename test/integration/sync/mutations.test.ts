@@ -325,6 +325,34 @@ test('a mutation that ends before a function that it has started fails as a whol
     expect(await ann.query(SEATS)).toEqual([])
   }))
 
+test('a mistake in the setup gets an error that names it', () =>
+  run(async (context) => {
+    await using service = await SyncService.start(context, THEATRE)
+    const afterBodyParser = async (url: string, init: RequestInit): Promise<Response> => {
+      const request = new Request(url, init)
+      await request.text()
+      return service.handler.fetch(request)
+    }
+    const refused = new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') })
+    for (const [options, message] of [
+      [{ header: () => ({}) }, '`header` is not an option'],
+      [{ headers: {} }, '`headers` has to be a function'],
+      [{ fetch: async () => new Response('<html>') }, 'http://service/sync does not come from'],
+      [
+        { fetch: async () => new Response('', { status: 404 }) },
+        'http://service/sync has answered with status 404',
+      ],
+      [{ fetch: () => Promise.reject(refused) }, 'ECONNREFUSED'],
+    ] as const)
+      await expect.soft(service.device('ann', options as never)).rejects.toThrow(message)
+
+    const ann = await service.device('ann', { fetch: afterBodyParser })
+    await expect.soft(ann.query({ sql: 'select 1' } as never)).rejects.toThrow('has to be a string')
+    await ann.mutate.book({ seat: 1 })
+    await service.until(() => ann.status.error)
+    expect(ann.status.error!.message).toContain('body parser')
+  }))
+
 test('a live query yields when its rows change, and ends with its signal', () =>
   run(async (context) => {
     await using service = await SyncService.start(context, THEATRE)

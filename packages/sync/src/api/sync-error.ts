@@ -53,6 +53,12 @@ export class SyncError extends Error implements SyncProblem {
   }
 }
 
+/** @throws SyncError INVALID_ARGUMENT if any options are left after the known ones were taken */
+export function refuseUnknownOptions(rest: object): void {
+  const [name] = Object.keys(rest)
+  if (name) throw new SyncError('INVALID_ARGUMENT', `\`${name}\` is not an option`)
+}
+
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

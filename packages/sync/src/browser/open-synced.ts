@@ -1,5 +1,5 @@
 import type { Mutations } from '../api/mutations.ts'
-import { SyncError } from '../api/sync-error.ts'
+import { refuseUnknownOptions, SyncError } from '../api/sync-error.ts'
 import type { SyncedDatabase } from '../api/synced-database.ts'
 import { createSyncedDatabase } from '../device/create-synced-database.ts'
 import { DeviceProxy } from './device-proxy.ts'
@@ -34,8 +34,11 @@ export interface BrowserSyncOptions extends TabWorkerOptions {
 export async function openSynced<M extends Mutations = Mutations>(
   options: BrowserSyncOptions,
 ): Promise<SyncedDatabase<M>> {
-  const { url, name, worker, headers, persist = true } = options
+  const { url, name, worker, headers, persist = true, ...rest } = options
   requireBrowser()
+  refuseUnknownOptions(rest)
+  if (headers && typeof headers !== 'function')
+    throw new SyncError('INVALID_ARGUMENT', '`headers` must be a function')
   if (typeof worker !== 'function')
     throw new SyncError('INVALID_ARGUMENT', '`worker` must be a function that starts a worker')
   if (typeof name !== 'string' || name === '')

@@ -3,7 +3,12 @@
 import type { Device, DeviceEvent, SyncOptions } from '../api/device.ts'
 import type { Row, SqlParameters } from '../api/mutations.ts'
 import type { DeviceFiles } from '../api/storage.ts'
-import { messageOf, SyncError, type SyncErrorCode } from '../api/sync-error.ts'
+import {
+  messageOf,
+  refuseUnknownOptions,
+  SyncError,
+  type SyncErrorCode,
+} from '../api/sync-error.ts'
 import type { Outcome, Rejection, SyncStatus } from '../api/synced-database.ts'
 import { encodeArgs } from '../protocol/json-values.ts'
 import { HEARTBEAT_MS } from '../protocol/messages.ts'
@@ -192,13 +197,28 @@ class LocalDevice implements Device {
   }
 }
 
-function checkOptions({ url, name, mutations, storage, retryMaxMs = 1 }: SyncOptions): void {
+function checkOptions(options: SyncOptions): void {
+  const {
+    url,
+    name,
+    mutations,
+    storage,
+    headers,
+    fetch,
+    localSchema,
+    retryMaxMs = 1,
+    ...rest
+  } = options
+  refuseUnknownOptions(rest)
   const problem = [
     typeof url !== 'string' && '`url` has to be a string',
     !/^\w[\w.-]{0,127}$/.test(name ?? '') &&
       '`name` has to be 1 to 128 letters, digits, `_`, `.` or `-`',
     !mutations && '`mutations` has to be the result of defineMutations',
     typeof storage?.open !== 'function' && '`storage` has to be a storage such as memory()',
+    !!headers && typeof headers !== 'function' && '`headers` has to be a function',
+    !!fetch && typeof fetch !== 'function' && '`fetch` has to be a function',
+    !!localSchema && typeof localSchema !== 'string' && '`localSchema` has to be a string',
     !(retryMaxMs > 0) && '`retryMaxMs` has to be positive',
   ].find((it): it is string => it !== false)
   if (problem) throw new SyncError('INVALID_ARGUMENT', problem)

@@ -50,7 +50,7 @@ export class ServerLink {
     for await (const chunk of this.#request('push', state, { body }, signal)) text += chunk
     const last = parse<PushResponse>(text)?.last
     if (typeof last === 'number') return last
-    throw notTheHandler()
+    throw this.#notTheHandler()
   }
 
   /** Yields the events after a cursor, or those of a snapshot. It ends only with an error. */
@@ -60,6 +60,7 @@ export class ServerLink {
     signal: AbortSignal,
   ): AsyncGenerator<ReceivedEvent, never> {
     let rest = ''
+    let hasEvents = false
     for await (const chunk of this.#request('pull', state, { after }, signal)) {
       const lines = chunk.split('\n')
       lines[0] = rest + lines[0]
@@ -67,10 +68,13 @@ export class ServerLink {
       for (const line of lines) {
         if (!line.startsWith('data:')) continue
         const event = parse<PullEvent>(line.slice('data:'.length))
-        if (!event) throw notTheHandler()
+        if (!event) throw this.#notTheHandler()
+        hasEvents = true
         yield { ...event, chars: line.length }
       }
     }
+    // Many servers answer an unknown path with their start page.
+    if (!hasEvents) throw this.#notTheHandler()
     throw new SyncError('UNAVAILABLE', 'the server has closed the connection')
   }
 
@@ -98,7 +102,7 @@ export class ServerLink {
             : { headers: { ...own, 'content-type': 'application/json' }, method: 'POST', body }),
         }),
       )
-      if (!response.ok) throw toError(response.status, await within(response.text()))
+      if (!response.ok) throw toError(url, response.status, await within(response.text()))
       reader = response.body!.getReader()
       const decoder = new TextDecoder()
       for (let read; !(read = await within(reader.read())).done;)
@@ -107,10 +111,19 @@ export class ServerLink {
     } catch (cause) {
       request.abort()
       if (cause instanceof SyncError) throw cause
-      throw new SyncError('UNAVAILABLE', `cannot reach the server: ${messageOf(cause)}`, { cause })
+      // The message of Node is always "fetch failed", and its cause has the reason.
+      const reason = (cause as { cause?: Error } | undefined)?.cause?.message || messageOf(cause)
+      throw new SyncError('UNAVAILABLE', `cannot reach ${url}: ${reason}`, { cause })
     } finally {
       reader?.cancel().catch(() => undefined)
     }
+  }
+
+  #notTheHandler(): SyncError {
+    return new SyncError(
+      'UNAVAILABLE',
+      `the answer of ${this.#options.url} does not come from the sync handler`,
+    )
   }
 
   /** Waits for `work`, but not beyond the time limit or the signal, which `work` may ignore. */
@@ -138,13 +151,9 @@ function parse<T>(text: string): T | undefined {
 }
 
 /** A response may also come from a proxy, or from a login in front of the handler. */
-function toError(status: number, text: string): SyncError {
+function toError(url: string, status: number, text: string): SyncError {
   const error = parse<{ error?: SyncProblem }>(text)?.error
   if (typeof error?.code === 'string') return new SyncError(error.code, error.message)
   const code = status === 401 ? 'AUTHENTICATION_FAILED' : 'UNAVAILABLE'
-  return new SyncError(code, `the server has answered with status ${status}`)
-}
-
-function notTheHandler(): SyncError {
-  return new SyncError('UNAVAILABLE', 'the answer does not come from the sync handler')
+  return new SyncError(code, `${url} has answered with status ${status}`)
 }

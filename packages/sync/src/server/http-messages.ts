@@ -29,6 +29,8 @@ const STREAM_HEADERS = {
   'x-accel-buffering': 'no',
 }
 
+const NO_BODY = 'the body cannot be read: mount the handler before any body parser'
+
 const encoder = new TextEncoder()
 
 /**
@@ -65,8 +67,9 @@ export async function readBody(request: Request): Promise<string> {
       chunks.push(chunk)
     }
   } catch (cause) {
-    throw new SyncError('MALFORMED', 'the body cannot be read', { cause })
+    throw new SyncError('MALFORMED', NO_BODY, { cause })
   }
+  if (bytes === 0) throw new SyncError('MALFORMED', NO_BODY)
   if (bytes <= PUSH_BYTES_MAX) return Buffer.concat(chunks).toString()
   throw new SyncError('REQUEST_TOO_LARGE', `a push has at most ${PUSH_BYTES_MAX} bytes`)
 }

@@ -7,8 +7,14 @@ import { SyncError } from '../api/sync-error.ts'
 
 const FIRST_WORD = /^(?:[\s;]|--[^\n]*|\/\*[^]*?(?:\*\/|$))*(\w+|[^]?)/
 
-/** Returns the first word after blanks and comments, in lower case. It is empty if nothing follows. */
+/**
+ * Returns the first word after blanks and comments, in lower case. It is empty if nothing follows.
+ *
+ * @throws SyncError INVALID_ARGUMENT, for example for a result of the driver's tag `sql`
+ */
 export function firstKeyword(sql: string): string {
+  if (typeof sql !== 'string')
+    throw new SyncError('INVALID_ARGUMENT', 'a statement has to be a string, with ? for its values')
   return FIRST_WORD.exec(sql)![1]!.toLowerCase()
 }
 

@@ -16,7 +16,8 @@ addEventListener('message', ({ data, ports }) => {
   } else if (data.storage) {
     if (data.storage === 'missing opfs') delete globalThis.FileSystemSyncAccessHandle
     const storage = data.storage === 'indexedDb' ? indexedDb() : opfs()
-    serveSynced({ mutations, storage: withStops(storage), retryMaxMs: 200 })
+    const mistake = data.storage === 'misspelled option' && { localScheme: '' }
+    serveSynced({ mutations, storage: withStops(storage), retryMaxMs: 200, ...mistake })
   }
 })
 

@@ -1,5 +1,5 @@
 import type { Device, SyncOptions } from '../../api/device.ts'
-import { SyncError, toProblem } from '../../api/sync-error.ts'
+import { refuseUnknownOptions, SyncError, toProblem } from '../../api/sync-error.ts'
 import { openDevice } from '../../device/open-device.ts'
 import { type HeadersAnswer, namesOf, type ToPage, type ToWorker } from '../messages.ts'
 import { type Channel, holdLock } from '../platform.ts'
@@ -41,7 +41,8 @@ export function serveSynced(options: WorkerSyncOptions): void {
   }
 
   async function start(id: string, url: string, name: string): Promise<void> {
-    const { mutations, storage: browserStorage, fetch, localSchema, retryMaxMs } = options
+    const { mutations, storage: browserStorage, fetch, localSchema, retryMaxMs, ...rest } = options
+    refuseUnknownOptions(rest)
     if (typeof browserStorage?.load !== 'function')
       throw new SyncError('INVALID_ARGUMENT', '`storage` must be opfs() or indexedDb()')
     const names = namesOf(name)
