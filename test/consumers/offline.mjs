@@ -13,14 +13,15 @@ export async function checkOfflineGuide(project, packages, versions) {
   const { tarball } = packages.find(({ name }) => name === '@quorumlite/sync')
   // npm refuses an override of a direct dependency.
   const { '@quorumlite/sync': _, ...overrides } = JSON.parse(project.read('package.json')).overrides
-  project.configure({ overrides })
+  // `npm init --yes` writes this type.
+  project.configure({ overrides, type: 'commonjs' })
   const follow = (heading) => {
     for (const { language, code } of blocksOf(GUIDE, heading)) {
       if (language === 'sh') project.run(code.replace(/\S+\.tgz/, tarball).replace(/\S+$/gm, pin))
       else project.write(/^\S+ (\S+)/.exec(code)[1], code.replaceAll('3000', api.port))
     }
   }
-  const pin = (name) => versions.find((it) => it.startsWith(`${name}@`))
+  const pin = (name) => versions.find((it) => it.startsWith(`${name}@`)) ?? name
   const listen = `--host ${site.hostname} --port ${site.port} --strictPort`
 
   follow('Set it up')
