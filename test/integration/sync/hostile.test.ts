@@ -232,6 +232,19 @@ describe('a user', () => {
       expect((await service.send('ann', 'pull')).status).toBe(200)
     }))
 
+  test('who does not read eight snapshots makes only their own further devices wait', () =>
+    run(async (context) => {
+      await using service = await SyncService.start(context, THEATRE)
+      const unread = await Promise.all(Array.from({ length: 8 }, () => service.send('ann', 'pull')))
+      let hasSynced = false
+      const ninth = readToPresent(service.send('ann', 'pull')).then(() => (hasSynced = true))
+      for (let i = 0; i < 3; i++) await readToPresent(service.send('bob', 'pull'))
+      expect(hasSynced).toBe(false)
+      await unread.pop()!.body!.cancel()
+      await ninth
+      for (const { body } of unread) await body!.cancel()
+    }))
+
   test('has a limited size of pushes in progress, and gets it back when they end', () =>
     run(async (context) => {
       let open!: () => void

@@ -56,6 +56,8 @@ const AUTHORIZATION_MS = 60_000
 const USER_CHARS_MAX = 256
 /** Parsed JSON can take thirty times the memory of its text, so a user's pushes are limited in sum. */
 const PUSH_CHARS_PER_USER_MAX = 4 * PUSH_BYTES_MAX
+/** A stream that takes a snapshot or catches up holds several MiB while its device does not read. */
+const READERS_PER_USER_MAX = 8
 /** Errors of the driver that are not marked as retryable, and need no attention either. */
 const PASSING_CODES = /^(ABORTED|CLOSED|CURSOR_|OUTCOME_UNKNOWN|TRANSACTION_LOST|TIMELINE_CHANGED)/
 
@@ -108,6 +110,7 @@ class Handler {
   readonly #feeds = new Map<string, SharedFeed>()
   readonly #requests: UserQuota
   readonly #pushChars = new UserQuota(PUSH_CHARS_PER_USER_MAX, 'large pushes in progress')
+  readonly #readers = new UserQuota(READERS_PER_USER_MAX, 'snapshots in progress')
   readonly #pushes = new Set<Promise<unknown>>()
   readonly #closed = new AbortController()
 
@@ -191,7 +194,12 @@ class Handler {
       this.#leaveFeed(feed)
     })
     const identity = { user: access.user, device }
-    const stream = new DeviceStream(feed, identity, this.#cursorPrefix, ended.signal)
+    const stream = new DeviceStream(feed, {
+      identity,
+      prefix: this.#cursorPrefix,
+      readers: this.#readers,
+      signal: ended.signal,
+    })
     const describe = (error: unknown): SyncProblem => this.#describe(error)
 
     async function* events(): AsyncGenerator<string, void> {

@@ -3,12 +3,13 @@
 
 import { originOf } from '@quorumlite/client/internal'
 import { changes } from '@quorumlite/feed'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, onAbort } from '@quorumlite/runtime'
 import { type ErrorCode, QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import { HEARTBEAT_MS } from '../protocol/messages.ts'
 import { type EncodedBatch, keyOf } from './encode-batch.ts'
 import { READER_OPTIONS, type SharedFeed } from './shared-feed.ts'
 import type { DeviceIdentity } from './sync-tables.ts'
+import type { UserQuota } from './user-quota.ts'
 
 /** After these errors, only a snapshot helps. INVALID_ARGUMENT is that of a text that is no cursor. */
 const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set([
@@ -18,11 +19,23 @@ const ENDED_CURSOR: ReadonlySet<ErrorCode> = new Set([
 ])
 /** How long a stream that is ahead of the shared feed waits for it, before it reads again itself. */
 const AHEAD_MS = 1000
+const TURN_POLL_MS = 100
+
+export interface StreamOptions {
+  readonly identity: DeviceIdentity
+  /** Begins the cursors of devices, so that they end when the synced tables change. */
+  readonly prefix: string
+  /** Limits the streams of a user that read the database by themselves. */
+  readonly readers: UserQuota
+  readonly signal: AbortSignal
+}
 
 export class DeviceStream {
   readonly #feed: SharedFeed
   readonly #clock: Clock
   readonly #key: string
+  readonly #user: string
+  readonly #readers: UserQuota
   readonly #prefix: string
   readonly #signal: AbortSignal
   /** The cursor of the feed after the last batch. Undefined if a snapshot is needed. */
@@ -32,11 +45,12 @@ export class DeviceStream {
   #owesCursor = false
   #sentAtMs: number
 
-  /** @param prefix begins the cursors of devices, so that they end when the synced tables change */
-  constructor(feed: SharedFeed, identity: DeviceIdentity, prefix: string, signal: AbortSignal) {
+  constructor(feed: SharedFeed, { identity, prefix, readers, signal }: StreamOptions) {
     this.#feed = feed
     this.#clock = originOf(feed.db).clock
     this.#key = keyOf(identity)
+    this.#user = identity.user
+    this.#readers = readers
     this.#prefix = prefix
     this.#signal = signal
     this.#sentAtMs = this.#clock.nowMs()
@@ -52,18 +66,27 @@ export class DeviceStream {
     for (let isAnnounced = false; ;) {
       this.#throwIfEnded()
       const next = this.#cursor === undefined ? undefined : feed.after(this.#cursor)
-      if (this.#cursor === undefined) yield* this.#snapshot()
+      if (this.#cursor === undefined) yield* this.#inTurn(this.#snapshot())
       else if (next) {
         const text = this.#take(next, next.cursor === feed.head)
         if (text) yield text
       } else if (this.#cursor !== feed.head) {
-        yield* this.#catchUp(this.#cursor)
+        yield* this.#inTurn(this.#catchUp(this.#cursor))
         if (this.#isOutsideSharedFeed()) await this.#wait(AHEAD_MS)
       } else if (!isAnnounced || this.#untilHeartbeatMs() <= 0) {
         isAnnounced = true
         yield this.#toJson('', true)
       } else await this.#wait(this.#untilHeartbeatMs())
     }
+  }
+
+  async *#inTurn(reader: AsyncGenerator<string, void>): AsyncGenerator<string, void> {
+    while (!this.#readers.hasRoom(this.#user, 1)) await this.#wait(TURN_POLL_MS)
+    this.#throwIfEnded()
+    using turn = this.#readers.take(this.#user, 1)
+    // Nobody may ask an ended stream for its next batch, which would leave this function suspended.
+    using _listener = onAbort(this.#signal, () => turn[Symbol.dispose]())
+    yield* reader
   }
 
   async *#snapshot(): AsyncGenerator<string, void> {

@@ -12,16 +12,25 @@ export class UserQuota {
     this.#subject = subject
   }
 
+  hasRoom(user: string, amount: number): boolean {
+    return (this.#held.get(user) ?? 0) + amount <= this.#max
+  }
+
   /**
-   * Counts an amount against a user until the result is disposed.
+   * Counts an amount against a user until the result is disposed for the first time.
    *
    * @throws SyncError UNAVAILABLE if the user would hold more than the limit
    */
   take(user: string, amount: number): Disposable {
-    if ((this.#held.get(user) ?? 0) + amount > this.#max)
+    if (!this.hasRoom(user, amount))
       throw new SyncError('UNAVAILABLE', `this user has too many ${this.#subject}`)
     this.#add(user, amount)
-    return { [Symbol.dispose]: () => this.#add(user, -amount) }
+    return {
+      [Symbol.dispose]: () => {
+        this.#add(user, -amount)
+        amount = 0
+      },
+    }
   }
 
   #add(user: string, amount: number): void {
