@@ -66,7 +66,6 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
       ...layout.node,
       ...(archive && { archive }),
       ...(http && { http }),
-      // Without a callback, the node warns by itself when it waits for long.
       ...(!isHome && { onWaiting }),
       signal: starting.signal,
     },
@@ -77,6 +76,12 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
     await node.close()
     throw misnamed
   })
+  // A node warns by itself when it waits for long, but only if it has no callback.
+  if (!isHome && !options.onWaiting && !options.logger) {
+    const warn = (): void => process.emitWarning(`quorumlite is waiting: ${reason}`)
+    const timer = systemClock.setTimer(WARNING_DELAY_MS, warn)
+    void Promise.allSettled([opening]).then(() => timer.cancel())
+  }
   const failure = await Promise.race([opening, routed]).then(
     () => undefined,
     (error: unknown) => ({ error }),
@@ -96,6 +101,7 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
 }
 
 const JOIN_RETRY_MS = 1_000
+const WARNING_DELAY_MS = 30_000
 
 interface Routing {
   readonly fleet: Fleet
