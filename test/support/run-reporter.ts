@@ -16,19 +16,33 @@ export class RunReporter implements Reporter {
     console.log(`QUORUMLITE_SEED=${process.env['QUORUMLITE_SEED']} repeats this run.`)
   }
 
-  onTestRunEnd(modules: readonly TestModule[]): void {
-    const lines = modules.flatMap(({ children, relativeModuleId }) =>
-      [...children.allTests()].filter(isMeantToRun).map((test) => {
-        const { state } = test.result()
-        const outcome = state === 'passed' || state === 'failed' ? state : 'not run'
-        return `${outcome}: ${relativeModuleId} > ${test.fullName.replaceAll('\n', ' ')}\n`
-      }),
-    )
-    if (this.#resultsFile) {
-      appendFileSync(this.#resultsFile, lines.join(''))
-      printSlowest(modules)
-    } else process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
+  /** Vitest prints errors only at the end, so a run of hours that is cut off would report nothing. */
+  onTestCaseResult(test: TestCase): void {
+    if (!this.#resultsFile) return
+    for (const error of test.result().errors ?? []) {
+      console.log(`${outcomeLine(test)}${error.stack ?? error.message}`)
+    }
   }
+
+  onTestModuleEnd(module: TestModule): void {
+    if (this.#resultsFile) appendFileSync(this.#resultsFile, outcomeLines(module).join(''))
+  }
+
+  onTestRunEnd(modules: readonly TestModule[]): void {
+    if (this.#resultsFile) return printSlowest(modules)
+    const lines = modules.flatMap(outcomeLines)
+    process.stdout.write(lines.filter((line) => line.startsWith('not run')).join(''))
+  }
+}
+
+function outcomeLines(module: TestModule): string[] {
+  return [...module.children.allTests()].filter(isMeantToRun).map(outcomeLine)
+}
+
+function outcomeLine(test: TestCase): string {
+  const { state } = test.result()
+  const outcome = state === 'passed' || state === 'failed' ? state : 'not run'
+  return `${outcome}: ${test.module.relativeModuleId} > ${test.fullName.replaceAll('\n', ' ')}\n`
 }
 
 /** .ci/run leaves out the tests with the tag `nightly` on purpose. */
