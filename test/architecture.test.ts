@@ -17,6 +17,8 @@ interface Manifest {
   readonly dependencies?: Record<string, string>
   readonly devDependencies?: Record<string, string>
   readonly peerDependencies?: Record<string, string>
+  readonly exports: Record<string, { readonly types?: string }>
+  readonly typesVersions?: { readonly '*': Record<string, string[]> }
 }
 
 const manifestOf = (name: string): Manifest =>
@@ -102,6 +104,15 @@ describe.each([...table])('%s', (name, allowed) => {
         .map((from) => `${path} imports ${from}`),
     )
     expect(strangers).toEqual([])
+  })
+
+  // With `moduleResolution: node10`, TypeScript ignores `exports`.
+  test('repeats the types of its entry points in typesVersions', () => {
+    const { exports, typesVersions } = manifestOf(name)
+    for (const [entry, { types }] of Object.entries(exports)) {
+      if (entry === '.' || entry.startsWith('./vendor/') || !types) continue
+      expect(typesVersions?.['*'][entry.slice(2)], entry).toEqual([types])
+    }
   })
 
   test('imports its own files with their extension', () => {
