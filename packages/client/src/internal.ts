@@ -49,7 +49,7 @@ export {
 } from './sql-text/statement-splitter.ts'
 export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
-export { trackAsyncContext } from './transactions/running-function.ts'
+export { trackAsyncContext } from '@quorumlite/runtime'
 export { TransactionGuard } from './transactions/transaction-guard.ts'
 export { findOpenTelemetryProvider } from './tracing/open-telemetry-tracer.ts'
 export { mayBeCommitted } from './api/write-error.ts'

@@ -18,6 +18,7 @@ export {
   type Random,
   type SeededRandom,
 } from './random.ts'
+export { RunningFunction, trackAsyncContext } from './running-function.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { syncDirectory } from './sync-directory.ts'
 export { createParentPort, createThreadPort, holdMessages, type PortCodecs } from './thread-port.ts'

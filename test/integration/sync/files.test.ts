@@ -136,6 +136,32 @@ test('streams that wait behind another one end with their socket', async () => {
   expect(pulls.map(({ status }) => status)).toEqual([200, 200, 200])
 })
 
+test('a mutation that calls its own device fails, while other callers wait for their turn', async () => {
+  let nested: () => Promise<unknown>
+  await using device = await openSynced({
+    ...(await createCounter('nested')),
+    mutations: defineMutations({
+      async add(tx): Promise<void> {
+        await tx.execute(ADD)
+        await nested()
+      },
+    }),
+  })
+  const read = (): Promise<unknown> => device.query('select n from counter')
+  for (nested of [read, () => device.mutate.add(), () => device.clear()])
+    await expect(device.mutate.add()).rejects.toMatchObject({ code: 'STATEMENT_REFUSED' })
+
+  let end: (() => void) | undefined
+  nested = () => new Promise<void>((resolve) => (end = resolve))
+  const adding = device.mutate.add()
+  await expect.poll(() => end).toBeDefined()
+  const reading = read()
+  nested = () => Promise.resolve()
+  end!()
+  await adding
+  expect(await reading).toEqual([{ n: 1 }])
+})
+
 test('a name cannot lead out of the directory', async () => {
   for (const name of ['..', '../other', '', 'a/b'])
     await expect(

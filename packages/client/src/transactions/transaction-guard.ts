@@ -3,11 +3,11 @@
 // transaction, which waits for the write. If the write were sent, the node would run it as soon as
 // the transaction has timed out, and commit it without the rest of the work.
 
+import { RunningFunction } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Transaction } from '../api/transaction.ts'
 import { WriteError } from '../api/write-error.ts'
 import type { Deadline } from '../timing/deadline.ts'
-import { RunningFunction } from './running-function.ts'
 
 /** What a guard needs from the driver's transaction. */
 export interface Guardable extends Transaction {

@@ -1,3 +1,4 @@
+import { RunningFunction } from '@quorumlite/runtime'
 import {
   encodeStatement as encodeForWire,
   type Attachment,
@@ -36,7 +37,6 @@ import type { Deadline } from '../timing/deadline.ts'
 import { checkAttachedAtBegin } from '../reads/attachments.ts'
 import { type CallTracer, traced } from '../tracing/open-telemetry-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
-import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 
 /** A transaction that a node has begun. */

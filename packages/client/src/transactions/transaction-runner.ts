@@ -1,4 +1,4 @@
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, RunningFunction } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type LogPosition,
@@ -29,7 +29,6 @@ import {
   toReason,
   type TransactionContext,
 } from './interactive-transaction.ts'
-import { RunningFunction } from './running-function.ts'
 import type { NodeTransaction } from './transaction-level.ts'
 import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
 

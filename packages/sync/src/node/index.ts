@@ -8,7 +8,7 @@ import type { SyncOptions } from '../api/device.ts'
 import type { Mutations } from '../api/mutations.ts'
 import type { SyncedDatabase } from '../api/synced-database.ts'
 import { createSyncedDatabase } from '../device/create-synced-database.ts'
-import { openDevice } from '../device/open-device.ts'
+import { openGuardedDevice } from './open-guarded-device.ts'
 
 export { file, memory } from './storages.ts'
 
@@ -30,5 +30,5 @@ export { file, memory } from './storages.ts'
 export async function openSynced<M extends Mutations>(
   options: SyncOptions<M>,
 ): Promise<SyncedDatabase<M>> {
-  return createSyncedDatabase(await openDevice(options))
+  return createSyncedDatabase(await openGuardedDevice(options))
 }

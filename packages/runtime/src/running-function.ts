@@ -5,9 +5,9 @@ let runningCount = 0
 let trackerCount = 0
 
 /**
- * Marks the async context of a transaction's function while it runs. The function holds the writer
- * of a database, or the statement queue of an outer transaction. A call from within the function
- * that waits for the same resource would deadlock, so the driver uses this class to detect it.
+ * Marks the async context of a user's function while it holds a resource, such as the writer of a
+ * database or the statement queue of an outer transaction. A call from within the function that
+ * waits for the same resource would deadlock, and this class detects such a call.
  */
 export class RunningFunction implements Disposable {
   readonly #owner: object
