@@ -161,6 +161,13 @@ test(`${MUTATIONS} random mutations of decoded objects give a result or a typed 
   expect([...codes]).toEqual(['ARCHIVE_DAMAGED'])
 })
 
+test('a catalog that gives a database the id of a dropped one is damage', async () => {
+  const world = await record()
+  const s3 = world.s3.copy()
+  editCatalog(s3, s3.keys(/\.gz$/).at(-1)!, (it) => (it.databases[0].id = it.dropped[0].id))
+  await expect((await world.open(s3)).verify()).rejects.toMatchObject({ code: 'ARCHIVE_DAMAGED' })
+})
+
 test('objects that are made to exhaust the reader are damage', async () => {
   const world = await record()
   const catalog = world.s3.keys(/\.gz$/).at(-1)!

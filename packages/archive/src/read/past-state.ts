@@ -191,10 +191,13 @@ export class PastState {
   }
 
   /**
-   * Follows the pages of a database back through drafts and copies. @throws ArchiveError
-   * NOT_IN_ARCHIVE, ARCHIVE_DAMAGED
+   * Follows the pages of a database back through drafts and copies.
+   *
+   * @throws ArchiveError NOT_IN_ARCHIVE, ARCHIVE_DAMAGED
    */
   async plan(databaseId: number): Promise<RestorePlan> {
+    // A restore that works around damage has its id from another catalog, which may be altered.
+    if (!this.databases.has(databaseId)) throw lacksDatabase(databaseId, this.moment)
     const parts: Step[][] = []
     let [id, through] = [databaseId, this.moment.index]
     let root: CatalogEntry | undefined
@@ -324,6 +327,11 @@ function append<Value>(lists: Map<number, Value[]>, id: number, value: Value): v
 function lacksCommits({ after, through }: Segment): ArchiveError {
   const [from, to] = [describeMoment(after), describeMoment(through)]
   return new ArchiveError('NOT_IN_ARCHIVE', `the archive lacks the commits from ${from} to ${to}`)
+}
+
+function lacksDatabase(id: number, moment: Moment): ArchiveError {
+  const message = `no database has the id ${id} at ${describeMoment(moment)}`
+  return new ArchiveError('NOT_IN_ARCHIVE', message)
 }
 
 function lacksStart(moment: Moment): ArchiveError {
