@@ -20,8 +20,8 @@ run('npx', '--no-install', 'changeset', 'version')
 run('npm', 'install', '--package-lock-only')
 replaceIn('packages/node/src/api/product-version.ts', `'${release.oldVersion}'`, `'${version}'`)
 // Changesets would write a changelog for each package, mostly of updated dependencies.
-const notes = changesets.map(({ summary }) => `- ${summary.replaceAll(/\n(?=.)/g, '\n  ')}\n`)
-replaceIn('CHANGELOG.md', '\n## ', `\n## ${version}\n\n${notes.join('')}\n## `)
+const notes = changesets.map(({ summary }) => `${summary}\n\n`)
+replaceIn('CHANGELOG.md', '\n## ', `\n## ${version}\n\n${notes.join('')}## `)
 
 run('git', 'commit', '--all', '--message', `Release ${version}`)
 run('git', 'tag', '--annotate', tag, '--message', `Release ${version}`)
