@@ -91,8 +91,12 @@ export const CHECKS = {
     works(project, 'node duckdb.js')
   },
 
-  sync(project, packages) {
-    project.install(packages.find(({ name }) => name === '@quorumlite/sync').tarball)
+  sync(project) {
+    // npm refuses a dependency that is not spelled like its override.
+    const { dependencies, overrides } = JSON.parse(project.read('package.json'))
+    const name = '@quorumlite/sync'
+    project.configure({ dependencies: { ...dependencies, [name]: overrides[name] } })
+    project.install()
     works(project, 'node sync.js')
   },
 
