@@ -4,9 +4,7 @@ import {
   PAGE_BYTES,
   CHUNK_CREDIT_MAX,
   QuorumliteError,
-  ROWS_CHUNK_BYTES_MAX,
   failureToError,
-  rowChunkCount,
   type ActivityWait,
   type ClientRequest,
   type LogPosition,
@@ -211,7 +209,7 @@ export class ResultStream {
         unfinished: false,
         ...this.#originAt(report.index),
       }
-      this.#sendRows(columnTypes ? { ...rows, columnTypes } : rows)
+      this.#sendRows(columnTypes ? { ...rows, columnTypes } : rows, report.moreCells)
     })
   }
 
@@ -245,32 +243,26 @@ export class ResultStream {
   }
 
   /**
-   * Sends rows to the client. A row that is too large for one frame is split into several chunks.
+   * Sends rows to the client. A row that is too large for one frame continues in `moreCells`, and
+   * each of these parts becomes a chunk.
    */
-  #sendRows(rows: Rows): void {
-    if (this.#hasFailed) return freeBuffer(rows.cells)
-    const chunks = rowChunkCount(rows.cells.length)
+  #sendRows(rows: Rows, moreCells: readonly Uint8Array[] = []): void {
+    const parts = [rows.cells, ...moreCells]
+    if (this.#hasFailed) return parts.forEach(freeBuffer)
     // A read that has begun is bounded by its credit, so the quota of unread bytes is only checked
     // for its first rows, and for rows that need more than `CHUNKS_AHEAD_MAX` chunks.
-    const isBounded = this.#bytesSent > 0 && chunks <= CHUNKS_AHEAD_MAX
+    const isBounded = this.#bytesSent > 0 && parts.length <= CHUNKS_AHEAD_MAX
     const refusal = isBounded ? undefined : this.#quotas.unreadBytes.refusal(this.#responder.stream)
     if (refusal) {
-      freeBuffer(rows.cells)
+      parts.forEach(freeBuffer)
       this.cancel()
       return this.fail(refusal)
     }
-    this.#bytesSent += rows.cells.length
-    if (chunks === 1) return this.#send({ kind: 'rows', value: rows })
-    const part = { ...rows, rowCount: 0, last: false, unfinished: true }
-    for (let i = 1; i <= chunks; i++) {
-      // Each part is a copy, because a view could not be freed when it has been sent.
-      const view = rows.cells.subarray((i - 1) * ROWS_CHUNK_BYTES_MAX, i * ROWS_CHUNK_BYTES_MAX)
-      this.#send({
-        kind: 'rows',
-        value: { ...(i < chunks ? part : rows), cells: new Uint8Array(view) },
-      })
-    }
-    freeBuffer(rows.cells)
+    for (const cells of parts) this.#bytesSent += cells.length
+    if (parts.length === 1) return this.#send({ kind: 'rows', value: rows })
+    const unfinished = { ...rows, rowCount: 0, last: false, unfinished: true }
+    for (const [i, cells] of parts.entries())
+      this.#send({ kind: 'rows', value: { ...(i < moreCells.length ? unfinished : rows), cells } })
   }
 
   #send(chunk: ChunkBody): void {

@@ -365,7 +365,10 @@ export interface RowsReport {
   /** The declared types of the columns, if the statement asks for them. */
   readonly columnTypes?: readonly string[] | undefined
   readonly rowCount: number
+  /** The encoded values, or their first `ROWS_CHUNK_BYTES_MAX` bytes. */
   readonly cells: Uint8Array
+  /** The remaining bytes, if there are any, in parts of up to that size. */
+  readonly moreCells?: readonly Uint8Array[]
   readonly last: boolean
 }
 export interface ExportChunkReport {

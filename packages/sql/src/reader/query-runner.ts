@@ -6,6 +6,7 @@ import {
   QuorumliteError,
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
+  ROWS_CHUNK_BYTES_MAX,
 } from '@quorumlite/wire'
 import { beginSnapshot } from './begin-snapshot.ts'
 import type { ConnectionSource } from './connection-pool.ts'
@@ -13,7 +14,7 @@ import { describeStatement } from '../execution/describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/prepare-and-run.ts'
-import type { RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
+import type { RequestOwner, RowsReport, TransactionTime } from '../protocol/request-messages.ts'
 import { readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
@@ -220,15 +221,7 @@ export class QueryRunner {
     const cells = describeStatement(connection, text)
     this.#services.running.end()
     const columns = ['description']
-    this.#services.report({
-      kind: 'rows',
-      requestId,
-      index,
-      columns,
-      rowCount: 1,
-      cells,
-      last: true,
-    })
+    this.#report({ kind: 'rows', requestId, index, columns, rowCount: 1, cells, last: true })
   }
 
   #reportRows(
@@ -243,10 +236,22 @@ export class QueryRunner {
     const { columns } = statement
     const columnTypes = hasTypes ? statement.columnTypes : undefined
     if (!areNamesShort(columns, columnTypes)) throw namesTooLong()
-    this.#services.report(
-      { kind: 'rows', requestId, index, columns, columnTypes, rowCount, cells, last },
-      transferable(cells),
-    )
+    this.#report({ kind: 'rows', requestId, index, columns, columnTypes, rowCount, cells, last })
+  }
+
+  /**
+   * Copies a large row into parts, each of which the replica frees when it has sent it. In the
+   * replica's thread, that copying would delay the heartbeats of Raft.
+   */
+  #report(rows: RowsReport): void {
+    const { cells } = rows
+    if (!isLarge(cells.length)) return this.#services.report(rows, transferable(cells))
+    const parts: Uint8Array[] = []
+    for (let at = 0; at < cells.length; at += ROWS_CHUNK_BYTES_MAX)
+      parts.push(new Uint8Array(cells.subarray(at, at + ROWS_CHUNK_BYTES_MAX)))
+    freeBuffer(cells)
+    const report = { ...rows, cells: parts[0]!, moreCells: parts.slice(1) }
+    this.#services.report(report, transferable(...parts))
   }
 
   #end(query: RunningQuery): void {

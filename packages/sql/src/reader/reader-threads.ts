@@ -393,6 +393,6 @@ function copyOf({ database, principal, stream }: RequestOwner): RequestOwner {
 }
 
 function transferOf(report: ReaderReport): ArrayBuffer[] {
-  if (report.kind === 'rows') return transferable(report.cells)
+  if (report.kind === 'rows') return transferable(report.cells, ...(report.moreCells ?? []))
   return report.kind === 'stepped' ? transferable(report.result) : []
 }

@@ -25,6 +25,16 @@ const chunkCount = (requestId: number): number => worker.answers(requestId).leng
 const numbersTo = (last: number): number[][] => Array.from({ length: last }, (_, i) => [i + 1])
 
 describe('a query', () => {
+  test('reports a large row in parts that the replica can send and free without a copy', async () => {
+    const requestId = worker.query("SELECT printf('%.*c', 2500000, 'a') || 'z'")
+    await worker.runPending()
+    const parts = worker
+      .answers(requestId)
+      .flatMap((it) => (it.kind === 'rows' ? [it.cells, ...(it.moreCells ?? [])] : []))
+    expect(parts.slice(0, 2).map(({ buffer }) => buffer.byteLength)).toEqual([2 ** 20, 2 ** 20])
+    expect(worker.rowsOf(requestId)).toEqual([[`${'a'.repeat(2_500_000)}z`]])
+  })
+
   test('returns its rows in chunks and marks the last one', async () => {
     await fill(25)
     const requestId = worker.query('SELECT id AS n FROM t')

@@ -328,7 +328,8 @@ export class TestWorker implements Disposable {
   rowsOf(requestId: number): SqlValue[][] {
     return this.answers(requestId).flatMap((report) => {
       if (report.kind !== 'rows') throw new Error(`the query was answered '${report.kind}'`)
-      return decodeRows(report.cells, report.rowCount, report.columns)
+      const cells = new Uint8Array(Buffer.concat([report.cells, ...(report.moreCells ?? [])]))
+      return decodeRows(cells, report.rowCount, report.columns)
     })
   }
 

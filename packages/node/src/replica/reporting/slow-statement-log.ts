@@ -72,7 +72,8 @@ export class SlowStatementLog {
     const timer = clock.setTimer(EXPLAIN_TIMEOUT_MS, () => sql.cancel(requestId))
     const requestId = sql.ask({ kind: 'query', database, statement, credit: 1 }, (report) => {
       if (report.kind === 'rows') {
-        plan ??= formatPlan(decodeRows(report.cells, report.rowCount, report.columns))
+        if (!report.moreCells)
+          plan ??= formatPlan(decodeRows(report.cells, report.rowCount, report.columns))
         if (!report.last) return sql.cancel(requestId)
       }
       timer.cancel()
