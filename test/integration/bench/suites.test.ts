@@ -83,7 +83,9 @@ test('leases compares many tenants with one, and their memory with its budget', 
   const { status, out } = benchWith(few, 'leases', '--only', 'tenants:', ...SHORT)
   expect(status).toBe(0)
   expect(out).toMatch(/^tenants: reads of 2 .*( +[\d.,]+){5} +one tenant; ratio at most 2: /m)
-  expect(out).toMatch(/^tenants: connections of 20, SQL worker .*( +[\d.,]+){5} +connection.*: met$/m)
+  expect(out).toMatch(
+    /^tenants: connections of 20, SQL worker .*( +[\d.,]+){5} +connection.*: met$/m,
+  )
 })
 
 test('sync compares devices with the gateway, and writes with and without idle devices', () => {
