@@ -171,7 +171,8 @@ test.each(seeds(ROUNDS))('replicas equal the cluster, with seed %i', async (seed
   expect(applies.mock.results.filter(({ type }) => type === 'throw')).toEqual([])
   const failures = loads.mock.settledResults.filter(({ type }) => type === 'rejected')
   for (const { value } of failures) expect(value).toBeInstanceOf(QuorumliteError)
-  vi.restoreAllMocks()
+  // Vitest keeps the recorded calls of a restored mock, and these hold the memory of every replica.
+  vi.clearAllMocks().restoreAllMocks()
   for (const replica of replicas) await replica.close()
   expect(cluster.failures).toEqual([])
   await cluster.close()
