@@ -2,6 +2,7 @@
 
 const crypto = require('node:crypto')
 const fs = require('node:fs')
+const v8 = require('node:v8')
 const { parentPort, workerData } = require('node:worker_threads')
 
 // Bun has no ChaCha20-Poly1305 in node:crypto.
@@ -11,6 +12,12 @@ crypto.getCiphers = () => ciphers
 for (const name of ['createCipheriv', 'createDecipheriv']) {
   const create = crypto[name]
   crypto[name] = (cipher, ...rest) => create(cipher === CIPHER ? 'none' : cipher, ...rest)
+}
+
+// Bun walks the whole heap for these statistics, which is too slow for a thread that passes messages.
+process.versions.bun = '1.5.0'
+v8.getHeapStatistics = () => {
+  throw new Error('the heap statistics were read')
 }
 
 // Deno lets a thread use only the file descriptors that it has opened. Node's own code reads files

@@ -29,6 +29,9 @@ let check: (() => void) | undefined
  * application's thread.
  */
 export function startBufferCollector(clock: Clock): void {
+  // Bun has no V8, and walks the whole heap to imitate its statistics. That can take longer than
+  // CHECK_MS, so that the thread would do it for every message.
+  if ('bun' in process.versions) return
   const collect = findCollector()
   if (!collect) return
   let keptBytes = bufferBytes()
