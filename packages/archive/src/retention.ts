@@ -46,7 +46,10 @@ export async function pruneTimeline(
   const roots: ArchiveCatalog[] = []
   for (const name of kept)
     if (name.generation === generation) roots.push(await readCatalog(layout, name))
-  await remove(catalogs.filter((it) => it.generation < generation).map((it) => layout.catalog(it)))
+  // A store deletes the keys of one call in any order. Catalogs go one by one, from the oldest,
+  // because a verification takes a gap between them for damage.
+  for (const name of catalogs)
+    if (name.generation < generation) await remove([layout.catalog(name)])
   await remove(obsoleteMarks(idleMarks, oldest, period).map((mark) => layout.idleMark(mark)))
   for await (const keys of obsoleteFiles(layout, roots)) await remove(keys)
   for await (const keys of obsoleteSegments(layout, roots)) await remove(keys)

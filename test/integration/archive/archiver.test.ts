@@ -3,6 +3,7 @@ import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { checkArchive, openArchive, type ArchiveProgress } from '@quorumlite/archive'
 import { clusterOf } from '@quorumlite/cluster'
+import { systemClock } from '@quorumlite/runtime'
 import { describe, expect, test } from 'vitest'
 import { ArchivedCluster, sample, TABLE } from './archived-cluster.ts'
 import { SMALL_LIMITS } from './workload.ts'
@@ -307,6 +308,26 @@ test('retention keeps the snapshot of an idle database, and works with other cre
   await archive.prune({ keep: '1s' })
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256: samples.at(-1)!.sha256 })
   await archive.verify()
+})
+
+test('retention that ends at any of its catalogs leaves an archive without damage', async () => {
+  const world = await ArchivedCluster.start()
+  for (let i = 0; i < 5; i++) {
+    await world.write('main')
+    await world.backup()
+  }
+  await world.wait(2_000)
+  const clock = { ...systemClock, wallMs: () => world.cluster.clock.wallMs() }
+  for (const key of world.s3.keys(/\.json\.gz$/).slice(0, -1)) {
+    const s3 = world.s3.copy()
+    const fetch: typeof s3.fetch = async (url, init) =>
+      init.method === 'DELETE' && url.includes(key)
+        ? new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 })
+        : s3.fetch(url, init)
+    const archive = await openArchive(s3.url, { ...s3.options, clock, fetch })
+    await expect(archive.prune({ keep: '1s' })).rejects.toThrow('AccessDenied')
+    await archive.verify()
+  }
 })
 
 test('a draft that is open in several rounds is restored, also after retention', async () => {

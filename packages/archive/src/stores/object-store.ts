@@ -54,7 +54,7 @@ export interface ObjectStore {
    * `''`.
    */
   list(folder: string, after?: string): AsyncIterable<string>
-  /** Deletes objects. Missing ones are ignored. */
+  /** Deletes objects, in any order. Missing ones are ignored. */
   delete(keys: readonly string[]): Promise<void>
   /**
    * Checks that a holder of the keys has written an object. Only an encrypted store has this
