@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -81,6 +81,25 @@ test('a process that is killed has locked its files until then, and loses no mut
   await using after = await openSynced(options)
   await expect.poll(() => after.status.pending).toBe(0)
   expect([...(await ql.client.database('killed').query('select n from counter'))]).toEqual([row])
+})
+
+test('a device works in a directory with a long path, and its errors name that path', async () => {
+  const deep = join(directory, 'é ?#%'.repeat(30), 'x'.repeat(200), 'y'.repeat(200))
+  const options = { ...(await createCounter('deep')), storage: file(deep) }
+  const first = await openSynced(options)
+  await (
+    await first.mutate.add()
+  ).settled
+  await first.close()
+  await using second = await openSynced({ ...options, fetch: offline })
+  expect(await second.query('select n from counter')).toEqual([{ n: 1 }])
+
+  const blocked = join(deep, 'blocked', 'queue.db')
+  mkdirSync(blocked, { recursive: true })
+  await expect(openSynced({ ...options, name: 'blocked' })).rejects.toMatchObject({
+    code: 'STORAGE_FAILED',
+    message: expect.stringContaining(blocked) as unknown,
+  })
 })
 
 test('a damaged copy is fetched again, the queue stays, and clear leaves no copy', async () => {

@@ -2,7 +2,7 @@
 // no locks, because the storage locks its whole directory.
 
 import * as fs from 'node:fs'
-import { dirname } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import * as SQLite from 'wa-sqlite'
 import { Base } from 'wa-sqlite/src/VFS.js'
 
@@ -12,15 +12,20 @@ interface OpenFile {
   unsyncedPath: string | undefined
 }
 
-export function createFileVfs(name: string): SQLiteVFS {
+/**
+ * SQLite calls a file `key/name`, and `folders` has the path for each key. A path itself may be too
+ * long: the build of wa-sqlite 1.0.0 ignores the `mxPathName` of a VFS, and allows only 64 bytes.
+ */
+export function createFileVfs(name: string, folders: ReadonlyMap<string, string>): SQLiteVFS {
+  const pathOf = (file: string): string => join(folders.get(dirname(file))!, basename(file))
   const files = new Map<number, OpenFile>()
   const descriptorOf = (id: number): number => files.get(id)!.descriptor
   // The declarations of wa-sqlite 1.0.0 describe an older form of these methods.
   return Object.assign(new Base(), {
     name,
-    mxPathName: 4096,
-    xOpen: (path: string, id: number, flags: number, outFlags: DataView) =>
+    xOpen: (file: string, id: number, flags: number, outFlags: DataView) =>
       attempt(SQLite.SQLITE_CANTOPEN, () => {
+        const path = pathOf(file)
         const create = flags & SQLite.SQLITE_OPEN_CREATE ? fs.constants.O_CREAT : 0
         const descriptor = fs.openSync(path, fs.constants.O_RDWR | create, 0o600)
         files.set(id, { descriptor, unsyncedPath: path })
@@ -56,9 +61,11 @@ export function createFileVfs(name: string): SQLiteVFS {
       attempt(SQLite.SQLITE_IOERR, () =>
         size.setBigInt64(0, BigInt(fs.fstatSync(descriptorOf(id)).size), true),
       ),
-    xDelete: (path: string) => attempt(SQLite.SQLITE_IOERR, () => removeFile(path)),
-    xAccess: (path: string, _flags: number, exists: DataView) =>
-      attempt(SQLite.SQLITE_IOERR, () => exists.setInt32(0, Number(fs.existsSync(path)), true)),
+    xDelete: (file: string) => attempt(SQLite.SQLITE_IOERR, () => removeFile(pathOf(file))),
+    xAccess: (file: string, _flags: number, exists: DataView) =>
+      attempt(SQLite.SQLITE_IOERR, () =>
+        exists.setInt32(0, Number(fs.existsSync(pathOf(file))), true),
+      ),
   }) as unknown as SQLiteVFS
 }
 

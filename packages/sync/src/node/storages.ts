@@ -19,7 +19,9 @@ interface Engine {
 }
 
 let engine: Promise<Engine> | undefined
-let memoryOpenings = 0
+let openings = 0
+/** The folders of the open devices, by the keys under which the VFS `file` finds them. */
+const folders = new Map<string, string>()
 
 /**
  * Keeps each synced database in a folder of its name below `directory`, which is created if it is
@@ -38,9 +40,12 @@ export function file(directory: string): DeviceStorage {
       await mkdir(join(directory, name), { recursive: true })
       const folder = await realpath(join(directory, name))
       const pathOf = (it: string): string => join(folder, `${it}.db`)
+      const unlock = await lockDirectory(folder)
+      const key = String(openings++)
+      folders.set(key, folder)
       return {
         async connect(it) {
-          const connection = await connectWaSqlite(module, pathOf(it), 'file')
+          const connection = await connectWaSqlite(module, `${key}/${it}.db`, 'file', pathOf(it))
           try {
             // A commit to the WAL takes one sync. With an exclusive lock, it needs no shared memory.
             await connection.runScript(
@@ -57,7 +62,10 @@ export function file(directory: string): DeviceStorage {
           for (const suffix of ['', '-wal', '-journal']) removeFile(pathOf(it) + suffix)
           return Promise.resolve()
         },
-        close: await lockDirectory(folder),
+        close() {
+          folders.delete(key)
+          return unlock()
+        },
       }
     },
   }
@@ -80,7 +88,7 @@ export function memory(): DeviceStorage {
       const kept = closedFiles.get(name) ?? []
       if (kept === 'open') throw new SyncError('STORAGE_LOCKED', `'${name}' is open already`)
       closedFiles.set(name, 'open')
-      const prefix = `${memoryOpenings++}/`
+      const prefix = `${openings++}/`
       for (const [i, it] of kept.entries()) if (it) memoryFiles.set(prefix + names[i], it)
       return {
         async connect(it) {
@@ -110,6 +118,6 @@ async function loadEngine(): Promise<Engine> {
     mapNameToFile: Map<string, unknown>
   }
   api.vfs_register(memoryVfs, false)
-  api.vfs_register(createFileVfs('file'), false)
+  api.vfs_register(createFileVfs('file', folders), false)
   return { module, memoryFiles: memoryVfs.mapNameToFile }
 }

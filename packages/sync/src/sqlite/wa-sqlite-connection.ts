@@ -66,19 +66,21 @@ const ERROR_CODES: Readonly<Record<number, SyncErrorCode>> = {
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
- * Opens or creates the file `path` of a VFS that is registered with `module`.
+ * Opens or creates the file `name` of a VFS that is registered with `module`. The name has at most
+ * 56 bytes. An error calls the file `path`.
  *
  * @throws SyncError STORAGE_FAILED
  */
 export async function connectWaSqlite(
   module: WaSqliteModule,
-  path: string,
+  name: string,
   vfsName: string,
+  path: string = name,
 ): Promise<SqliteConnection> {
   const out = module._sqlite3_malloc(8)
   const types = ['string', 'number', 'number', 'string']
   const open = module.cwrap('sqlite3_open_v2', 'number', types, { async: true })
-  const code = await open(path, out, OPEN_FLAGS, vfsName)
+  const code = await open(name, out, OPEN_FLAGS, vfsName)
   const db = module.getValue(out, '*')
   const connection = new WaSqliteConnection(module, db, out)
   if (code !== OK) {
