@@ -1,6 +1,6 @@
 // Devices with real files, sockets and processes.
 
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -81,6 +81,31 @@ test('a process that is killed has locked its files until then, and loses no mut
   await using after = await openSynced(options)
   await expect.poll(() => after.status.pending).toBe(0)
   expect([...(await ql.client.database('killed').query('select n from counter'))]).toEqual([row])
+})
+
+const CONTAINER = ['--map-root-user', '--mount']
+const hasContainers = spawnSync('unshare', [...CONTAINER, '--net', 'true']).status === 0
+
+test.runIf(hasContainers)('the lock holds for containers if they share the volume', async () => {
+  const volume = join(directory, 'v'.repeat(120))
+  const options = { url, name: 'shared', mutations, storage: file(volume), fetch: offline }
+  // The program ends without closing its device, as after a crash.
+  const program = `import { file, openSynced } from '@quorumlite/sync/node'
+    const options = { url: '${url}', name: 'shared', mutations: {}, storage: file('${volume}') }
+    process.stdout.write(await openSynced(options).then(() => 'open', (error) => error.code))
+    process.kill(process.pid, 'SIGKILL')`
+  const node = [process.execPath, '--input-type=module', '--eval', program]
+  const openInContainer = (...args: string[]): string =>
+    spawnSync('unshare', [...CONTAINER, ...args, ...node], { cwd: ROOT, encoding: 'utf8' }).stdout
+  const withOwnVolume = ['sh', '-c', 'mount -t tmpfs none "$0" && exec "$@"', volume]
+
+  await using first = await openSynced(options)
+  expect.soft(openInContainer('--net')).toBe('STORAGE_LOCKED')
+  expect.soft(openInContainer(...withOwnVolume)).toBe('open')
+  await first.close()
+  expect(openInContainer('--net')).toBe('open')
+  await (await openSynced(options)).close()
+  expect(readdirSync(join(volume, 'shared'))).toEqual(['queue.db'])
 })
 
 test('a device works in a directory with a long path, and its errors name that path', async () => {
