@@ -289,6 +289,32 @@ describe.skipIf(!CHROMIUM)('sync in Chromium', () => {
     await expectConverged(second, ['first server 1', 'second server 1', 'total 2'])
   })
 
+  test('a worker that cannot start again fails all that waits for it, and loses nothing', async () => {
+    const options = { name: server.name, storage: 'opfs' }
+    const loseWorker = async (tab: SyncTab): Promise<void> => {
+      await tab.page.evaluate('delete globalThis.Worker')
+      await tab.killWorker()
+    }
+    site.set('down')
+    const unsynced = await SyncTab.open(browser, site.url, options)
+    const live = await unsynced.handle.evaluateHandle(({ db }) => {
+      const first = db.live('select 1')[Symbol.asyncIterator]().next()
+      return { code: first.catch((error: SyncError) => error.code) }
+    })
+    await loseWorker(unsynced)
+    expect(await live.evaluate(({ code }) => code)).toBe('WORKER_FAILED')
+
+    site.set('holding pushes')
+    const synced = await SyncTab.open(browser, site.url, options)
+    const outcome = await synced.add({ label: 'queued' })
+    await loseWorker(synced)
+    await expect(outcome()).rejects.toThrow('the worker did not start')
+
+    site.set('up')
+    const reopened = await SyncTab.open(browser, site.url, options)
+    await expectConverged(reopened, ['queued server 1', 'total 1'])
+  })
+
   test('what is missing or wrong gets a typed error', async () => {
     // This tab's worker answers the next tab, whose own worker may still fail after that.
     await SyncTab.open(browser, site.url, { name: server.name, storage: 'opfs' })

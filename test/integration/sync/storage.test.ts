@@ -89,6 +89,34 @@ test('an outcome that the queue could not record is recorded without a further c
     expect(failures).toBeGreaterThan(1)
   }))
 
+test('a clear that has failed leaves nobody waiting, and can be repeated', () =>
+  run(async (context) => {
+    await using service = await SyncService.start(context, THEATRE)
+    let isFull = false
+    const ann = await service.device('ann', { storage: failing(() => isFull) })
+    ann.setOnline(false)
+    const { settled } = await ann.mutate.book({ seat: 1 })
+    const results = ann.live(SEATS)[Symbol.asyncIterator]()
+    await results.next()
+    isFull = true
+    for (const waiting of [
+      () => ann.clear(),
+      () => ann.query(SEATS),
+      () => settled,
+      () => results.next(),
+    ])
+      await expect(waiting()).rejects.toMatchObject({ code: 'STORAGE_FAILED' })
+    expect(ann.status).toMatchObject({ online: false, error: { code: 'STORAGE_FAILED' } })
+
+    isFull = false
+    ann.setOnline(true)
+    await ann.clear()
+    await (
+      await ann.mutate.book({ seat: 2 })
+    ).settled
+    expect(await ann.query(SEATS)).toEqual([{ seat: 2, owner: 'ann' }])
+  }))
+
 test(
   'a stream that is not read holds nobody back, and later has every commit',
   { tags: ['nightly'] },

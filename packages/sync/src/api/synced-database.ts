@@ -29,7 +29,8 @@ export interface QueuedMutation {
   readonly id: string
   /**
    * Resolves when the device has the server's result. It rejects with CLOSED if the database is
-   * closed or cleared before that, and need not be awaited.
+   * closed or cleared before that, and with another SyncError if the device loses its worker or
+   * its files. The server may still apply the mutation then. The promise need not be awaited.
    */
   readonly settled: Promise<Outcome>
 }
@@ -86,7 +87,7 @@ export interface SyncedDatabase<M extends Mutations = Mutations> extends AsyncDi
    * Yields the rows of a query, and again whenever they have changed. It waits for the first sync.
    * The loop ends when `signal` is aborted, or the database is closed.
    *
-   * @throws SyncError SQL_ERROR, STATEMENT_REFUSED
+   * @throws SyncError SQL_ERROR, STATEMENT_REFUSED, STORAGE_FAILED, WORKER_FAILED
    * @example
    * for await (const rows of synced.live('select * from booking')) console.log(rows)
    */
@@ -139,7 +140,8 @@ export interface SyncedDatabase<M extends Mutations = Mutations> extends AsyncDi
   reconnect(): void
   /**
    * Deletes the copy, the pending mutations and the rejections. The device then begins anew, so call
-   * it after the logout, when the server refuses it.
+   * it after the logout, when the server refuses it. If it fails, data may remain, and other calls
+   * fail until it has been repeated with success.
    *
    * @throws SyncError STORAGE_FAILED, CLOSED
    * @example

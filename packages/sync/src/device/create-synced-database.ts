@@ -33,7 +33,7 @@ export function createSyncedDatabase<M extends Mutations>(device: Device): Synce
   const close = async (): Promise<void> => {
     closed.abort()
     await device.close()
-    settlements.abandon()
+    settlements.abandon(closedFirst())
   }
   return {
     // A page need not load the definitions, so any name is a function, except what makes a promise.
@@ -71,7 +71,7 @@ export function createSyncedDatabase<M extends Mutations>(device: Device): Synce
 class Settlements {
   readonly #device: Device
   /** In the order of the mutations, which is the order in which they are settled. */
-  readonly #waiting = new Map<string, (outcome: Outcome | 'unknown') => void>()
+  readonly #waiting = new Map<string, (outcome: Outcome | Error) => void>()
   #isChecking = false
   #isStale = false
 
@@ -82,8 +82,8 @@ class Settlements {
   add(id: string): Promise<Outcome> {
     const settled = new Promise<Outcome>((resolve, reject) => {
       this.#waiting.set(id, (outcome) => {
-        if (outcome !== 'unknown') resolve(outcome)
-        else reject(new SyncError('CLOSED', 'the database was closed or cleared first'))
+        if (outcome instanceof Error) reject(outcome)
+        else resolve(outcome)
       })
     })
     settled.catch(() => undefined)
@@ -97,8 +97,8 @@ class Settlements {
     if (!this.#isChecking) void this.#keepChecking()
   }
 
-  abandon(): void {
-    for (const settle of this.#waiting.values()) settle('unknown')
+  abandon(error: Error): void {
+    for (const settle of this.#waiting.values()) settle(error)
     this.#waiting.clear()
   }
 
@@ -112,19 +112,23 @@ class Settlements {
         const outcomes = await this.#device.outcomes(ids)
         for (const [i, outcome] of outcomes.entries()) {
           if (outcome === 'pending') continue
-          this.#waiting.get(ids[i]!)?.(outcome)
+          this.#waiting.get(ids[i]!)?.(outcome === 'unknown' ? closedFirst() : outcome)
           this.#waiting.delete(ids[i]!)
         }
         if (outcomes.includes('pending')) count = 1
         else this.#isStale = true
       }
     } catch (error) {
-      // After any other error, the next event asks again.
-      if (hasCode(error, 'CLOSED')) this.abandon()
+      // A device that has lost its worker or its files sends no further event to wait for.
+      this.abandon(error as SyncError)
     } finally {
       this.#isChecking = false
     }
   }
+}
+
+function closedFirst(): SyncError {
+  return new SyncError('CLOSED', 'the database was closed or cleared first')
 }
 
 async function* live(
@@ -149,13 +153,15 @@ async function* live(
       isStale = false
       // A device without a copy is new, and has shown nothing, or it has been cleared.
       const empty = shown && []
-      const rows =
+      // A query would wait for that copy, so an empty call finds out whether the device has failed.
+      const reading =
         device.status.syncedAt === undefined
-          ? empty
-          : await device.query(sql, params).catch((error: unknown) => {
-              if (isEnded() || hasCode(error, 'NOT_SYNCED')) return empty
-              throw error
-            })
+          ? device.outcomes([]).then(() => empty)
+          : device.query(sql, params)
+      const rows = await reading.catch((error: unknown) => {
+        if (isEnded() || hasCode(error, 'NOT_SYNCED')) return empty
+        throw error
+      })
       if (!rows || isEnded() || (shown && areEqual(rows, shown))) continue
       shown = rows
       // The consumer may change its rows, for example by sorting them.

@@ -18,6 +18,11 @@ import { ServerLink } from './server-link.ts'
 import { SyncSession } from './sync-session.ts'
 import { type DeviceClock, deviceClock, Wakeup } from './waiting.ts'
 
+const NOT_CLEARED = {
+  code: 'STORAGE_FAILED',
+  message: 'clearing the database has failed: call `clear` again',
+} as const
+
 /**
  * Opens the files of a device, and begins to sync. It does not wait for the server.
  *
@@ -110,16 +115,18 @@ class LocalDevice implements Device {
   }
 
   async clear(): Promise<void> {
-    await this.#call(async (old) => {
-      this.#session.stop()
-      this.#store = undefined
-      await old.close()
-      // Without the queue, the data files are leftovers, which opening removes.
-      await this.#files.remove('queue')
-      this.#store = await DeviceStore.open(this.#files, this.#options)
-      if (!this.#closing) this.#session = this.#startSession(this.#store)
-    })
-    for (const event of ['status', 'data', 'outcomes'] as const) this.#emit(event)
+    this.#requireOpen()
+    try {
+      await this.#exclusively(() => withCode('STORAGE_FAILED', this.#replaceStore()))
+    } catch (error) {
+      this.#status = { ...this.#status, online: false, error: NOT_CLEARED }
+      throw error
+    } finally {
+      if (this.#store) this.#status = this.#readStatus(this.#store)
+      this.#statusChange.wake()
+      for (const event of ['status', 'data', 'outcomes'] as const)
+        for (const listener of this.#listeners) listener(event)
+    }
   }
 
   close(): Promise<void> {
@@ -130,6 +137,17 @@ class LocalDevice implements Device {
       this.#store = undefined
       await this.#files.close()
     }))
+  }
+
+  async #replaceStore(): Promise<void> {
+    const old = this.#store
+    this.#session.stop()
+    this.#store = undefined
+    await old?.close()
+    // Without the queue, the data files are leftovers. They go before a new queue needs space.
+    for (const file of ['queue', 'data-0', 'data-1'] as const) await this.#files.remove(file)
+    this.#store = await DeviceStore.open(this.#files, this.#options)
+    if (!this.#closing) this.#session = this.#startSession(this.#store)
   }
 
   #startSession(store: DeviceStore): SyncSession {
@@ -157,13 +175,17 @@ class LocalDevice implements Device {
     }
   }
 
-  #call<T>(
+  #requireOpen(): void {
+    if (this.#closing) throw new SyncError('CLOSED', 'the database is closed')
+  }
+
+  async #call<T>(
     work: (store: DeviceStore) => Promise<T>,
     otherwise: SyncErrorCode = 'STORAGE_FAILED',
   ): Promise<T> {
-    const isClosing = this.#closing !== undefined
+    this.#requireOpen()
     return this.#exclusively(() => {
-      if (isClosing || !this.#store) throw new SyncError('CLOSED', 'the database is closed')
+      if (!this.#store) throw new SyncError(NOT_CLEARED.code, NOT_CLEARED.message)
       return withCode(otherwise, work(this.#store))
     })
   }
