@@ -20,7 +20,7 @@ export {
 } from './random.ts'
 export { RunningFunction, trackAsyncContext } from './running-function.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
-export { syncDirectory } from './sync-directory.ts'
+export { createDirectory, syncDirectory } from './sync-directory.ts'
 export { createParentPort, createThreadPort, holdMessages, type PortCodecs } from './thread-port.ts'
 export { type Backoff, backoffMs } from './backoff.ts'
 export { nextTurn, settlesWithin, sleep, Wakeup } from './waiting.ts'

@@ -2,10 +2,10 @@
 
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 
 import { FAN_OUT, openBlockLevel } from '@quorumlite/pages'
-import { syncDirectory } from '@quorumlite/runtime'
+import { createDirectory, syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
 
@@ -140,8 +140,7 @@ async function openDirectory({
   await assertNotOpenHere(location)
   const journal = journalLocation(location)
   try {
-    const created = await mkdir(journal, { recursive: true, mode: 0o700 })
-    if (created !== undefined) await syncNewDirectories(resolve(created), resolve(journal))
+    await createDirectory(journal)
     await verifyLevelDirectory(location)
   } catch (error) {
     throw openFailed(location, error)
@@ -172,14 +171,6 @@ export function openLevelDirectory(location: string): StorageLevel {
     valueEncoding: 'view',
     maxOpenFiles: OPEN_FILES_MAX,
   })
-}
-
-/** Makes the names of new directories durable, from `first` down to `last`. */
-async function syncNewDirectories(first: string, last: string): Promise<void> {
-  for (let directory = last; ; directory = dirname(directory)) {
-    await syncDirectory(dirname(directory))
-    if (directory === first) return
-  }
 }
 
 function assertByteEncodings(level: StorageLevel): void {

@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { syncDirectory } from '@quorumlite/runtime'
+import { createDirectory, syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError, throwIfAborted } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { WriterOptions } from '../api/options.ts'
@@ -223,9 +223,7 @@ async function withFolder<Result>(path: string, create: () => Promise<Result>): 
   } catch (cause) {
     if (codeOf(cause) !== 'ENOENT') throw cause
   }
-  const first = await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 })
-  for (let made = dirname(path); first && made.length >= first.length; made = dirname(made))
-    await syncFolder(dirname(made))
+  await createDirectory(dirname(path), syncFolder)
   return create()
 }
 

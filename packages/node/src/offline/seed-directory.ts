@@ -1,7 +1,7 @@
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PageChange, PageMap } from '@quorumlite/pages'
-import { systemRandom, syncDirectory } from '@quorumlite/runtime'
+import { createDirectory, systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { openStorage, type NodeStorage, type SnapshotStaging } from '@quorumlite/storage'
 import { loadOrCreateIdentity } from '@quorumlite/transport'
 import {
@@ -80,7 +80,8 @@ export async function seedDirectory(
   seed: Seed,
   options: SeedOptions,
 ): Promise<string> {
-  await mkdir(dataDir, { recursive: true, mode: 0o700 })
+  await createDirectory(dataDir)
+  // The operator may have made the directory just before, without a sync.
   await syncDirectory(dirname(dataDir))
   const target = join(dataDir, STORAGE_DIRECTORY)
   await using unused = await lockUnusedStorage(dataDir)

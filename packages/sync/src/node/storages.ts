@@ -1,8 +1,9 @@
 // The storages of Node. All devices of a thread share one instance of wa-sqlite.
 
-import { mkdir, readFile, realpath } from 'node:fs/promises'
+import { readFile, realpath } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { createDirectory } from '@quorumlite/runtime'
 import { Factory } from 'wa-sqlite'
 import createModule from 'wa-sqlite/dist/wa-sqlite.mjs'
 import { MemoryVFS } from 'wa-sqlite/src/examples/MemoryVFS.js'
@@ -37,7 +38,7 @@ export function file(directory: string): DeviceStorage {
   return {
     async open(name) {
       const { module } = await (engine ??= loadEngine())
-      await mkdir(join(directory, name), { recursive: true })
+      await createDirectory(join(directory, name))
       const folder = await realpath(join(directory, name))
       const pathOf = (it: string): string => join(folder, `${it}.db`)
       const unlock = await lockDirectory(folder)
