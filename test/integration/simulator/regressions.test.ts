@@ -7,6 +7,8 @@ import { loadLayer } from '../../sim/layers.ts'
 test.each([
   // A snapshot arrived while configuration changes were handed out and not applied.
   ['core', [2078452999, 2078457005]],
+  // A snapshot was stored with the commit index of later entries, and the node crashed before those.
+  ['leases', [612_309_208]],
   // A stale read at a node that had not applied the schema yet was reported as a violation.
   ['full', [73_003, 795_835_972]],
   // After a hung disk had recovered, the apply loop that had waited for it was called stalled.

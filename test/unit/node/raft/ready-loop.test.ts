@@ -27,22 +27,26 @@ function startFollower() {
     new Promise((succeed, fail) => writes.push({ what, succeed, fail }))
   const disk: ConstructorParameters<typeof ReadyLoop>[1] = {
     initialState: () => storage.initialState(),
-    async append({ entries = [] }) {
+    async append({ entries = [], hardState }) {
       await write(`entries ${entries.map(({ index }) => index).join()}`)
       storage.append(entries)
+      if (hardState) storage.setHardState(hardState)
     },
   }
   const handlers: Partial<ReadyHandlers> = {
     propose: ignore,
     beforeReady: ignore,
     onSoftState: ignore,
+    apply: ignore,
+    whenApplied: ignore,
     send(_, messages) {
       for (const { type, index } of messages)
         if (type === MessageType.appendResponse) acknowledged.push(index)
     },
-    async install(snapshot) {
+    async install(snapshot, hardState) {
       await write(`snapshot ${snapshot.metadata.index}`)
       storage.applySnapshot(snapshot)
+      storage.setHardState(hardState)
     },
   }
   const loop = new ReadyLoop(raft, disk, clock, new MetricRegistry(), onFailure)
@@ -53,7 +57,7 @@ function startFollower() {
     await clock.advance(1)
     return writes.map(({ what }) => what)
   }
-  return { clock, raft, loop, writes, begun, acknowledged, failures, onFailure }
+  return { clock, raft, storage, loop, writes, begun, acknowledged, failures, onFailure }
 }
 
 function receiveSnapshotAndEntries(): ReturnType<typeof startFollower> {
@@ -77,6 +81,19 @@ test('entries that arrive with a snapshot are written after it, and acknowledged
   writes[1]!.succeed()
   expect(await begun()).toEqual(['snapshot 5', 'entries 6,7', 'entries 8'])
   expect(acknowledged.at(-1)).toBe(7)
+  expect(failures).toEqual([])
+})
+
+test('a crash between the two writes leaves no commit index beyond the log', async () => {
+  const { raft, storage, writes, begun, failures } = receiveSnapshotAndEntries()
+  raft.step(message(MessageType.heartbeat, 2, 1, { commit: 7 }))
+  await begun()
+  for (const [write, lastIndex] of [5, 7].entries()) {
+    writes[write]!.succeed()
+    await begun()
+    expect(storage.lastIndex()).toBe(lastIndex)
+    expect(storage.initialState().hardState.commit).toBe(lastIndex)
+  }
   expect(failures).toEqual([])
 })
 

@@ -213,7 +213,10 @@ export class ReadyLoop {
   ): Promise<void> | undefined {
     const append = { entries, hardState, mustSync }
     if (snapshot) {
-      const installed = handlers.install(snapshot, this.#hardState)
+      // A crash may come before the entries are written, and a node cannot start with a commit
+      // index beyond its log. Their write stores the rest of the commit index.
+      const commit = Math.min(this.#hardState.commit, snapshot.metadata.index)
+      const installed = handlers.install(snapshot, { ...this.#hardState, commit })
       return entries.length > 0 ? installed.then(() => this.#storage.append(append)) : installed
     }
     return entries.length > 0 || hardState ? this.#storage.append(append) : undefined
