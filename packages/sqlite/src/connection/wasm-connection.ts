@@ -163,7 +163,7 @@ export class WasmConnection implements Connection, StatementConnection {
     this.usePointer()
     const cache = this.#allowTransactions ? this.#transactionCache : this.#cache
     const known = cache.take(sql)
-    if (known?.kind === 'describes-schema') {
+    if (known && (known.kind === 'describes-schema' || this.#written?.isInexact(known))) {
       known[Symbol.dispose]()
     } else if (known !== undefined) {
       known.clear()

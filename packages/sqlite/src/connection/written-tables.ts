@@ -28,6 +28,7 @@ export class WrittenTables {
   readonly #runtime: Runtime
   readonly #connection: Pointer
   readonly #compilations = new WeakMap<CompiledStatement, Compilation>()
+  readonly #inexact = new WeakSet<CompiledStatement>()
   /** The tables of the statements that have run in the open transaction. */
   readonly #open = new Set<TableList>()
   /**
@@ -63,6 +64,15 @@ export class WrittenTables {
     this.onRollback()
   }
 
+  /**
+   * Whether a statement may count tables that it does not write, until it is prepared anew. The
+   * tables of a recompilation include those of internal statements in the same run, such as the one
+   * with which FTS4 flushes the terms of an earlier statement.
+   */
+  isInexact(statement: CompiledStatement): boolean {
+    return this.#inexact.has(statement)
+  }
+
   onRollback(): void {
     this.#open.clear()
     this.#last = undefined
@@ -89,8 +99,11 @@ export class WrittenTables {
     const tables = this.#takeNoted()
     const pointer = statement.usePointer()
     const number = exports.sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_REPREPARE, 0)
-    if (number !== this.#compilations.get(statement)?.number)
+    const before = this.#compilations.get(statement)
+    if (number !== before?.number) {
+      if (!statement.readonly && tables !== before?.tables) this.#inexact.add(statement)
       this.#remember(statement, tables, number)
+    }
     this.#open.add(tables)
   }
 

@@ -175,7 +175,10 @@ function ignoreSqlError(error: QuorumliteError): void {
   if (!/^(CONSTRAINT|SQL_ERROR|TRANSACTION_CONFLICT)/.test(error.code)) throw error
 }
 
-test.for(seeds(Number(process.env['QUORUMLITE_LIVE_SEEDS'] ?? 1)))(
+/** With this seed, FTS4 flushes its terms during a statement that SQLite has just recompiled. */
+const FLUSH_SEED = 612_290_021
+
+test.for([...seeds(Number(process.env['QUORUMLITE_LIVE_SEEDS'] ?? 1)), FLUSH_SEED])(
   'live queries follow random writes, seed %i',
   async (seed) => {
     const random = createSeededRandom(seed)
@@ -222,8 +225,12 @@ test.for(seeds(Number(process.env['QUORUMLITE_LIVE_SEEDS'] ?? 1)))(
       const fresh = await cluster.run(
         Promise.all(QUERIES.map(([sql]) => reader.query(sql, [], { values: true }))),
       )
-      const describe = (rows: (typeof fresh)[number], i: number): string =>
-        JSON.stringify([QUERIES[i]![0], rows.columns, rows])
+      // Without ORDER BY, the order follows the plan, which two connections may choose differently.
+      const describe = (rows: (typeof fresh)[number], i: number): string => {
+        const [sql] = QUERIES[i]!
+        const texts = rows.map((row) => JSON.stringify(row))
+        return JSON.stringify([sql, rows.columns, /order by/.test(sql) ? texts : texts.toSorted()])
+      }
       const live = observers.map(({ last, end }, i) => end ?? describe(last!, i))
       expect(live, when).toEqual(fresh.map(describe))
     }
