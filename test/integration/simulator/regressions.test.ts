@@ -13,6 +13,8 @@ test.each([
   ['full', [73_003, 795_835_972]],
   // After a hung disk had recovered, the apply loop that had waited for it was called stalled.
   ['full', [301_377]],
+  // An accepted snapshot was discarded after 30 s, while a write to the log still hung.
+  ['full', [612_290_064]],
   // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
   ['formation', [2081250814, 2081251257, 2081251454]],
   // `status` reported no leader and no conflict if it had connected to a node that was joining.

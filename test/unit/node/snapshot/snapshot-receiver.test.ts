@@ -2,7 +2,7 @@ import { createSimulatedDisk, createVirtualClock, type VirtualClock } from '@quo
 import { openStorage, type GroupStorage } from '@quorumlite/storage'
 import type { Channel } from '@quorumlite/transport'
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from '@quorumlite/wire'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { assert, beforeEach, describe, expect, test, vi } from 'vitest'
 // Internal to the package.
 import { inlineCompression } from '../../../../packages/node/src/replica/snapshot/compression.ts'
 import { PageChunkEncoder } from '../../../../packages/node/src/replica/snapshot/page-chunk-codec.ts'
@@ -16,6 +16,7 @@ const STATE = new StateMachine(Buffer.alloc(16), Buffer.alloc(16)).encode()
 /** The last entry that this node has applied. */
 const APPLIED = 5
 
+const step = vi.fn(() => 'accepted' as const)
 let clock: VirtualClock
 let group: GroupStorage
 let receiver: SnapshotReceiver
@@ -25,6 +26,7 @@ let peerChannel: Channel | undefined
 beforeEach(async () => {
   clock = createVirtualClock()
   peerChannel = undefined
+  step.mockClear()
   const disk = createSimulatedDisk({ random: { next: () => 0 } })
   const storage = await openStorage({ ...disk.open() })
   group = storage.group(1)
@@ -38,7 +40,7 @@ beforeEach(async () => {
   state.appliedIndex = APPLIED
   receiver = new SnapshotReceiver({
     group: 1,
-    raft: { id: 2, step: () => 'accepted' } as never,
+    raft: { id: 2, step },
     loop: { wake: () => undefined },
     state,
     storage: group,
@@ -190,15 +192,18 @@ async function outcomeOf(sender: Sender): Promise<unknown> {
   return outcomes[0]
 }
 
-test('a snapshot that Raft accepts but never installs is refused in the end', async () => {
+test('a snapshot that Raft has accepted stays staged while a write to the log hangs', async () => {
   const sender = new Sender()
   await sendEmptySnapshot(sender)
+  while (step.mock.calls.length === 0) await nextTurn()
+  await clock.advance(3_600_000)
+  const staged = receiver.take({ index: 9, term: 1, confState: conf })
+  assert(staged, 'the snapshot is still staged')
+  const { metadata, state, staging } = staged
+  await staging.finish({ ...metadata, state }, { term: 1, vote: 0, commit: 9 })
+  staged.respond(true, '')
   expect(await outcomeOf(sender)).toBeUndefined()
-  expect(sender.received.at(-1)).toMatchObject({
-    kind: 'response',
-    value: { accepted: false, reason: 'this node has caught up from the log' },
-  })
-  expect(group.checkpoint?.index).toBe(3)
+  expect(group.checkpoint?.index).toBe(9)
 })
 
 describe('the pages for a repair', () => {

@@ -2,7 +2,7 @@ import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
-import { type Clock, sleep, type Timer } from '@quorumlite/runtime'
+import { type Clock, sleep } from '@quorumlite/runtime'
 import {
   QuorumliteError,
   type CorruptPages,
@@ -34,8 +34,7 @@ export interface SnapshotReceiverOptions {
 }
 
 /**
- * A snapshot that is complete on disk, beside the present state, and that the Raft node has not
- * accepted yet.
+ * A snapshot that is complete on disk, beside the present state, and that is not installed yet.
  */
 export interface StagedSnapshot {
   readonly metadata: SnapshotMetadata
@@ -45,11 +44,6 @@ export interface StagedSnapshot {
   readonly respond: (accepted: boolean, reason: string) => void
 }
 
-/**
- * How long a staged snapshot waits to be installed. This is longer than any disk write that the
- * Raft node may wait for before it accepts or ignores a snapshot.
- */
-const ACCEPT_TIMEOUT_MS = 30_000
 /**
  * A repair waits this long without progress for this node to apply the log up to the fetched
  * checkpoint. Commits that the peer knows of reach this node with the next entries or heartbeats.
@@ -256,7 +250,8 @@ export class SnapshotReceiver implements PeerPages {
 
   /**
    * Passes a staged snapshot to the Raft node. Resolves when the snapshot is installed, or when the
-   * Raft node has no use for it.
+   * Raft node has no use for it. There is no timeout: a Raft node that accepts a snapshot has given
+   * up its log, and needs the snapshot however long its present write to the disk takes.
    */
   #offerToRaft(
     stream: SnapshotStream,
@@ -264,25 +259,18 @@ export class SnapshotReceiver implements PeerPages {
     { metadata, state }: SnapshotBegin,
     staging: SnapshotStaging,
   ): Promise<void> {
-    const { raft, loop, clock } = this.#options
+    const { raft, loop } = this.#options
     return new Promise((resolve) => {
-      let timeout: Timer | undefined
       const finish = (accepted: boolean, reason: string): void => {
-        timeout?.cancel()
         respond(stream, accepted, reason)
         resolve()
       }
-      const staged: StagedSnapshot = { metadata, state, staging, respond: finish }
-      this.#staged = staged
+      this.#staged = { metadata, state, staging, respond: finish }
       const message = createMessage(MessageType.snapshot, from, raft.id, term)
       message.snapshot = { metadata }
       const outcome = raft.step(message)
       loop.wake()
-      if (outcome !== 'accepted') return finish(false, 'this node does not need the snapshot')
-      // The Raft node ignores an accepted snapshot if the log has caught up meanwhile.
-      timeout = clock.setTimer(ACCEPT_TIMEOUT_MS, () => {
-        if (this.#staged === staged) finish(false, 'this node has caught up from the log')
-      })
+      if (outcome !== 'accepted') finish(false, 'this node does not need the snapshot')
     })
   }
 
