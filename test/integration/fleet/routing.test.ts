@@ -1,4 +1,5 @@
-import { Clusters, FleetClient, toClustersOptions } from '@quorumlite/fleet'
+import { liveQuery } from '@quorumlite/feed'
+import { Clusters, FleetClient, type Seed, toClustersOptions } from '@quorumlite/fleet'
 import { expect, test } from 'vitest'
 import { address, InlineCluster } from '../../support/inline-cluster.ts'
 import { InlineFleet } from '../../support/inline-fleet.ts'
@@ -131,6 +132,62 @@ test('a global database can be attached anywhere, and shows every acknowledged w
   await world.until(() => copiesOf('plans').length === 1, 'end of the mirrors', 300_000)
   expect(await codeOf(count())).toBe('DATABASES_APART')
   expect(world.problems).toEqual([])
+})
+
+test.each(['is drained', 'has a mirror that lags', 'is down'] as const)(
+  'a read with a global database follows its database from a cluster that %s',
+  async (fate) => {
+    const { world, fleet, run, codeOf, create } = await startFleet({ clusters: 3 })
+    await create('plans', 'c1')
+    await create('a', 'c2')
+    await run(fleet.setGlobal('plans', true))
+    const reader = await world.connect()
+    const count = (): Promise<unknown> =>
+      reader.database('a').query('select count(*) n from app.t', [], { attach: { app: 'plans' } })
+    expect(await run(count())).toEqual([{ n: 0 }])
+    await run(fleet.move('a', 'c3'))
+    world.agents.get('c2-peer-0')!.kill()
+    await run(fleet.database('plans').execute('insert into t values (1)'))
+    if (fate === 'is down') {
+      world.cluster('c2').crash(0)
+      // A cluster that is down can tell neither the reader nor the home that the database has left.
+      expect(await codeOf(count())).toBe('TIMEOUT')
+      await world.clock.advance(35_000)
+    }
+    const draining = fate === 'is drained' ? fleet.drain('c2') : undefined
+    const [rows] = await run(Promise.all([count(), draining]), 300_000)
+    expect(rows).toEqual([{ n: 1 }])
+  },
+)
+
+test('a transaction, a stream and a live query go on when their cluster gets other addresses', async () => {
+  const { world, fleet, run, create } = await startFleet()
+  await create('a', 'c2')
+  const db = fleet.database('a')
+  for (let i = 0; i < 20; i++) await run(db.execute('insert into t values (zeroblob(200000))'))
+  const rows = db.stream('select v from t', [], { window: 1 })[Symbol.asyncIterator]()
+  await run(rows.next())
+  const counts = liveQuery(db, 'select count(*) n from t')[Symbol.asyncIterator]()
+  await run(counts.next())
+  const tx = await run(db.begin())
+  await run(tx.execute('delete from t'))
+
+  const [home, { name, addresses }] = world.seeds as [Seed, Seed]
+  world.agents.get('c2-peer-0')!.kill()
+  world.startAgent(name, [home, { name, addresses: [...addresses, address('new')] }])
+  while ((await run(fleet.overview())).clusters[1]!.addresses.length === addresses.length)
+    await world.clock.advance(100)
+
+  await run(tx.commit())
+  let count = 1
+  while (!(await run(rows.next())).done) count++
+  expect(count).toBe(20)
+  expect((await run(counts.next())).value).toEqual([{ n: 0 }])
+  // The former client of the cluster is closed meanwhile.
+  await world.clock.advance(31_000)
+  await run(db.execute('insert into t values (1)'))
+  expect((await run(counts.next())).value).toEqual([{ n: 1 }])
+  await run(counts.return!())
 })
 
 test.each([0, 1])(

@@ -23,6 +23,8 @@ test.each([
   ['recovery', [501_444]],
   // Of two recoveries without writes, the one with the worse log continued, until an old node ended it.
   ['recovery', [500_394]],
+  // A read waited for a mirror in a drained cluster, which its own database had left.
+  ['fleet', [612_290_015]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

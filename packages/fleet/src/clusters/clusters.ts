@@ -130,7 +130,7 @@ export class Clusters {
     if (!this.isCurrent(link) || !this.#opened.has(link.client)) return
     this.#links.delete(link.name)
     if (link.client === this.entry) return
-    void link.client.close({ drainMs: DRAIN_MS }).then(() => this.#opened.delete(link.client))
+    void this.#retire(link.client)
   }
 
   async list(name: string, selection: Selection, deadline: Deadline): Promise<Listing> {
@@ -220,6 +220,17 @@ export class Clusters {
     await Promise.allSettled(this.#connecting.values())
     await Promise.all([...this.#opened].map((client) => client.close()))
     await this.#options.onClosed?.()
+  }
+
+  /**
+   * Closes a client that was replaced. It first stays open for a while, because its `close` waits
+   * only for queries and writes: transactions and streams count as calls of the fleet's client.
+   */
+  async #retire(client: Client): Promise<void> {
+    await this.lifetime.sleep(DRAIN_MS).catch(() => undefined)
+    if (this.lifetime.reason) return
+    await client.close({ drainMs: DRAIN_MS })
+    this.#opened.delete(client)
   }
 
   #seedOf(name: string): Seed | undefined {

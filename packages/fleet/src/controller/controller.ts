@@ -9,7 +9,7 @@ import { Directory } from '../clusters/directory.ts'
 import { confirmClusters, enrol } from './confirm-clusters.ts'
 import { Leftovers } from './leftovers.ts'
 import type { PlannedMove } from './plan-moves.ts'
-import { rebuildDirectory } from './rebuild-directory.ts'
+import { rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
 import { surveyPlan } from './survey-plan.ts'
 
 export interface ControllerOptions {
@@ -186,6 +186,7 @@ export class Controller {
       this.#fullPassAtMs += copies.length * FULL_PASS_MS_PER_DATABASE
     if (rebuilt.listings.length > 0)
       for (const row of rebuilt.orphans) await this.#step((it) => settleRow(clusters, row, it))
+    else await recordArrivals(clusters, listings, deadline)
     for (const listing of listings) await this.#endDrain(listing, deadline)
     const balances = clusters.config!.balance === 'auto'
     this.#planned = (await surveyPlan(clusters, listings, balances, deadline)).moves

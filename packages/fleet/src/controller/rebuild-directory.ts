@@ -44,3 +44,24 @@ export async function rebuildDirectory(
   await directory.replace(changes)
   return { listings, orphans: [...rows.values()] }
 }
+
+/**
+ * Records the moves that have arrived in these clusters, which need not be all. Usually the source
+ * of a move reports it, but it may have gone down right afterwards.
+ */
+export async function recordArrivals(
+  clusters: Clusters,
+  listings: readonly Listing[],
+  deadline: Deadline,
+): Promise<void> {
+  const directory = new Directory(await clusters.home(deadline), deadline)
+  const rows = await directory.rows()
+  for (const { link, copies } of listings) {
+    for (const { name, placement } of copies.filter(isServing)) {
+      const { identity, generation } = placement
+      const row = rows.get(name)
+      if (row?.identity === identity && row.generation < generation)
+        await directory.advance({ name, identity, cluster: link.name, generation })
+    }
+  }
+}

@@ -12,6 +12,8 @@ export interface Found extends Listing {
 /** In a request, this id stands for the newest mirror, or for the database itself. */
 const ANY_MIRROR = 0
 const BACKOFF = { firstMs: 2, maxMs: 100 }
+/** A mirror that follows its database has usually caught up after this many attempts. */
+const USUAL_ATTEMPTS = 3
 
 /**
  * Finds the mirrors for a read that attaches global databases. It asks the cluster of each for its
@@ -28,8 +30,13 @@ export class Mirrors {
     this.#findCopy = findCopy
   }
 
-  /** Returns the id of the mirror in `link` for each attached database that is global. */
+  /**
+   * Returns the id of the mirror in `link` for each global database that a read of `main` attaches.
+   *
+   * @throws QuorumliteError DATABASE_MOVED if it finds that `main` is in another cluster
+   */
   async find(
+    main: string,
     link: ClusterLink,
     { attach = {} }: RoutedOptions,
     isStale: boolean,
@@ -38,7 +45,7 @@ export class Mirrors {
     const names = Object.values(attach).filter((it) => this.#clusters.config?.globals.includes(it))
     const find = async (name: string): Promise<[string, number]> => [
       name,
-      isStale ? ANY_MIRROR : await this.#awaitCurrent(link, name, deadline),
+      isStale ? ANY_MIRROR : await this.#awaitCurrent(main, link, name, deadline),
     ]
     return new Map(await Promise.all(names.map(find)))
   }
@@ -64,7 +71,12 @@ export class Mirrors {
     }
   }
 
-  async #awaitCurrent(link: ClusterLink, name: string, deadline: Deadline): Promise<number> {
+  async #awaitCurrent(
+    main: string,
+    link: ClusterLink,
+    name: string,
+    deadline: Deadline,
+  ): Promise<number> {
     const known = this.#known.get(link) ?? new Map<string, Copy | undefined>()
     this.#known.set(link, known)
     let source = await this.#findCopy(name, deadline)
@@ -78,6 +90,7 @@ export class Mirrors {
         await deadline
           .sleep(backoffMs(attempts, BACKOFF))
           .catch(() => deadline.throwIfEnded(new QuorumliteError('UNAVAILABLE', message)))
+        if (attempts > USUAL_ATTEMPTS) await this.#assertServes(link, main, deadline)
         // The database may have moved, and its mirrors then follow the new copy.
         if (!isOfSource) source = await this.#findCopy(name, deadline)
       }
@@ -90,6 +103,14 @@ export class Mirrors {
     }
     // No mirror has this id. If the database leaves now, the read fails here and begins again.
     return source.copy.id
+  }
+
+  /** The mirrors of a drained or full cluster never catch up, and a cached route may lead there. */
+  async #assertServes(link: ClusterLink, name: string, deadline: Deadline): Promise<void> {
+    const { link: owner } = await this.#findCopy(name, deadline)
+    if (owner === link) return
+    const message = `database '${name}' has moved to cluster ${owner.name}`
+    throw new QuorumliteError('DATABASE_MOVED', message, { details: { cluster: owner.name } })
   }
 }
 

@@ -140,10 +140,11 @@ export class Router implements DatabaseRouter {
       }
       isLocated ||= !route
       route ??= this.#set(name, await locate(this.#clusters, name, deadline))
-      const routed = await this.#adapt(options, route, failures > 0, deadline)
-      const isStrict = (routed.consistency ?? 'linearizable') === 'linearizable'
-      isFinal = isLocated && isStrict
+      isFinal = isLocated
       try {
+        const routed = await this.#adapt(name, options, route, failures > 0, deadline)
+        const isStrict = (routed.consistency ?? 'linearizable') === 'linearizable'
+        isFinal &&= isStrict
         const result = await call(route.link, routed)
         route.isConfirmed ||= isStrict
         return result
@@ -197,6 +198,7 @@ export class Router implements DatabaseRouter {
 
   /** Returns the options with which a read on this route is as recent as the caller has asked. */
   async #adapt<Options extends RoutedOptions>(
+    name: string,
     options: Options,
     route: Route,
     hasFailed: boolean,
@@ -211,7 +213,8 @@ export class Router implements DatabaseRouter {
         throw new QuorumliteError('UNAVAILABLE', `cluster ${link.name} has not joined yet`)
     }
     const isStale = options.consistency === 'stale' && !hasFailed
-    const mirrors = options.attach && (await this.#mirrors.find(link, options, isStale, deadline))
+    const mirrors =
+      options.attach && (await this.#mirrors.find(name, link, options, isStale, deadline))
     const keepsSession = !hasFailed && !mirrors?.size && hasSession(options, route)
     const consistency = isStale || keepsSession ? options.consistency : 'linearizable'
     return { ...options, consistency, ...(mirrors && { [MIRRORS]: mirrors }) }
