@@ -160,6 +160,23 @@ test.each(['is drained', 'has a mirror that lags', 'is down'] as const)(
   },
 )
 
+test('a mirror that the agent of a former leader has left behind is kept current', async () => {
+  const { world, fleet, run, create, copiesOf } = await startFleet()
+  await create('plans', 'c1')
+  await create('a', 'c2')
+  await run(fleet.setGlobal('plans', true))
+  const mirrors = (): number => copiesOf('plans').filter((it) => it === 'c2:mirror').length
+  await world.until(() => mirrors() === 1, 'first mirror')
+  const former = world.startAgent('c2')
+  await world.until(() => mirrors() === 2, 'second mirror')
+  former.kill()
+  await run(fleet.database('plans').execute('insert into t values (1)'))
+  const options = { attach: { app: 'plans' }, timeoutMs: 20_000 }
+  const rows = await run(fleet.database('a').query('select v from app.t', [], options))
+  expect(rows).toEqual([{ v: 1 }])
+  await world.until(() => mirrors() === 1, 'end of the replaced mirrors')
+})
+
 test('a transaction, a stream and a live query go on when their cluster gets other addresses', async () => {
   const { world, fleet, run, create } = await startFleet()
   await create('a', 'c2')

@@ -25,6 +25,8 @@ test.each([
   ['recovery', [500_394]],
   // A read waited for a mirror in a drained cluster, which its own database had left.
   ['fleet', [612_290_015]],
+  // A second agent left a newer mirror behind, while the first one went on with the older one.
+  ['fleet', [612_290_650]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

@@ -1,5 +1,6 @@
+import type { Deadline } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type Copy, hasCode, ignoring } from '../clusters/cluster-link.ts'
+import { type ClusterLink, type Copy, hasCode, ignoring } from '../clusters/cluster-link.ts'
 import { follows } from '../routing/mirrors.ts'
 import { Copier, STEP_MS } from './copier.ts'
 import type { MoverOptions } from './mover.ts'
@@ -28,7 +29,7 @@ export function isMirror({ placement }: Copy): boolean {
   return placement.state === 'mirror' || placement.state === 'mirroring'
 }
 
-/** Resolves at once if this cluster needs no mirror now. Otherwise it ends only with an error. */
+/** Resolves if this cluster needs no mirror now, or if another agent has replaced the mirror. */
 async function followSource(
   { clusters, router, own, scope }: MoverOptions,
   name: string,
@@ -54,15 +55,23 @@ async function followSource(
     const copier = new Copier(clusters, own, copy, source, attempt)
     await copier.copyPages(isFresh)
     await copier.place({ state: 'mirror' }, true)
-    const dropReplaced = async (): Promise<void> => {
-      await attempt.sleep(REPLACED_MS)
-      if (current) await own.discard(current, attempt)
-    }
-    // If this fails, the next attempt drops it.
-    dropReplaced().catch(() => undefined)
-    await copier.follow()
+    await Promise.race([copier.follow(), keepOnly(own, copy, attempt)])
     return undefined
   } finally {
     attempt.end(new QuorumliteError('ABORTED', 'the attempt has ended'))
+  }
+}
+
+/**
+ * Drops the mirrors that `followed` has replaced. The agent of a former leader may still have made a
+ * newer one, which reads would wait for in vain. This resolves then, so that the next attempt
+ * continues from that one.
+ */
+async function keepOnly(own: ClusterLink, followed: Copy, scope: Deadline): Promise<void> {
+  for (;;) {
+    await scope.sleep(REPLACED_MS)
+    const mirrors = (await own.list({ name: followed.name }, scope)).copies.filter(isMirror)
+    if (mirrors.pop()?.id !== followed.id) return
+    for (const replaced of mirrors) await own.discard(replaced, scope)
   }
 }
