@@ -13,10 +13,9 @@ export class StockSqlite implements ChangesetTarget, Disposable {
     this.#db.exec(sql)
   }
 
-  prepare(sql: string): { all(): unknown[]; run(): unknown } {
+  prepare(sql: string): { all(): unknown[] } {
     return {
       all: () => this.#db.selectObjects(sql),
-      run: () => this.#db.prepare(sql).stepFinalize(),
     }
   }
 

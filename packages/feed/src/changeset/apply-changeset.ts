@@ -7,7 +7,7 @@ import type { ChangesetStep } from './to-changeset.ts'
  */
 export interface ChangesetTarget {
   exec(sql: string): unknown
-  prepare(sql: string): { all(): unknown[]; run(): unknown }
+  prepare(sql: string): { all(): unknown[] }
   /** Returns false after a conflict. */
   applyChangeset(changeset: Uint8Array): boolean
 }
@@ -105,7 +105,8 @@ function dropAll(copy: ChangesetTarget): void {
  * the copy's SQLite splits the text.
  */
 function runOne(copy: ChangesetTarget, sql: string): void {
-  copy.prepare(sql).run()
+  // `run()` of node:sqlite throws if the last inserted rowid is beyond 2^53.
+  copy.prepare(sql).all()
 }
 
 function schemaOf(copy: ChangesetTarget, condition: string): SchemaRow[] {
