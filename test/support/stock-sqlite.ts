@@ -19,6 +19,11 @@ export class StockSqlite implements ChangesetTarget, Disposable {
     }
   }
 
+  enableDefensive(active: boolean): void {
+    const configure = capi.sqlite3_db_config as (...parameters: unknown[]) => number
+    this.#db.checkRc(configure(this.#db.pointer, capi.SQLITE_DBCONFIG_DEFENSIVE, Number(active), 0))
+  }
+
   applyChangeset(changeset: Uint8Array): boolean {
     const pointer = wasm.allocFromTypedArray(new Uint8Array(changeset))
     const apply = capi.sqlite3changeset_apply as (...parameters: unknown[]) => number

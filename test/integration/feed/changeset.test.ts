@@ -24,7 +24,7 @@ const nodeSqlite = process.getBuiltinModule('node:sqlite') as
   | { DatabaseSync: new (path: string, options: object) => Partial<ChangesetTarget> }
   | undefined
 
-/** Follows a database with stock SQLite. */
+/** Follows a database with stock SQLite. That is in defensive mode, as in Node 24 and later. */
 class Copies {
   readonly all: ChangesetTarget[] = [new StockSqlite()]
   readonly #db: Database
@@ -32,6 +32,7 @@ class Copies {
 
   constructor(db: Database) {
     this.#db = db
+    this.all[0]!.enableDefensive!(true)
     const own =
       nodeSqlite && new nodeSqlite.DatabaseSync(':memory:', { enableForeignKeyConstraints: false })
     if (own?.applyChangeset) this.all.push(own as ChangesetTarget)
@@ -194,6 +195,40 @@ test.each([[undefined], [['t']]])(
       }
     }),
 )
+
+test('a table that is only named like a shadow table is copied', () =>
+  run(async ({ db }) => {
+    const copies = await copiesOf(
+      db,
+      `create virtual table page using fts5 (body, content = page_content);
+      create table page_content (id integer primary key, body); insert into page_content values (1, 'a')`,
+    )
+    await db.execute("insert into page_content values (2, 'b'); alter table page_content add title")
+    await copies.catchUp()
+    for (const copy of copies.all)
+      expect(copy.prepare('select body from page_content').all()).toEqual([
+        { body: 'a' },
+        { body: 'b' },
+      ])
+  }))
+
+test.each([true, false])('defensive mode stays %s, also after an error', (isDefensive) => {
+  using copy = new StockSqlite()
+  copy.enableDefensive(isDefensive)
+  const create: ChangesetStep = { kind: 'schema', sql: 'create virtual table words using fts5 (v)' }
+  const canWriteShadowTable = (): boolean => {
+    try {
+      copy.exec('delete from words_idx')
+      return true
+    } catch {
+      return false
+    }
+  }
+  applyChangeset(copy, [create])
+  expect(canWriteShadowTable()).toBe(!isDefensive)
+  expect(() => applyChangeset(copy, [create])).toThrow(/already exists/)
+  expect(canWriteShadowTable()).toBe(!isDefensive)
+})
 
 test('batches that may have lost a storage class are refused', () =>
   run(async ({ db }) => {

@@ -10,6 +10,8 @@ export interface ChangesetTarget {
   prepare(sql: string): { all(): unknown[] }
   /** Returns false after a conflict. */
   applyChangeset(changeset: Uint8Array): boolean
+  /** Sets `SQLITE_DBCONFIG_DEFENSIVE`. Only a copy that is in defensive mode needs this method. */
+  enableDefensive?(active: boolean): void
 }
 
 interface SchemaRow {
@@ -22,7 +24,8 @@ interface SchemaRow {
  * Applies the steps of `toChangeset` to a copy, all or none. The triggers of the copy stay, and do
  * not run. It may be called in a transaction, which can then store the cursor.
  *
- * A snapshot drops all tables of the copy, so give that a file of its own.
+ * A snapshot drops all tables of the copy, so give that a file of its own. If the copy is in
+ * defensive mode, which is the default in Node 24 and later, that mode is off during the call.
  *
  * @throws QuorumliteError CURSOR_DIVERGED after a conflict: the copy is not the state before the
  * batch. INVALID_ARGUMENT if its foreign keys are on. STATEMENT_REFUSED if a step `schema` has
@@ -41,11 +44,13 @@ export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetS
   }
   copy.exec('savepoint quorumlite')
   try {
-    for (const step of steps) {
-      if (step.kind === 'reset') dropAll(copy)
-      else if (step.kind === 'schema') changeSchema(copy, step.sql)
-      else withoutTriggers(copy, () => changeRows(copy, step))
-    }
+    withoutDefensiveMode(copy, () => {
+      for (const step of steps) {
+        if (step.kind === 'reset') dropAll(copy)
+        else if (step.kind === 'schema') changeSchema(copy, step.sql)
+        else withoutTriggers(copy, () => changeRows(copy, step))
+      }
+    })
   } catch (error) {
     try {
       copy.exec('rollback to quorumlite; release quorumlite')
@@ -55,6 +60,29 @@ export function applyChangeset(copy: ChangesetTarget, steps: readonly ChangesetS
     throw error
   }
   copy.exec('release quorumlite')
+}
+
+/**
+ * Runs `work` outside of defensive mode, and then restores that mode. It refuses an ordinary table
+ * that is named like a shadow table, and ignores the `writable_schema` of `changeSchema`:
+ * https://sqlite.org/c3ref/c_dbconfig_defensive.html#sqlitedbconfigdefensive
+ */
+function withoutDefensiveMode(copy: ChangesetTarget, work: () => void): void {
+  if (!copy.enableDefensive || !isDefensive(copy)) return work()
+  copy.enableDefensive(false)
+  try {
+    work()
+  } finally {
+    copy.enableDefensive(true)
+  }
+}
+
+/** `node:sqlite` has no getter for the mode, so this tries a pragma that the mode ignores. */
+function isDefensive(copy: ChangesetTarget): boolean {
+  copy.exec('pragma writable_schema = on')
+  const [row] = copy.prepare('pragma writable_schema').all()
+  copy.exec('pragma writable_schema = off')
+  return !Object.values(row as object)[0]
 }
 
 /**
