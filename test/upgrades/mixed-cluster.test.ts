@@ -143,7 +143,8 @@ test.runIf(release)(
   'a cluster that new nodes have founded accepts an old one only if it knows the cluster version',
   { tags: ['nightly'] },
   async () => {
-    await found(NEW, NEW)
+    // An old node that knows the version has to join, which needs a majority without it.
+    await found(NEW, NEW, NEW)
     await cluster.wipe(0)
     await expectOldNodeRefusedIfOutdated('too old for cluster version')
   },
