@@ -6,6 +6,7 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { freeAddresses } from 'quorumlite'
 import { openArchive } from 'quorumlite/archive'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -106,9 +107,9 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
       expect(past.get('select a from t')).toEqual({ a })
     }, WAIT)
   }
-  const expectNew = async ({ lines }: Running, text: RegExp): Promise<void> => {
+  const expectNew = async ({ lines }: Running, pattern: RegExp): Promise<void> => {
     lines.length = 0
-    await vi.waitFor(() => expect(lines.join('\n')).toMatch(text), WAIT)
+    await vi.waitFor(() => expect(lines.join('\n')).toMatch(pattern), WAIT)
   }
   await expectNew(top, /"leader"/)
   await expectArchived(4711)
@@ -137,6 +138,6 @@ test('a cluster grows, shrinks and grows again, and tools outlive its restarts',
   await expectArchived(4713)
   input.end('select a from t;\n')
   expect(await shell.exited, shell.lines.join('\n')).toBe(0)
-  expect(String(output.read())).toContain('4713')
+  expect(await text(output.end())).toContain('4713')
   expect(await Promise.all([top.stop(), backups.stop()])).toEqual([0, 0])
 }, 180_000)
