@@ -15,8 +15,11 @@ const INTERVAL_MS = 200
 const BUILT_FILE = /^file:.*\/packages\/\w+\/(dist|bundle\/[\w-]+)\//
 
 const directory = process.env['QUORUMLITE_COVERAGE']
-// Vitest measures its own processes, and tools such as npm are of no interest.
-const isTool = isMainThread && /node_modules|\bnp[mx]$/.test(process.argv[1] ?? '')
+// Vitest measures its own processes, and tools such as npm are of no interest. The process of
+// `node --test` has no inspector, and runs the tests in child processes.
+const isTool =
+  isMainThread &&
+  (/node_modules|\bnp[mx]$/.test(process.argv[1] ?? '') || process.execArgv.includes('--test'))
 if (directory && !isTool) record(path.join(directory, `${process.pid}-${threadId}.jsonl.gz`))
 
 function record(file) {
