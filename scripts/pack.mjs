@@ -1,8 +1,9 @@
 // `npm run pack -- FOLDER`: writes the tarballs of `quorumlite` and of our packages that it needs
 // to FOLDER. Those of the adapters go to FOLDER/adapters, since each one installs its tool.
+// They replace the tarballs of other versions in these folders.
 
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
 if (process.argv.length !== 3 || process.argv[2].startsWith('-')) {
@@ -16,8 +17,7 @@ const destination = resolve(process.env.INIT_CWD ?? '.', process.argv[2])
 
 const needed = new Set(['quorumlite'])
 for (const folder of needed) {
-  const manifest = JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'))
-  for (const name of Object.keys(manifest.dependencies ?? {})) {
+  for (const name of Object.keys(manifestOf(folder).dependencies ?? {})) {
     if (name.startsWith('@quorumlite/')) needed.add(name.slice('@quorumlite/'.length))
   }
 }
@@ -34,4 +34,18 @@ function pack(folders, to) {
     cwd: root,
     stdio: 'inherit',
   })
+  for (const folder of folders) removeOtherVersions(manifestOf(folder), to)
+}
+
+/** With two versions of a package in `*.tgz`, npm can keep the older one without a warning. */
+function removeOtherVersions({ name, version }, directory) {
+  const tarball = new RegExp(`^${name.replace('@', '').replace('/', '-')}-(\\d+\\..+)\\.tgz$`)
+  for (const file of readdirSync(directory)) {
+    const [, found = version] = tarball.exec(file) ?? []
+    if (found !== version) rmSync(join(directory, file))
+  }
+}
+
+function manifestOf(folder) {
+  return JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'))
 }

@@ -49,6 +49,10 @@ export const CHECKS = {
   readme(project, [{ manifest }]) {
     project.run('rm package.json && mkdir my-service && cd my-service && npm init --yes')
     project.copyRepository('clone')
+    // Packing has to remove the tarballs of an earlier release. npm would fail on these.
+    project.run('mkdir -p my-service/vendor/quorumlite/adapters')
+    for (const name of ['quorumlite', 'quorumlite-wire', 'adapters/quorumlite-kysely'])
+      project.write(`my-service/vendor/quorumlite/${name}-0.1.0.tgz`, 'outdated')
     const commands = blocksOf('README.md', 'Install it').map(({ code }) => code)
     project.run(`set -e\ncd clone\n${commands.join('')}`)
     project.run('rm -r clone && mv my-service/* . && npm ci')
