@@ -6,6 +6,7 @@
 import type { SqlValue } from '../api/mutations.ts'
 import type { BoundValue, SqliteConnection, StatementResult } from '../api/storage.ts'
 import { SyncError, type SyncErrorCode } from '../api/sync-error.ts'
+import { addMathFunctions, type FunctionModule } from './math-functions.ts'
 import { firstKeyword } from './sql-text.ts'
 
 type Call = (...args: number[]) => number
@@ -13,14 +14,10 @@ type Call = (...args: number[]) => number
 type FileCall = (...args: (number | string)[]) => number | Promise<number>
 
 /** What the default export of `wa-sqlite/dist/wa-sqlite.mjs` or `wa-sqlite-async.mjs` resolves with. */
-export interface WaSqliteModule extends Record<`_sqlite3_${Exported}`, Call> {
+export interface WaSqliteModule extends FunctionModule, Record<`_sqlite3_${Exported}`, Call> {
   readonly HEAPU8: Uint8Array
   cwrap(name: string, result: 'number', args: string[], options: { async: true }): FileCall
   getValue(pointer: number, type: '*'): number
-  getTempRet0(): number
-  stringToUTF8(text: string, pointer: number, bytesMax: number): number
-  UTF8ToString(pointer: number): string
-  _RegisterExtensionFunctions(db: number): number
 }
 
 type Exported =
@@ -63,6 +60,7 @@ const ERROR_CODES: Readonly<Record<number, SyncErrorCode>> = {
   3091: 'CONSTRAINT_DATATYPE',
 }
 
+const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
@@ -80,14 +78,14 @@ export async function connectWaSqlite(
   const out = module._sqlite3_malloc(8)
   const types = ['string', 'number', 'number', 'string']
   const open = module.cwrap('sqlite3_open_v2', 'number', types, { async: true })
-  const code = await open(name, out, OPEN_FLAGS, vfsName)
+  let code = await open(name, out, OPEN_FLAGS, vfsName)
   const db = module.getValue(out, '*')
+  if (code === OK) code = addMathFunctions(module, db)
   const connection = new WaSqliteConnection(module, db, out)
   if (code !== OK) {
     await connection.close()
     throw new SyncError('STORAGE_FAILED', `cannot open ${path}: SQLite's error ${code}`)
   }
-  module._RegisterExtensionFunctions(db)
   return connection
 }
 
@@ -264,10 +262,17 @@ class WaSqliteConnection implements SqliteConnection {
     return row
   }
 
-  /** Writes text and a NUL to the buffer, and returns the length of the text in bytes. */
+  /**
+   * Writes text and a NUL to the buffer, and returns the length of the text in bytes. A lone surrogate
+   * becomes U+FFFD, as on the server. The module's `stringToUTF8` would join it with the next character.
+   */
   #putText(text: string): number {
-    const bytesMax = text.length * 3 + 2
-    return this.#module.stringToUTF8(text, this.#reserve(bytesMax), bytesMax)
+    const bytesMax = text.length * 3 + 1
+    const pointer = this.#reserve(bytesMax)
+    const bytes = this.#module.HEAPU8.subarray(pointer, pointer + bytesMax)
+    const { written } = encoder.encodeInto(text, bytes)
+    bytes[written] = 0
+    return written
   }
 
   #reserve(bytes: number): number {
