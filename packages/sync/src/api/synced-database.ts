@@ -1,10 +1,13 @@
 // What an application uses on a device.
 
+// A project for browsers has no types of Node, which would declare AsyncDisposable.
+/// <reference lib="esnext.disposable" preserve="true" />
+
 import type { ArgsOf, Mutations, Row, SqlParameters } from './mutations.ts'
 import type { SyncProblem } from './sync-error.ts'
 
 export interface SyncStatus {
-  /** Whether the device has a connection on which the server sends its changes. */
+  /** Whether the device is getting the changes of the server. */
   readonly online: boolean
   /** The number of mutations that the server has neither applied nor rejected yet. */
   readonly pending: number
