@@ -66,6 +66,10 @@ export class SyncSite implements AsyncDisposable {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`
   }
 
+  get openRequests(): number {
+    return this.#open.size
+  }
+
   /** Changes how requests to the handler fare. The files of the page are always served. */
   set(state: 'up' | 'down' | 'holding pushes'): void {
     this.#state = state

@@ -47,6 +47,11 @@ export class SyncTab {
   ): Promise<SyncTab> {
     const page = 'newPage' in place ? await place.newPage() : place
     await page.goto(url)
+    return SyncTab.openInPage(page, options)
+  }
+
+  /** Opens a database in a page that is loaded already. */
+  static async openInPage(page: Page, options: TabOptions): Promise<SyncTab> {
     return new SyncTab(page, await page.evaluateHandle((it) => openTab(it), options))
   }
 

@@ -51,9 +51,16 @@ interface Platform {
   readonly document: { readonly baseURI: string }
   readonly navigator: {
     readonly locks: {
-      request(name: string, options: { signal?: AbortSignal }, held: () => unknown): Promise<void>
+      request(
+        name: string,
+        options: { signal?: AbortSignal; ifAvailable?: boolean },
+        held: (lock: unknown) => unknown,
+      ): Promise<void>
     }
     readonly storage: { persist?(): Promise<boolean>; getDirectory(): Promise<Directory> }
+  }
+  readonly performance: {
+    getEntriesByType(type: 'resource'): { name: string; nextHopProtocol: string }[]
   }
   readonly indexedDB: {
     open(name: string, version: number): IdbRequest<IdbDatabase> & { onupgradeneeded: () => void }

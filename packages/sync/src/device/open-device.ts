@@ -14,7 +14,7 @@ import { encodeArgs } from '../protocol/json-values.ts'
 import { HEARTBEAT_MS } from '../protocol/messages.ts'
 import { toSqlValues } from '../sqlite/sql-text.ts'
 import { DeviceStore } from './device-store.ts'
-import { ServerLink } from './server-link.ts'
+import { type ReserveStream, ServerLink } from './server-link.ts'
 import { SyncSession } from './sync-session.ts'
 import { type DeviceClock, deviceClock, Wakeup } from './waiting.ts'
 
@@ -31,12 +31,14 @@ const NOT_CLEARED = {
 export async function openDevice(
   options: SyncOptions,
   clock: DeviceClock = deviceClock,
+  reserveStream: ReserveStream = () => Promise.resolve(() => undefined),
 ): Promise<Device> {
   checkOptions(options)
   const files = await withCode('STORAGE_FAILED', options.storage.open(options.name))
   try {
     const store = await withCode('STORAGE_FAILED', DeviceStore.open(files, options))
-    return new LocalDevice(options, clock, files, store)
+    const link = new ServerLink(options, clock, reserveStream)
+    return new LocalDevice(options, clock, link, files, store)
   } catch (error) {
     await files.close()
     throw error
@@ -46,6 +48,7 @@ export async function openDevice(
 class LocalDevice implements Device {
   readonly #options: SyncOptions
   readonly #clock: DeviceClock
+  readonly #link: ServerLink
   readonly #files: DeviceFiles
   readonly #listeners = new Set<(event: DeviceEvent) => void>()
   readonly #statusChange = new Wakeup()
@@ -56,9 +59,16 @@ class LocalDevice implements Device {
   #lastWork: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
-  constructor(options: SyncOptions, clock: DeviceClock, files: DeviceFiles, store: DeviceStore) {
+  constructor(
+    options: SyncOptions,
+    clock: DeviceClock,
+    link: ServerLink,
+    files: DeviceFiles,
+    store: DeviceStore,
+  ) {
     this.#options = options
     this.#clock = clock
+    this.#link = link
     this.#files = files
     this.#store = store
     this.#session = this.#startSession(store)
@@ -153,7 +163,7 @@ class LocalDevice implements Device {
   #startSession(store: DeviceStore): SyncSession {
     return new SyncSession({
       store,
-      link: new ServerLink(this.#options, this.#clock),
+      link: this.#link,
       clock: this.#clock,
       retryMaxMs: this.#options.retryMaxMs ?? HEARTBEAT_MS,
       exclusively: (work) => this.#exclusively(work),

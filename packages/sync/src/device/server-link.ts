@@ -21,14 +21,22 @@ const FRAME_BYTES = 100
 /** An event, and the length of its text. */
 export type ReceivedEvent = PullEvent & { readonly chars: number }
 
+/**
+ * Asks whether a pull may stay open. Resolves with a function to call when that pull has ended, or
+ * with undefined if its connection is needed for other requests.
+ */
+export type ReserveStream = () => Promise<(() => void) | undefined>
+
 /** All its errors are SyncErrors: those of the handler, or UNAVAILABLE. */
 export class ServerLink {
   readonly #options: SyncOptions
   readonly #clock: DeviceClock
+  readonly #reserveStream: ReserveStream
 
-  constructor(options: SyncOptions, clock: DeviceClock) {
+  constructor(options: SyncOptions, clock: DeviceClock, reserveStream: ReserveStream) {
     this.#options = options
     this.#clock = clock
+    this.#reserveStream = reserveStream
   }
 
   /** Sends as many of the mutations as fit, and resolves with the server's `last`. */
@@ -53,8 +61,27 @@ export class ServerLink {
     throw this.#notTheHandler()
   }
 
-  /** Yields the events after a cursor, or those of a snapshot. It ends only with an error. */
+  /**
+   * Yields the events after a cursor, or those of a snapshot. If the stream may not stay open, it
+   * ends when the device is current. Otherwise it ends only with an error.
+   */
   async *pull(
+    state: QueueState,
+    after: string | undefined,
+    signal: AbortSignal,
+  ): AsyncGenerator<ReceivedEvent, void> {
+    const release = await this.#reserveStream()
+    try {
+      for await (const event of this.#readEvents(state, after, signal)) {
+        yield event
+        if (!release && 'current' in event) return
+      }
+    } finally {
+      release?.()
+    }
+  }
+
+  async *#readEvents(
     state: QueueState,
     after: string | undefined,
     signal: AbortSignal,

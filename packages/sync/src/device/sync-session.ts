@@ -21,6 +21,8 @@ export interface SessionContext {
 }
 
 const RETRY_MIN_MS = 250
+/** The pause between the pulls of a device that may not keep a stream open. */
+const POLL_MS = 2000
 /** Events are read while earlier ones are applied, up to this much, so that one rebase takes many. */
 const READ_AHEAD_CHARS = 1024 * 1024
 /** A commit is applied at once. If one has more changes than this, the device takes a snapshot. */
@@ -60,7 +62,7 @@ export class SyncSession {
   async #keepPulling(): Promise<void> {
     const { signal } = this.#stopped
     while (!signal.aborted) {
-      const error = await this.#pull().catch((cause: unknown) => cause)
+      const error = await this.#follow().catch((cause: unknown) => cause)
       await this.#withStore((store) => store.abandonSnapshot()).catch(() => undefined)
       this.isOnline = false
       this.pullError = toProblem(error, 'STORAGE_FAILED')
@@ -69,7 +71,15 @@ export class SyncSession {
     }
   }
 
-  /** Reads one stream until it fails. */
+  /** Pulls until that fails, which it also does when the session stops. */
+  async #follow(): Promise<never> {
+    for (;;) {
+      await this.#pull()
+      await this.#pause(new Wakeup(), POLL_MS)
+    }
+  }
+
+  /** Reads one stream until it ends or fails. */
   async #pull(): Promise<void> {
     const { link } = this.#context
     const ended = new AbortController()

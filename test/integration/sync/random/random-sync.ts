@@ -260,6 +260,7 @@ class User {
   }
 
   async #open(): Promise<void> {
+    let pulls = 0
     const device = await openDevice(
       {
         url: 'http://service/sync',
@@ -274,6 +275,8 @@ class User {
         retryMaxMs: 100,
       },
       this.#clock,
+      // Some pulls may not stay open, as in a browser that is short of connections.
+      () => Promise.resolve(++pulls % 4 === 0 ? undefined : () => undefined),
     )
     device.subscribe(() => {
       const { error } = device.status

@@ -1,10 +1,12 @@
 import type { Device, SyncOptions } from '../../api/device.ts'
 import { refuseUnknownOptions, SyncError, toProblem } from '../../api/sync-error.ts'
 import { openDevice } from '../../device/open-device.ts'
+import { deviceClock } from '../../device/waiting.ts'
 import { type HeadersAnswer, namesOf, type ToPage, type ToWorker } from '../messages.ts'
 import { type Channel, holdLock } from '../platform.ts'
 import { answerTabs } from './answer-tabs.ts'
 import type { BrowserStorage } from './browser-storage.ts'
+import { streamSlotsOf } from './stream-slots.ts'
 
 /** The options that are code, or belong to it. The page gives `url`, `name` and `headers`. */
 export interface WorkerSyncOptions extends Pick<
@@ -49,16 +51,11 @@ export function serveSynced(options: WorkerSyncOptions): void {
     const [storage] = await Promise.all([browserStorage.load(), holdLock(names.workerLock(id))])
     page.postMessage({ kind: 'ready' })
     await holdLock(names.ownerLock)
-    const device = await openDevice({
-      url,
-      name,
-      mutations,
-      storage,
-      headers,
-      fetch,
-      localSchema,
-      retryMaxMs,
-    })
+    const device = await openDevice(
+      { url, name, mutations, storage, headers, fetch, localSchema, retryMaxMs },
+      deviceClock,
+      streamSlotsOf(url),
+    )
     owned = { device, stopAnswering: answerTabs(device, name, id) }
   }
 
