@@ -22,6 +22,7 @@ import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
 import type { NodeArchiver } from './archive/start-node-archiver.ts'
 import { createLocalDatabase } from './local/local-database.ts'
 import { InProcessTransport } from './in-process-transport.ts'
+import { knownAddresses } from './known-addresses.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 
@@ -109,12 +110,11 @@ export async function connectToNode(
     stopObserving = await observeNodeMetrics(node)
     const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
     const { info } = node
-    const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
     const { databases, reader } = await openLocalDatabases(node, options)
     const connectOptions = {
       ...clientOptions,
       signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
-      addresses: [...info.addresses, ...others.flatMap(({ addresses }) => addresses)],
+      addresses: knownAddresses(info),
       secret: options.secret ?? { file: joinPath(options.dataDir, SECRET_FILE) },
       transport,
       database,

@@ -14,6 +14,7 @@ import {
   type QuorumliteError,
 } from '@quorumlite/wire'
 import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
+import { knownAddresses } from '../known-addresses.ts'
 import { storeOptionsOf } from './archive-options.ts'
 import { describeFailure, runReportingArchiver, sendReport } from './reporting-archiver.ts'
 
@@ -52,8 +53,6 @@ const PREDECESSOR_MS = HANDOVER_MS + 3_000
  */
 export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise<void> {
   const { node, secret, signal } = options
-  const { addresses, members, nodeId } = node.info
-  const others = members.filter((member) => member.nodeId !== nodeId)
   const transport = new InProcessTransport(node, await createIdentity())
   // Connecting is aborted only after the time for the drain, because a job that opens a node and
   // closes it at once asks for the stop before this client has connected.
@@ -63,7 +62,7 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
   )
   try {
     await using client = await connect({
-      addresses: [...addresses, ...others.flatMap((member) => member.addresses)],
+      addresses: knownAddresses(node.info),
       secret,
       transport,
       signal: ended.signal,

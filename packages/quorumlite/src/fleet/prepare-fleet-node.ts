@@ -5,6 +5,7 @@ import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/n
 import { archiveUrlOf, OptionError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
 import type { HttpOptions } from '../gateway/node-gateway.ts'
+import { knownAddresses } from '../known-addresses.ts'
 import { type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
 import type { AgentTask } from './leader-agent.ts'
 import { superviseAgent } from './supervise-agent.ts'
@@ -49,7 +50,7 @@ export async function prepareFleetNode(
           return {
             own: own.addresses.length > 0 ? own : { ...own, addresses },
             seeds,
-            addresses,
+            addresses: knownAddresses(node.info),
             secret,
           }
         },

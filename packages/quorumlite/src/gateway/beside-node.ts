@@ -4,6 +4,7 @@ import type { GatewayOptions } from '@quorumlite/http'
 import { createIdentity } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
+import { knownAddresses } from '../known-addresses.ts'
 
 export interface NodeAccess extends GatewayOptions {
   readonly addresses: () => readonly string[]
@@ -21,11 +22,7 @@ export function besideNode(attached: () => LocalNode | undefined): NodeAccess {
     throw new QuorumliteError('UNAVAILABLE', 'the node of this gateway is starting')
   }
   return {
-    addresses() {
-      const { addresses, members, nodeId } = node().info
-      const others = members.filter((member) => member.nodeId !== nodeId)
-      return [...addresses, ...others.flatMap((member) => member.addresses)]
-    },
+    addresses: () => knownAddresses(node().info),
     createTransport: async () => new InProcessTransport(node(), await createIdentity()),
   }
 }
