@@ -34,7 +34,8 @@ export class ConsoleTab implements AsyncDisposable {
     page.on('pageerror', (error) => this.errors.push(String(error.stack)))
     page.on('dialog', (dialog) => this.errors.push(`${dialog.type()}: ${dialog.message()}`))
     page.on('console', (message) => {
-      if (['error', 'warning'].includes(message.type())) this.errors.push(message.text())
+      if (['error', 'warning'].includes(message.type()))
+        this.errors.push(`${message.text()} at ${message.location().url}`)
     })
     page.on('request', (request) => {
       if (new URL(request.url()).origin !== new URL(url).origin) this.errors.push(request.url())
