@@ -23,10 +23,10 @@ test('the agent runs on a node after all members have moved since its start, as 
     nodes[i] = await start(i, after, more)
   }
   // A transfer fails while the node has not caught up.
-  const lead = (i: number): Promise<void> =>
-    expect
-      .poll(() => nodes[i]!.cluster.transferLeadership(nodes[i]!.node.nodeId).then(() => true))
-      .toBe(true)
+  const lead = async (i: number): Promise<void> => {
+    const { cluster, node } = nodes[i]!
+    await expect.poll(() => cluster.transferLeadership(node.nodeId).then(() => true)).toBe(true)
+  }
 
   // Only node 2 has an agent, which founds the fleet when that node leads.
   await lead(0)
