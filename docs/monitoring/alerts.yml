@@ -197,3 +197,11 @@ groups:
         annotations:
           summary: A move to this cluster has been switching for 10 seconds, and calls to its database may wait
           description: 'quorumlite fleet status names it. Give both clusters a majority, and the move ends by itself.'
+      - alert: QuorumliteFleetProblem
+        expr: min by (job, kind) (quorumlite_fleet_problems) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster is fenced, lacks the archive of its fleet, or has lost databases
+          description: 'quorumlite fleet status names the cause, and what to do.'

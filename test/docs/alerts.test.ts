@@ -124,6 +124,7 @@ const CASES: Record<string, Case> = {
     only('ArchiveFailing warning', { '2 archive_failing': '0x9 1x11' }),
     only('MoveStuck warning', onAll(`${IDLE}{phase="copying"}`, '0x13 0+60x6')),
     only('MoveBlocksWrites critical', onAll(`${IDLE}{phase="switching"}`, '0x19 11')),
+    only('FleetProblem critical', onAll('fleet_problems{kind="missing"}', '0x17 1x2')),
     only('AccessRefused warning', { '1 denied_requests_total': '0+120x20' }),
   ]),
 }

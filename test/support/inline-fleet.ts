@@ -33,6 +33,8 @@ const ROLE_CHECK_MS = 100
 export class InlineFleet {
   /** The clusters by name. The first one, `c1`, is the home. */
   readonly clusters: Map<string, InlineCluster> = new Map()
+  /** Further clusters whose options give them the name of one of those, as in a restore drill. */
+  readonly rivals: [name: string, cluster: InlineCluster][] = []
   /** The running agents, by the peer id of their node. */
   readonly agents: Map<string, Agent> = new Map()
   /** What the agents have reported. */
@@ -88,6 +90,14 @@ export class InlineFleet {
     this.clusters.set(name, await InlineCluster.start(options))
     await this.awaitConfirmed()
     return name
+  }
+
+  /** Creates a cluster of one machine at a new address, which has the options of `name`. */
+  addRival(name: string): InlineCluster {
+    const prefix = `rival${this.#processes++}-`
+    const cluster = new InlineCluster({ ...this.#options, nodes: 1, beside: this.home, prefix })
+    this.rivals.push([name, cluster])
+    return cluster
   }
 
   /** Waits until the leader of each cluster knows all clusters as confirmed ones. */
@@ -169,9 +179,9 @@ export class InlineFleet {
 
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const name of this.clusters.keys()) this.killAgents(name)
+    for (const { kill } of this.agents.values()) kill()
     await this.run(Promise.all(this.#clients.map((client) => client.close())))
-    for (const cluster of this.clusters.values()) await cluster.close()
+    for (const [, cluster] of [...this.clusters, ...this.rivals]) await cluster.close()
   }
 
   #withSkips(clock: Clock): Clock {
@@ -202,12 +212,17 @@ export class InlineFleet {
 
   #superviseAgents(): void {
     if (this.#isClosed) return
-    for (const [name, { machines }] of this.clusters) {
+    for (const [name, { machines }] of [...this.clusters, ...this.rivals]) {
+      const own = { name, addresses: machines.map(({ peerId }) => address(peerId)) }
+      // The options of a rival home name no other cluster.
+      const isRivalHome = name === 'c1' && machines !== this.home.machines
+      const seeds = (): Seed[] =>
+        isRivalHome ? [own] : this.seeds.map((it) => (it.name === name ? own : it))
       for (const { peerId, node } of machines) {
         const leads = node?.server.replica.writes.isOpen ?? false
         const agent = this.agents.get(peerId)
         if (leads && !agent && this.startsAgents)
-          this.agents.set(peerId, { ...this.startAgent(name), node })
+          this.agents.set(peerId, { ...this.startAgent(name, seeds()), node })
         if (!agent || (leads && agent.node === node)) continue
         agent.kill()
         this.agents.delete(peerId)

@@ -5,10 +5,11 @@ import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Client, connect } from '@quorumlite/client'
+import { Deadline, type RemoteClient } from '@quorumlite/client/internal'
 import { clusterOf } from '@quorumlite/cluster'
-import { createSeededRandom } from '@quorumlite/runtime'
+import { createSeededRandom, systemClock } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
-import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
+import { CLUSTER_VERSION, formatsOf, type NodeStatus, type QuorumliteError } from '@quorumlite/wire'
 import { recover } from 'quorumlite/admin'
 import { afterEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
@@ -46,6 +47,16 @@ const BEHIND = HAS_NEW_VERSION
 /** For each cluster version, a call that needs it. */
 const FEATURES: Record<number, () => Promise<unknown>> = {
   4: () => clusterOf(client).purge(),
+  // A cluster outside a fleet refuses this request for another reason, once it knows the request.
+  5: async () => {
+    const change = { kind: 'recordDrop', value: { identity: 'any' } } as const
+    using deadline = new Deadline({ clock: systemClock, timeoutMs: 60_000 })
+    await (client as RemoteClient)
+      .submit({ kind: 'changeFleet', value: change }, deadline)
+      .catch((error: QuorumliteError) => {
+        if (error.code !== 'PLACEMENT_CHANGED') throw error
+      })
+  },
 }
 
 let cluster: ProcessCluster

@@ -1,12 +1,15 @@
 // The URL of a fleet has the archive of its home, and below `clusters/` one for each other cluster.
 // Each of them is a complete archive with its own timelines.
 
-import { archiveUrlOf, CLUSTERS_FOLDER, HOME_CLUSTER } from '@quorumlite/wire'
+import { AbortScope } from '@quorumlite/runtime'
+import { archiveUrlOf, CLUSTERS_FOLDER, HOME_CLUSTER, QuorumliteError } from '@quorumlite/wire'
 import { ArchiveError } from './api/archive-error.ts'
-import type { RestoreFileOptions, StoreOptions } from './api/options.ts'
+import type { CheckOptions, RestoreFileOptions, StoreOptions } from './api/options.ts'
 import type { ArchivedDatabase } from './api/results.ts'
-import { checkKeys } from './encryption/check-keys.ts'
+import { checkKeys, checkNewestKeys, claimArchive } from './encryption/check-keys.ts'
+import { acceptSuccession, hasSuccession } from './objects/histories.ts'
 import { describeTimeline, locate, openTimelines } from './read/select-timeline.ts'
+import { deleteTimeline, MANUAL_JUMP_MS_MIN, type Period, pruneTimeline } from './retention.ts'
 import type { ObjectStore } from './stores/object-store.ts'
 import { openStore } from './stores/open-store.ts'
 
@@ -45,7 +48,70 @@ export async function withTimeline(
   return found.length > 0 ? found : [stores[0]!.store]
 }
 
-interface Candidate extends ClusterStore {
+/**
+ * Prepares the folder of a cluster below the URL of its fleet. The folder may have the histories of
+ * several clusters that have had this name, one after the other.
+ *
+ * @throws QuorumliteError ARCHIVE_NOT_SHARED if the home has no archive at `url`;
+ * ARCHIVE_KEYS_MISSING, ARCHIVE_KEY_UNKNOWN or ARCHIVE_NOT_ENCRYPTED if `keys` does not fit that
+ * archive; ARCHIVE_REFUSED, ARCHIVE_UNAVAILABLE
+ */
+export async function joinFleetArchive(
+  url: string,
+  cluster: string,
+  options: CheckOptions,
+): Promise<void> {
+  using scope = new AbortScope(options.signal)
+  const home = openStore(url, options, scope.signal)
+  // The home decides whether the archive is encrypted, so nothing is written before it has done so.
+  if (!(await checkKeys(home))) {
+    const message = `the home of the fleet has no archive at ${home.urlOf('')}`
+    const hint = 'Give all processes of the fleet the same option archive.'
+    throw new QuorumliteError('ARCHIVE_NOT_SHARED', message, { hint })
+  }
+  await checkNewestKeys(home)
+  const store = openStore(archiveUrlOf(url, cluster), options, scope.signal)
+  await claimArchive(store)
+  await acceptSuccession(store)
+}
+
+/**
+ * Applies retention to the clusters that were drained, since they have no archiver any more. Their
+ * last state has no database, so the whole history is deleted when that state is `keepMs` old.
+ */
+export async function pruneDrainedClusters(
+  url: string,
+  options: StoreOptions,
+  period: Period,
+  signal: AbortSignal,
+): Promise<void> {
+  // A folder with other keys is not a part of this archive.
+  const [, ...others] = await openStores(url, options, signal).catch((error: QuorumliteError) => {
+    if (!/KEY|ENCRYPTED/.test(error.code)) throw error
+    return []
+  })
+  for (const { store } of others) {
+    for (const reader of await openTimelines(store)) {
+      const { databases, ranges } = await describeTimeline(reader)
+      const isOfFleet = databases.some(({ placement }) => placement) || (await hasSuccession(store))
+      if (!isOfFleet || databases.some(({ dropped }) => !dropped)) continue
+      const idleMs = period.nowMs - ranges.at(-1)!.to.timeMs
+      // An empty cluster that still runs marks its archive as idle, and applies retention itself.
+      if (idleMs < Math.min(period.jumpMsMin, period.keepMs)) continue
+      if (idleMs >= period.keepMs) await deleteTimeline(reader.layout)
+      else await pruneTimeline(reader.layout, { ...period, jumpMsMin: MANUAL_JUMP_MS_MIN }, false)
+    }
+  }
+}
+
+/** Where to restore a database from. */
+export interface Origin extends ClusterStore {
+  /** Set if the latest timeline of the cluster has lost the database. */
+  readonly timeline?: string | undefined
+  readonly isPinned?: boolean | undefined
+}
+
+interface Candidate extends Origin {
   readonly database: ArchivedDatabase
   /** Whether the copy has served at the wanted time, has ended before it, or has begun after it. */
   readonly when: typeof AFTER | typeof BEFORE | typeof THEN
@@ -59,25 +125,42 @@ const [AFTER, BEFORE, THEN] = [0, 1, 2] as const
  *
  * @throws ArchiveError ARCHIVE_AMBIGUOUS for a log index that several clusters could mean
  */
-export async function storeOf(
+export async function findOrigin(
   stores: readonly ClusterStore[],
   name: string,
   options: RestoreFileOptions,
   nowMs: number,
-): Promise<ObjectStore> {
-  if (stores.length === 1) return stores[0]!.store
+): Promise<Origin> {
+  if (stores.length === 1) return stores[0]!
+  const isLatest = options.at === undefined && !options.timeline
+  const isWanted = (it: ArchivedDatabase): boolean =>
+    it.name === name && it.id === (options.databaseId ?? it.id)
   const candidates: Candidate[] = []
   let isIndex = false
   for (const { store, cluster } of stores) {
-    const found = await locate(store, options, nowMs).catch(unlessAbsent)
-    if (!found) continue
-    const { timeMs = Infinity, index } = found.target
-    isIndex = index !== undefined
-    for (const database of (await describeTimeline(found.reader)).databases) {
-      if (database.name !== name || database.id !== (options.databaseId ?? database.id)) continue
-      const hasEnded = database.dropped && database.ranges.at(-1)!.to.timeMs < timeMs
-      const when = startOf(database) > timeMs ? AFTER : hasEnded ? BEFORE : THEN
-      candidates.push({ store, cluster: cluster!, database, when })
+    const found = await locate(store, options, nowMs).catch((error: unknown) => error as Error)
+    const isFound = !(found instanceof Error)
+    if (!isFound && isAbsent(found)) continue
+    const { timeMs = Infinity, index } = isFound ? found.target : {}
+    isIndex ||= index !== undefined
+    for (const reader of isFound && !isLatest ? [found.reader] : await openTimelines(store)) {
+      const isFormer = !isFound || reader.layout.id !== found.reader.layout.id
+      for (const database of (await describeTimeline(reader)).databases.filter(isWanted)) {
+        // An archive that is ambiguous matters only for the names that it has had.
+        if (!isFound) throw found
+        const hasEnded =
+          isFormer || (database.dropped && database.ranges.at(-1)!.to.timeMs < timeMs)
+        const when = startOf(database) > timeMs ? AFTER : hasEnded ? BEFORE : THEN
+        const timeline = isFormer ? reader.layout.id : undefined
+        candidates.push({
+          store,
+          cluster: cluster!,
+          timeline,
+          database,
+          when,
+          isPinned: database.placement?.pinned,
+        })
+      }
     }
   }
   const clusters = [...new Set(candidates.map(({ cluster }) => cluster))]
@@ -86,7 +169,7 @@ export async function storeOf(
     const hint = "Give a time, a whole position, or the option 'timeline' (--timeline)."
     throw new ArchiveError('ARCHIVE_AMBIGUOUS', message, { hint })
   }
-  return (candidates.toSorted(compare).at(-1) ?? stores[0]!).store
+  return candidates.toSorted(compare).at(-1) ?? stores[0]!
 }
 
 /** Two copies can seem to serve at once if an archive lags, or a cluster was restored. */
@@ -103,7 +186,6 @@ function startOf({ ranges }: ArchivedDatabase): number {
   return ranges[0]!.from.timeMs
 }
 
-function unlessAbsent(error: unknown): undefined {
-  if (error instanceof ArchiveError && error.code === 'NOT_IN_ARCHIVE') return undefined
-  throw error
+function isAbsent(error: Error): boolean {
+  return error instanceof ArchiveError && error.code === 'NOT_IN_ARCHIVE'
 }

@@ -5,7 +5,7 @@ import type { StoreOptions } from './api/options.ts'
 import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/results.ts'
 import { RULES } from './check-options.ts'
 import { checkKeys } from './encryption/check-keys.ts'
-import { type ClusterStore, openStores, storeOf, withTimeline } from './fleet-stores.ts'
+import { type ClusterStore, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
@@ -68,12 +68,18 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         return timelines
       }),
     restoreFile: (name, path, given = {}) =>
-      call(given, RULES.restoreFile, async (stores, all) =>
-        restoreFile(await storeOf(stores, name, all, clock.wallMs()), name, path, all),
-      ),
+      call(given, RULES.restoreFile, async (stores, all) => {
+        const { store, timeline = all.timeline } = await findOrigin(
+          stores,
+          name,
+          all,
+          clock.wallMs(),
+        )
+        return restoreFile(store, name, path, { ...all, timeline })
+      }),
     restoreInto: (client, name, given = {}) =>
       call(given, RULES.restoreInto, async (stores, all) =>
-        restoreInto(await storeOf(stores, name, all, clock.wallMs()), client, name, all),
+        restoreInto(await findOrigin(stores, name, all, clock.wallMs()), client, name, all),
       ),
     async readCluster(given = {}) {
       checkOptions(given, RULES.readCluster)

@@ -5,7 +5,7 @@
 import type { Moment } from './api/results.ts'
 import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
 import type { Layout } from './objects/object-layout.ts'
-import { mapAhead } from './waiting.ts'
+import { collect, mapAhead } from './waiting.ts'
 
 export interface Period {
   readonly nowMs: number
@@ -134,4 +134,20 @@ async function* obsoleteSegments(
 /** The name of the first segment that a restore from this catalog may read. */
 export function firstSegmentOf({ segment, databases }: ArchiveCatalog): number {
   return databases.reduce((first, { base }) => Math.min(first, base.segment), segment)
+}
+
+/** Deletes all objects of a timeline. Its catalogs go last, so that the next run finds what is left. */
+export async function deleteTimeline({ store, id }: Layout): Promise<void> {
+  const deleteFolder = async (folder: string): Promise<void> => {
+    const names = await collect(store.list(folder))
+    const folders = names.filter((name) => name.endsWith('/'))
+    for (const name of folders.toSorted(
+      (a, b) => Number(a === 'catalog/') - Number(b === 'catalog/'),
+    ))
+      await deleteFolder(folder + name)
+    const keys = names.filter((name) => !name.endsWith('/')).map((name) => folder + name)
+    for (let at = 0; at < keys.length; at += KEYS_PER_CALL)
+      await store.delete(keys.slice(at, at + KEYS_PER_CALL))
+  }
+  await deleteFolder(`${id}/`)
 }

@@ -3,10 +3,15 @@
 
 import { type FleetState, QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
-import type { Client } from './api/client.ts'
+import type { Client, DatabaseInfo } from './api/client.ts'
 import type { Database } from './api/database.ts'
 import type { OperationOptions } from './api/options.ts'
-import { type AdminRequest, type BackgroundReads, RemoteClient } from './remote-client.ts'
+import {
+  type AdminRequest,
+  type BackgroundReads,
+  type DatabaseSurvey,
+  RemoteClient,
+} from './remote-client.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import type { Deadline } from './timing/deadline.ts'
 
@@ -53,9 +58,22 @@ export function fleetStateOf(client: Client): FleetState | undefined {
  */
 export function requireAllDatabases(client: object, job: string): void {
   if (!(client instanceof RemoteClient) || 'overview' in client) return
-  if ((client.fleetState?.config.clusters.length ?? 1) === 1) return
+  const { cluster, config } = client.fleetState ?? {}
+  const others = config?.clusters.filter(
+    ({ name, state }) => name !== cluster && state !== 'drained',
+  )
+  if (!others?.length) return
   const message = `${job} needs all databases, and this client reaches only one cluster of a fleet`
   throw new QuorumliteError('FLEET_REQUIRED', message)
+}
+
+/** As `RemoteClient.surveyDatabases`. */
+export function surveyDatabases(
+  client: Client,
+  survey: DatabaseSurvey,
+): Promise<readonly DatabaseInfo[]> {
+  if (client instanceof RemoteClient) return client.surveyDatabases(survey)
+  return client.databases({ ...(survey.signal && { signal: survey.signal }) })
 }
 
 /** Requests to one given node, or to the leader. For @quorumlite/cluster. */

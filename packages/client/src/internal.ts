@@ -15,6 +15,7 @@ export {
   administer,
   type DatabaseOrigin,
   fleetStateOf,
+  surveyDatabases,
   requireAllDatabases,
   forwarding,
   nodeRequestsOf,
@@ -22,7 +23,12 @@ export {
   sharedClientOf,
 } from './client-internals.ts'
 export { MIRRORS } from './reads/attachments.ts'
-export { RemoteClient, type RemoteClientOptions, toDatabaseInfo } from './remote-client.ts'
+export {
+  type DatabaseSurvey,
+  RemoteClient,
+  type RemoteClientOptions,
+  toDatabaseInfo,
+} from './remote-client.ts'
 export {
   type ClientContext,
   type DatabaseRouter,

@@ -123,6 +123,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return this.#options.topology.fleet
   }
 
+  get timelineId(): Uint8Array {
+    return this.#options.topology.timelineId
+  }
+
   get leaderId(): number | undefined {
     return this.#options.topology.leader?.nodeId
   }
@@ -169,6 +173,15 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const list = await this.#options.router.requestLeader(body, 'databases', deadline)
     this.context.reads.observe(list.position)
     return list.databases.map((database) => toDatabaseInfo(database, list))
+  }
+
+  /**
+   * Lists the databases for a job that has to visit all of them. Unlike `databases`, the client of a
+   * fleet first waits for the selected copies that are being made, and does not fail if only some
+   * clusters are down. It adds those to `unreachable`, and does not ask them again.
+   */
+  surveyDatabases({ signal }: DatabaseSurvey): Promise<readonly DatabaseInfo[]> {
+    return this.databases({ ...(signal && { signal }) })
   }
 
   async importDatabase(
@@ -359,6 +372,13 @@ export class RemoteClient extends RemoteDatabase implements Client {
   #timeout(timeoutMs: number): Deadline {
     return new Deadline({ clock: this.context.clock, timeoutMs })
   }
+}
+
+export interface DatabaseSurvey {
+  readonly isSelected: (name: string) => boolean
+  /** The error of each cluster that has not answered, by its name. */
+  readonly unreachable: Map<string, QuorumliteError>
+  readonly signal?: AbortSignal | undefined
 }
 
 /** A request that changes the cluster itself. The leader answers when the change is complete. */

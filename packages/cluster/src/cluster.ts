@@ -4,7 +4,7 @@ import {
   type ConnectOptions,
   type OperationOptions,
 } from '@quorumlite/client'
-import { administer } from '@quorumlite/client/internal'
+import { administer, requireAllDatabases } from '@quorumlite/client/internal'
 import { type CancelOutcome, type Member, QuorumliteError, type Role } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
@@ -176,14 +176,15 @@ export interface Cluster {
    * Erases from the files of every member the databases that were dropped before the call, and all
    * former versions of pages. Deleted rows need a VACUUM first: see docs/guides/erase-data.md. Resolves with
    * the members when each has checked that its old files are gone. Writes continue meanwhile. It needs
-   * the role `admin` for all databases.
+   * the role `admin` for all databases. In a fleet, it purges all clusters.
    *
    * Each member rewrites its data once, and deletes its log: a stream of commits that lags by more
    * than two seconds fails with POSITION_TOO_OLD. A spare with old data first gets the present state.
    *
    * @throws PurgeError PURGE_INCOMPLETE, with the members that have not purged and their reasons,
    *   if one has failed, has been unreachable for ten seconds, or has not finished in time;
-   *   QuorumliteError UPGRADE_REQUIRED below cluster version 4, PERMISSION_DENIED, ABORTED, and the
+   *   QuorumliteError UPGRADE_REQUIRED below cluster version 4, PERMISSION_DENIED, ABORTED,
+   *   FLEET_REQUIRED for a client that reaches only one cluster of a fleet, and the
    *   errors of a cluster without a leader. It is safe to call it again after any of them.
    * @example
    * await client.dropDatabase('customer-17')
@@ -310,7 +311,10 @@ class ClientCluster implements Cluster {
     await administer(this.#client, { kind: 'transferLeadership', value: { nodeId } }, options)
   }
 
-  purge(options: PurgeOptions = {}): Promise<readonly MemberPurge[]> {
+  async purge(options: PurgeOptions = {}): Promise<readonly MemberPurge[]> {
+    if ('purge' in this.#client)
+      return (this.#client as Client & Pick<Cluster, 'purge'>).purge(options)
+    requireAllDatabases(this.#client, 'a purge')
     return purgeCluster(this.#client, options)
   }
 

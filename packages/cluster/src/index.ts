@@ -19,7 +19,13 @@ export {
   type StatusOptions,
 } from './cluster.ts'
 export type { FaultTolerance } from './fault-tolerance.ts'
-export { type MemberPurge, PurgeError, type PurgeOptions } from './purge.ts'
+export {
+  type MemberPurge,
+  purgeCluster,
+  PurgeError,
+  type PurgeOptions,
+  resolvePurgeOptions,
+} from './purge.ts'
 export type { RolePolicy } from './role-policy-request.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
 export type { MemberMetrics } from './metrics.ts'

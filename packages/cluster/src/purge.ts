@@ -4,6 +4,8 @@ import { checkOptions, QuorumliteError, rule } from '@quorumlite/wire'
 
 /** How far one member is with a purge. */
 export interface MemberPurge {
+  /** In a fleet: the cluster of the member. */
+  readonly cluster?: string
   readonly nodeId: number
   readonly name: string
   /** `unreachable`: it does not answer the leader, or is stalled. */
@@ -40,7 +42,8 @@ export class PurgeError extends QuorumliteError {
     const reasons = members
       .filter(({ state }) => state !== 'purged')
       .map(
-        ({ nodeId, name, state, reason }) => `node ${nodeId} (${name}) ${STATES[state]}: ${reason}`,
+        ({ cluster, nodeId, name, state, reason }) =>
+          `node ${nodeId} (${name})${cluster ? ` of ${cluster}` : ''} ${STATES[state]}: ${reason}`,
       )
     const message = `the purge is incomplete${cause ? ` (${cause.message})` : ''}: ${reasons.join('; ')}`
     super('PURGE_INCOMPLETE', message, cause && { cause })
@@ -69,10 +72,15 @@ const PAUSE_MS_MIN = 50
 const PAUSE_MS_MAX = 1_000
 const PAUSE_SHARE = 1 / 10
 
-/** Implements `Cluster.purge`. */
-export async function purgeCluster(client: Client, options: PurgeOptions): Promise<MemberPurge[]> {
+/** @throws OptionError */
+export function resolvePurgeOptions(options: PurgeOptions): PurgeOptions & { timeoutMs: number } {
   checkOptions(options, PURGE_RULE)
-  const { timeoutMs = TIMEOUT_MS, signal, onProgress } = options
+  return { ...options, timeoutMs: options.timeoutMs ?? TIMEOUT_MS }
+}
+
+/** Purges the members of the client's cluster. */
+export async function purgeCluster(client: Client, options: PurgeOptions): Promise<MemberPurge[]> {
+  const { timeoutMs, signal, onProgress } = resolvePurgeOptions(options)
   const { clock } = originOf(client)
   const requests = nodeRequestsOf(client)
   const startMs = clock.nowMs()

@@ -96,9 +96,11 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
   const archive = archiveStatusOf(statuses)
   const isStuck = statuses.some(({ stall }) => stall) && (!!leader?.stall || tolerates.nodes < 0)
   return {
-    healthy: leader !== undefined && conflicts.length === 0 && !isStuck,
+    healthy:
+      leader !== undefined && conflicts.length === 0 && !isStuck && !leader.fleet?.unconfirmedIndex,
     problems: [
       ...conflicts,
+      ...fleetProblems(leader ?? known),
       ...(leader ? [] : ['there is no leader: nothing can be written']),
       ...failures(nodes, leader),
       ...joining(nodes, leader),
@@ -122,6 +124,16 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     roleChanges: known?.roleChanges ?? [],
     ...(archive && { archive }),
   }
+}
+
+function fleetProblems(status: NodeStatus | undefined): string[] {
+  const { cluster, config, unconfirmedIndex, observations } = status?.fleet ?? {}
+  const { obstacle } = config?.clusters.find(({ name }) => name === cluster) ?? {}
+  return [
+    unconfirmedIndex && 'the cluster serves no database until its fleet has confirmed it',
+    obstacle && `the fleet gives the cluster no new databases, because ${obstacle}`,
+    observations?.missing.length && 'the fleet misses databases that were not dropped',
+  ].flatMap((problem) => (problem ? `${problem}: see 'quorumlite fleet status'` : []))
 }
 
 function toReport(answer: Answer, known: NodeStatus | undefined): NodeReport {

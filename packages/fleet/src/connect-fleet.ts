@@ -73,8 +73,8 @@ export async function fleetAround(
   const clusters = new Clusters(toClustersOptions(options, [], open))
   const known = fleetStateOf(client)
   try {
-    if (!known) return FleetClient.open(clusters, await enter(clusters, client, options.signal))
-    clusters.learn(known)
+    if (!known?.cluster)
+      return FleetClient.open(clusters, await enter(clusters, client, options.signal))
     return FleetClient.open(clusters, clusters.adopt(known.cluster, client, true).client)
   } catch (error) {
     await Promise.all([clusters.close(), client.close()])
@@ -114,7 +114,7 @@ export async function joinFleet(
 async function enter(clusters: Clusters, client: Client, signal?: AbortSignal): Promise<Client> {
   const { timeoutMs } = RemoteDatabase.contextOf(client)!
   using deadline = new Deadline({ clock: clusters.clock, timeoutMs, signal })
-  const probe = new ClusterLink('', client, (fleet) => clusters.learn(fleet))
+  const probe = new ClusterLink('', client, clusters)
   for (;;) {
     const { fleet } = await probe.list('none', deadline)
     if (fleet?.cluster) return clusters.adopt(fleet.cluster, client, true).client

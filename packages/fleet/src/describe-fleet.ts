@@ -1,11 +1,12 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
-import type { Clusters } from './clusters/clusters.ts'
+import { ANSWER_MS, type Clusters } from './clusters/clusters.ts'
 import { fillOf } from './clusters/fill.ts'
+import { isKept } from './controller/keep-copy.ts'
+import { MISSING_MAX } from './controller/watch-histories.ts'
 import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
 
-const ANSWER_MS = 3_000
 /** A move that has made no progress for this long is a problem. The alarm has the same limit. */
 const STUCK_MS = 5 * 60_000
 /** Writes wait for a move that is switching, so that may take only this long. */
@@ -38,7 +39,9 @@ export async function describeFleet(
   )
   const nowMs = clusters.clock.wallMs()
   problems.push(
-    ...described.flatMap(problemsOf),
+    ...answers.flatMap((it) => (it.isFenced ? fencedProblemOf(clusters, it, answers) : [])),
+    ...missingProblemOf(listings[0]),
+    ...described.flatMap((cluster, i) => problemsOf(cluster, config.clusters[i]!)),
     ...moves.flatMap((move) => stuckProblemOf(move, nowMs) ?? []),
     ...answers.flatMap(({ copies }) => copies.flatMap((copy) => keptProblemOf(copy) ?? [])),
   )
@@ -72,10 +75,10 @@ export function describeMove(cluster: string, copy: Copy): MoveStatus | undefine
 
 function describeCluster(cluster: FleetCluster, listing: Listing | undefined): FleetClusterStatus {
   const { name, addresses, timeline } = cluster
-  const isUnconfirmed = listing && !listing.isConfirmed
-  const given = cluster.state as FleetClusterStatus['state']
-  const state =
-    timeline === '' && given !== 'drained' ? 'joining' : isUnconfirmed ? 'unconfirmed' : given
+  let state = cluster.state as FleetClusterStatus['state']
+  if (listing?.isFenced) state = 'fenced'
+  else if (timeline === '' && state !== 'drained') state = 'joining'
+  else if (listing && !listing.isConfirmed) state = 'unconfirmed'
   if (!listing) return { name, addresses, state }
   const serving = listing.copies.filter(isServing)
   const bytes = serving.reduce((sum, { pageCount }) => sum + pageCount * PAGE_BYTES, 0)
@@ -87,10 +90,53 @@ function describeCluster(cluster: FleetCluster, listing: Listing | undefined): F
   }
 }
 
-function problemsOf({ name, state, usage }: FleetClusterStatus): string[] {
+function fencedProblemOf(clusters: Clusters, own: Listing, answers: readonly Listing[]): string {
+  const { name } = own.link
+  const isSetBack = clusters.describe(name)?.timeline === own.timeline
+  const served = new Set(
+    answers.flatMap(({ copies, isFenced }) =>
+      isFenced ? [] : copies.filter(isServing).map((it) => it.name),
+    ),
+  )
+  const outdated = own.copies
+    .filter((it) => isServing(it) && served.has(it.name))
+    .map((it) => it.name)
+  const cause = isSetBack
+    ? 'its nodes run on older or copied disks, and may lack acknowledged writes'
+    : 'the nodes in its place are restored, recovered or empty'
+  const copies =
+    outdated.length > 0 ? ` Other clusters serve ${quoted(outdated)}, of which it has a copy.` : ''
+  return `cluster ${name} is fenced, because ${cause}.${copies} Start it from its own disks, or accept these with 'quorumlite fleet replace ${name}'`
+}
+
+function missingProblemOf(home: Listing | undefined): string[] {
+  const { missing = [] } = home?.fleet?.observations ?? {}
+  if (missing.length === 0) return []
+  const more = missing.length >= MISSING_MAX ? ', and perhaps more' : ''
+  return [
+    `these databases were not dropped, but no cluster has them: ${quoted(missing, MISSING_MAX)}${more}. Their names stay taken. Restore each from the archive, or drop it`,
+  ]
+}
+
+function quoted(names: readonly string[], namesMax = 10): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  return (
+    names
+      .slice(0, namesMax)
+      .map((it) => `'${it}'`)
+      .join(', ') + more
+  )
+}
+
+function problemsOf(
+  { name, state, usage }: FleetClusterStatus,
+  { obstacle }: FleetCluster,
+): string[] {
   if (state === 'unconfirmed')
+    return [`cluster ${name} was replaced, and serves nothing until all clusters have answered`]
+  if (obstacle && state !== 'drained')
     return [
-      `cluster ${name} was recovered or restored, and serves nothing until all clusters have answered`,
+      `cluster ${name} ${state === 'joining' ? 'cannot join' : 'gets no new databases'}, because ${obstacle}`,
     ]
   if (state === 'joining')
     return [
@@ -111,6 +157,6 @@ function stuckProblemOf(move: MoveStatus, nowMs: number): string | undefined {
 }
 
 function keptProblemOf(copy: Copy): string | undefined {
-  if (!isServing(copy) || !copy.placement.identity.endsWith('-kept')) return undefined
-  return `database '${copy.name}' is a copy that has lost its name after a restore. Look at it, and drop it`
+  if (!isKept(copy)) return undefined
+  return `database '${copy.name}' is a copy that has lost its name, and may have writes that no other has. Look at it, and drop it`
 }

@@ -12,14 +12,21 @@ import type {
   WriteOutcome,
 } from '@quorumlite/client'
 import {
+  type DatabaseSurvey,
   type Deadline,
   mayBeCommitted,
   RemoteClient,
   type RemoteClientOptions,
-  toDatabaseInfo,
 } from '@quorumlite/client/internal'
-import { type ClusterAccess, clusterOf } from '@quorumlite/cluster'
+import {
+  type ClusterAccess,
+  clusterOf,
+  type MemberPurge,
+  type PurgeOptions,
+  resolvePurgeOptions,
+} from '@quorumlite/cluster'
 import { replaceCommitWatch } from '@quorumlite/feed'
+import { ADDRESS_RULE } from '@quorumlite/transport'
 import {
   type AccessChange,
   type AccessList,
@@ -40,10 +47,13 @@ import {
   type Creation,
   settleRow,
 } from './changes/create-database.ts'
-import { awaitCopy, beginMove } from './changes/move-database.ts'
-import { type Copy, ignoring, type Listing, within } from './clusters/cluster-link.ts'
-import { type Clusters } from './clusters/clusters.ts'
-import { Directory } from './clusters/directory.ts'
+import { dissolveFleet } from './changes/dissolve-fleet.ts'
+import { awaitCopy, beginMove, holdDatabase, REQUESTED } from './changes/move-database.ts'
+import { purgeFleet } from './changes/purge-fleet.ts'
+import { replaceCluster } from './changes/replace-cluster.ts'
+import { type Copy, hasCode, ignoring, type Listing, within } from './clusters/cluster-link.ts'
+import { type Clusters, fencedCluster } from './clusters/clusters.ts'
+import { Directory, type DirectoryRow } from './clusters/directory.ts'
 import { type Plan, surveyPlan } from './controller/survey-plan.ts'
 import { describeFleet, describeMove, requireLoad } from './describe-fleet.ts'
 import type {
@@ -54,13 +64,17 @@ import type {
   FleetPolicy,
   MoveOptions,
   PlacementOptions,
+  ReplaceOptions,
 } from './fleet-types.ts'
+import { listAfterCreations, requireServing, toDatabases } from './list-databases.ts'
 import { Router } from './routing/router.ts'
 import { watchFleet } from './routing/watch-fleet.ts'
 
 const POLICY_RULE = rule.object<FleetPolicy>({
   balance: rule.required(rule.oneOf('auto', 'suggest', 'off')),
 })
+/** A restored home waits for other clusters, and all databases are compared. */
+const REPLACE_MS = 120_000
 const DRAIN_POLL_MS = 1_000
 /** The cleanup after a drop may take this long. The controller does what is left. */
 const CLEANUP_MS = 2_000
@@ -126,32 +140,43 @@ export class FleetClient extends RemoteClient implements Fleet {
 
   override createDatabase(
     name: string,
-    { cluster, ...options }: CreateDatabaseOptions & PlacementOptions = {},
+    { cluster, replaceMissing, ...options }: CreateDatabaseOptions & PlacementOptions = {},
   ): Promise<void> {
-    return this.#create({ name, cluster }, options)
+    return this.#create({ name, cluster, replaceMissing }, options)
   }
 
   override async copyDatabase(
     source: string,
     name: string,
-    { cluster, ...options }: CopyDatabaseOptions & PlacementOptions = {},
+    { cluster, replaceMissing, ...options }: CopyDatabaseOptions & PlacementOptions = {},
   ): Promise<void> {
     checkDatabaseName(source)
-    await this.#create({ name, source, cluster }, options)
+    await this.#create({ name, source, cluster, replaceMissing }, options)
   }
 
   override async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
     const { clusters } = this.#shared
     // A cluster that the database has left long ago would report success for `ifExists`.
-    const dropping = super.dropDatabase(name, { ...options, ifExists: false })
-    await (options.ifExists ? dropping.catch(ignoring('DATABASE_NOT_FOUND')) : dropping)
-    using deadline = this.createDeadline({ timeoutMs: CLEANUP_MS }, false)
-    try {
+    const absence = await super
+      .dropDatabase(name, { ...options, ifExists: false })
+      .catch((error: unknown) => {
+        if (hasCode(error, 'DATABASE_NOT_FOUND')) return error
+        throw error
+      })
+    const settle = async (deadline: Deadline): Promise<DirectoryRow | undefined> => {
       const { row } = await new Directory(await clusters.home(deadline), deadline).find(name)
-      if (row) await settleRow(clusters, row, deadline)
-    } catch {
-      // The caller may lack the right, or the home may be down. The name stays taken until it is done.
+      return row && (await settleRow(clusters, row, deadline)) === 'missing' ? row : undefined
     }
+    using cleanup = this.createDeadline({ timeoutMs: CLEANUP_MS }, false)
+    // The caller may lack the right, or the home may be down. The name stays taken until it is done.
+    const missing = await settle(cleanup).catch(() => undefined)
+    if (!absence || (!missing && options.ifExists)) return
+    if (!missing) throw absence
+    // The drop of a missing database gives it up.
+    using deadline = this.createDeadline(options)
+    const home = await clusters.home(deadline)
+    await home.change({ kind: 'recordDrop', value: { identity: missing.identity } }, deadline)
+    await settle(deadline)
   }
 
   override async importDatabase(
@@ -181,33 +206,19 @@ export class FleetClient extends RemoteClient implements Fleet {
   override async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
     const { clusters, router } = this.#shared
     using deadline = this.createDeadline(options)
-    const found = new Map<string, { listing: Listing; copy: Copy }>()
-    const moved = new Set<string>()
-    for (const listing of await clusters.survey('all', deadline)) {
-      const { link, fleet, copies, isConfirmed } = listing
-      if (!isConfirmed && (fleet || link.name !== clusters.homeName))
-        throw new QuorumliteError('UNAVAILABLE', `cluster ${link.name} is not confirmed yet`)
-      for (const copy of copies) {
-        const rival = found.get(copy.name)?.copy.placement.generation ?? -1
-        if (copy.placement.state === 'released') moved.add(copy.name)
-        else if (isServing(copy) && copy.placement.generation > rival)
-          found.set(copy.name, { listing, copy })
-      }
-    }
-    // The clusters answer at different times, so a database that moves may be in neither answer.
-    for (const name of [...moved].filter((it) => !found.has(it))) {
-      const listing = await router.findCopy(name, deadline).catch(ignoring('DATABASE_NOT_FOUND'))
-      if (listing) found.set(name, { listing, copy: listing.copy })
-    }
-    return [...found.values()].map(({ listing, copy }) => {
-      router.learn(copy.name, listing.link)
-      return {
-        ...toDatabaseInfo(copy, listing),
-        cluster: listing.link.name,
-        position: listing.position,
-        identity: copy.placement.identity,
-      }
-    })
+    const listings = await clusters.survey('all', deadline)
+    for (const listing of listings) requireServing(clusters, listing)
+    return await toDatabases(router, listings, deadline)
+  }
+
+  override async surveyDatabases(survey: DatabaseSurvey): Promise<readonly DatabaseInfo[]> {
+    const { clusters, router } = this.#shared
+    const { signal, unreachable } = survey
+    // A large copy may take minutes, so only each answer has a time limit.
+    using deadline = this.createDeadline({ timeoutMs: Infinity, ...(signal && { signal }) })
+    const listings = await listAfterCreations(clusters, survey, this.context.timeoutMs, deadline)
+    using limit = clusters.deadline(this.context.timeoutMs, deadline)
+    return await toDatabases(router, listings, limit, unreachable)
   }
 
   override async outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome> {
@@ -221,7 +232,8 @@ export class FleetClient extends RemoteClient implements Fleet {
       return super.changeAccess(change, options)
     const { clusters, router } = this.#shared
     using deadline = this.createDeadline(options)
-    const { link, fleet } = await clusters.list(clusters.homeName, 'none', deadline)
+    const { link, fleet, isFenced } = await clusters.list(clusters.homeName, 'none', deadline)
+    if (isFenced) throw fencedCluster(link.name)
     if (!fleet) return await link.client.changeAccess(change, options)
     if (kind !== 'grant' || value.database === ALL_DATABASES)
       return await changeAccess(clusters, change, deadline)
@@ -278,19 +290,51 @@ export class FleetClient extends RemoteClient implements Fleet {
     using beginning = clusters.deadline(this.context.timeoutMs, deadline)
     await clusters.awaitReady(beginning, cluster)
     const source = await router.findCopy(name, beginning)
-    if (source.link.name === cluster) {
-      if (pin !== undefined) await source.link.place(source.copy, { pinned: pin }, beginning)
-      return
-    }
+    if (source.link.name === cluster) return await holdDatabase(clusters, source, pin, beginning)
     const target = await acceptingCluster(clusters, cluster, beginning)
-    const settings = { reason: 'it was requested', force, pin }
+    const settings = { reason: REQUESTED, force, pin }
     const begun = await beginMove(clusters, source, target, settings, beginning)
+    // The same move was running, and has gone on while it got the pin.
+    if (!begun) {
+      await beginning.sleep(DRAIN_POLL_MS / 10)
+      return await this.move(name, cluster, { ...options, timeoutMs: deadline.remainingMs })
+    }
     if (!wait) return
     await awaitCopy(clusters, target, begun, deadline, (copy) => {
       const status = describeMove(cluster, copy)
       if (status) onProgress?.(status)
     })
     router.learn(name, target)
+  }
+
+  async cancelMove(name: string, options: OperationOptions = {}): Promise<void> {
+    const { clusters, router } = this.#shared
+    checkDatabaseName(name)
+    using deadline = this.createDeadline(options)
+    await holdDatabase(clusters, await router.findCopy(name, deadline), undefined, deadline)
+  }
+
+  async replace(
+    cluster: string,
+    { addresses, ...options }: ReplaceOptions = {},
+  ): Promise<FleetOverview> {
+    const { clusters } = this.#shared
+    checkOption('cluster', cluster, rule.required(rule.text))
+    checkOption('addresses', addresses, rule.array(ADDRESS_RULE))
+    using deadline = this.createDeadline({ timeoutMs: REPLACE_MS, ...options }, false)
+    await replaceCluster(clusters, cluster, addresses?.length ? addresses : undefined, deadline)
+    return await describeFleet(clusters, deadline)
+  }
+
+  async dissolve(options: OperationOptions = {}): Promise<void> {
+    using deadline = this.createDeadline(options)
+    await dissolveFleet(this.#shared.clusters, deadline)
+  }
+
+  async purge(given: PurgeOptions = {}): Promise<readonly MemberPurge[]> {
+    const { timeoutMs, signal } = resolvePurgeOptions(given)
+    using deadline = this.createDeadline({ timeoutMs, ...(signal && { signal }) })
+    return await purgeFleet(this.#shared.clusters, given, deadline, this.context.timeoutMs)
   }
 
   async drain(cluster: string, { wait = true, ...options }: DrainOptions = {}): Promise<void> {
@@ -393,6 +437,7 @@ export class FleetClient extends RemoteClient implements Fleet {
   async #tryCreate(creation: Creation, options: OperationOptions = {}): Promise<boolean> {
     checkDatabaseName(creation.name)
     checkOption('cluster', creation.cluster, rule.text)
+    checkOption('replaceMissing', creation.replaceMissing, rule.boolean)
     using deadline = this.createDeadline(options)
     return await createDatabase(this.#shared.clusters, this.#shared.router, creation, deadline)
   }

@@ -4,7 +4,7 @@ import type {
   CreateDatabaseOptions,
   OperationOptions,
 } from '@quorumlite/client'
-import type { ClusterAccess } from '@quorumlite/cluster'
+import type { ClusterAccess, MemberPurge, PurgeOptions } from '@quorumlite/cluster'
 import type { Fill } from './clusters/fill.ts'
 import type { Plan } from './controller/survey-plan.ts'
 
@@ -35,7 +35,8 @@ export interface Fleet extends Client {
    */
   createDatabase(name: string, options?: CreateDatabaseOptions & PlacementOptions): Promise<void>
   /**
-   * Creates a database with the current content of `source`, placed like any new one. In another
+   * Creates a database with the current content of `source`, placed like any new one. The copy of a
+   * pinned database is pinned to the same cluster, unless `cluster` names one. In another
    * cluster than the source, its pages are copied. The time limit starts again while they arrive.
    *
    * @throws QuorumliteError DATABASE_NOT_FOUND, DISK_LOW, MOVE_FAILED, and as `createDatabase`
@@ -59,7 +60,8 @@ export interface Fleet extends Client {
   /**
    * Moves a database to another cluster while it is in use, and resolves when it is active there.
    * Its writes wait for a few commits at the end. There is no time limit by default. A signal or a
-   * time limit cancels the move, unless it is in its last steps.
+   * time limit cancels the move, unless it is in its last steps. If `cluster` has the database
+   * already, the call cancels its moves to other clusters, as {@link cancelMove} does.
    *
    * @throws QuorumliteError DISK_LOW or TOO_MANY_DATABASES if the target has no room; MOVE_FAILED,
    * DATABASE_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED
@@ -67,6 +69,51 @@ export interface Fleet extends Client {
    * await fleet.move('tenant-7', 'c3', { pin: true, onProgress: console.log })
    */
   move(name: string, cluster: string, options?: MoveOptions): Promise<void>
+  /**
+   * Cancels the moves of a database, whoever has begun them, and resolves when none is left. The
+   * balancer or a drain may begin another one, unless the database is pinned.
+   *
+   * @throws QuorumliteError MOVE_FAILED if the move has been completed first; DATABASE_NOT_FOUND,
+   * PERMISSION_DENIED; TIMEOUT if a cluster is down, which might be a target
+   * @example
+   * await fleet.cancelMove('tenant-7')
+   */
+  cancelMove(name: string, options?: OperationOptions): Promise<void>
+  /**
+   * Lets nodes that are recovered, restored, empty, on older disks or at new addresses take the place
+   * of a cluster. Until then, they are `fenced`, and serve no database. The step accepts the loss of
+   * the writes that they lack. Replace the home first, if it is one of several.
+   *
+   * It resolves when the cluster serves, or when that has to wait for another cluster that is down or
+   * fenced. The result says which, and its problems name the databases that are missing or were kept
+   * under another name. The default time limit is two minutes.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT while a node of the former cluster answers, or if the
+   * nodes are no part of this fleet; UNAVAILABLE if they do not answer; PERMISSION_DENIED
+   * @example
+   * const { problems } = await fleet.replace('c2')
+   */
+  replace(cluster: string, options?: ReplaceOptions): Promise<FleetOverview>
+  /**
+   * Makes the home a plain cluster again. All other clusters must be drained, and the nodes of the
+   * home must run without the option `fleet`. Close this client afterwards.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if one of those is not so, or a database is missing;
+   * UPGRADE_REQUIRED below cluster version 5; PERMISSION_DENIED
+   * @example
+   * await fleet.dissolve()
+   */
+  dissolve(options?: OperationOptions): Promise<void>
+  /**
+   * As `Cluster.purge`, for all clusters that are not drained. It first waits until the hidden copies
+   * of the latest moves are gone, which takes about a minute after a move.
+   *
+   * @throws as `Cluster.purge`; TIMEOUT or UNAVAILABLE if a cluster is down or fenced
+   * @example
+   * await fleet.dropDatabase('customer-17')
+   * await fleet.purge()
+   */
+  purge(options?: PurgeOptions): Promise<readonly MemberPurge[]>
   /**
    * Moves all databases away from a cluster, and resolves when its processes may stop for good. That
    * is at least a minute after the last move. The home has the directory, and has to keep running.
@@ -135,6 +182,19 @@ export interface Fleet extends Client {
 export interface PlacementOptions {
   /** Creates the database in this cluster, and pins it there. Default: the fleet chooses one. */
   readonly cluster?: string | undefined
+  /**
+   * Lets the new database take the name and the grants of one that a cluster has lost. Default:
+   * false, the call fails with DATABASE_EXISTS then, also with `ifNotExists`.
+   */
+  readonly replaceMissing?: boolean | undefined
+}
+
+export interface ReplaceOptions extends OperationOptions {
+  /**
+   * The addresses of the nodes that take the place. Default: those of the nodes that this client runs
+   * in or has connected to, if they have that name, and otherwise the former addresses.
+   */
+  readonly addresses?: readonly string[] | undefined
 }
 
 export interface DatabaseLocation {
@@ -192,8 +252,11 @@ export interface FleetOverview extends FleetPolicy {
 export interface FleetClusterStatus {
   readonly name: string
   readonly addresses: readonly string[]
-  /** An `unconfirmed` cluster was recovered or restored, and serves when all have answered. */
-  readonly state: 'joining' | 'serving' | 'unconfirmed' | 'draining' | 'drained'
+  /**
+   * Other nodes than the known ones answer for a `fenced` cluster. After {@link Fleet.replace} it is
+   * `unconfirmed`, and serves when all clusters have answered.
+   */
+  readonly state: 'joining' | 'serving' | 'fenced' | 'unconfirmed' | 'draining' | 'drained'
   /** Undefined if the cluster is drained, or has not answered. */
   readonly usage?: Fill & { readonly databases: number; readonly bytes: number }
 }

@@ -15,5 +15,6 @@ export {
   type MoveStatus,
   type PlacementOptions,
   type PlannedMove,
+  type ReplaceOptions,
 } from '@quorumlite/fleet'
 export type { FleetOptions } from './fleet/fleet-layout.ts'

@@ -730,6 +730,8 @@ export interface ListDatabasesRequest {
   readonly copies?: string | undefined
   /** Limits the answer to the copies with this name. */
   readonly name?: string | undefined
+  /** The answer has the recorded drop of this database. Without a name, 'all' gets all drops. */
+  readonly identity?: string | undefined
 }
 
 export declare const ListDatabasesRequest: MessageCodec<ListDatabasesRequest>
@@ -758,6 +760,8 @@ export interface AccessExport {
   /** Two parallel lists. */
   readonly names: readonly string[]
   readonly digests: readonly string[]
+  /** In a fleet: the point of the log at `position`. */
+  readonly mark?: HistoryMark | undefined
 }
 
 export declare const AccessExport: MessageCodec<AccessExport>
@@ -1081,6 +1085,10 @@ export interface DatabaseList {
   readonly databasePagesMax: number
   readonly fleet?: FleetState | undefined
   readonly load?: ClusterLoad | undefined
+  /** With `copies`. Release 0.4 does not send it. */
+  readonly clusterVersion?: number | undefined
+  /** With the copies 'all' or 'unsettled', and without a name. */
+  readonly termStarts?: readonly TermStart[] | undefined
 }
 
 export declare const DatabaseList: MessageCodec<DatabaseList>
@@ -1437,8 +1445,12 @@ export interface FleetCluster {
   readonly addresses: readonly string[]
   /** 'serving', 'draining' or 'drained'. */
   readonly state: string
-  /** The timeline, in hexadecimal, that the controller has last confirmed; empty while it joins. */
+  /** The timeline, in hexadecimal, to which the name is bound; empty while the cluster joins. */
   readonly timeline: string
+  /** From cluster version 5 on: the revision at which an operator has last replaced the cluster. */
+  readonly admission?: number | undefined
+  /** From cluster version 5 on: why the cluster gets no new databases, although it serves. */
+  readonly obstacle?: string | undefined
 }
 
 export declare const FleetCluster: MessageCodec<FleetCluster>
@@ -1452,6 +1464,8 @@ export interface FleetConfig {
   readonly balance: string
   /** The names of the databases that have a mirror in each cluster. */
   readonly globals: readonly string[]
+  /** From cluster version 5 on. It tells the fleet from one that empty nodes have founded in its place. */
+  readonly foundedAtMs?: number | undefined
 }
 
 export declare const FleetConfig: MessageCodec<FleetConfig>
@@ -1470,13 +1484,44 @@ export interface FleetState {
   /** The index of the last entry that changed a placement or this state. */
   readonly changedIndex: number
   /**
-   * The latest databases that were dropped soon after they had moved here, as "identity generation".
-   * Their sources may still have a released copy, which a recovery must not bring back.
+   * The databases that were dropped last, as "identity generation". Before cluster version 5, only
+   * those that had moved here shortly before.
    */
-  readonly droppedArrivals: readonly string[]
+  readonly drops: readonly string[]
+  /**
+   * The following fields exist from cluster version 5 on.
+   * Set from the moment at which a serving cluster is fenced until it is confirmed again: its
+   * `admission` at that moment. It cannot be confirmed before it has got a later one.
+   */
+  readonly fencedAdmission?: number | undefined
+  readonly observations?: Observations | undefined
 }
 
 export declare const FleetState: MessageCodec<FleetState>
+
+/** What the controller has seen, and has to remember. As a change, it keeps other and later marks. */
+export interface Observations {
+  /** The home has a mark of each other cluster, and those have one of the home. */
+  readonly marks: readonly HistoryMark[]
+  /** In the home: some names of databases that are in no cluster, although they were not dropped. */
+  readonly missing: readonly string[]
+}
+
+export declare const Observations: MessageCodec<Observations>
+
+/** A point of a cluster's log. A cluster that has not passed through it runs on older disks. */
+export interface HistoryMark {
+  readonly cluster: string
+  /** The mark applies only while the name has this timeline and this admission. */
+  readonly timeline: string
+  readonly admission: number
+  readonly index: number
+  /** The TermStart of the term of that index. */
+  readonly termIndex: number
+  readonly termTimeMs: number
+}
+
+export declare const HistoryMark: MessageCodec<HistoryMark>
 
 export interface FleetChange {
   readonly change: OneOf<FleetChangeAlternatives> | undefined
@@ -1490,6 +1535,10 @@ export interface FleetChangeAlternatives {
   readonly changeFleetAccess: AccessChange
   readonly putPrincipals: PutPrincipals
   readonly forgetGrants: ForgetGrants
+  /** The following changes exist from cluster version 5 on. */
+  readonly observe: Observations
+  readonly recordDrop: RecordDrop
+  readonly leaveFleet: LeaveFleet
 }
 
 export declare const FleetChange: MessageCodec<FleetChange>
@@ -1533,9 +1582,26 @@ export interface ConfigureFleet {
   readonly beginsUnconfirmed?: boolean | undefined
   /** Confirms the cluster, if this is its timeline in hexadecimal. */
   readonly confirms?: string | undefined
+  /**
+   * From cluster version 5 on: fences the cluster, if one of its terms has begun at this time. The
+   * condition keeps the request from fencing another copy of the cluster than the sender has seen.
+   */
+  readonly fences?: number | undefined
 }
 
 export declare const ConfigureFleet: MessageCodec<ConfigureFleet>
+
+/** Records the drop of a database that no cluster has any more. */
+export interface RecordDrop {
+  readonly identity: string
+}
+
+export declare const RecordDrop: MessageCodec<RecordDrop>
+
+/** Makes the home a plain cluster, and drops the directory. All other clusters must be drained. */
+export interface LeaveFleet {}
+
+export declare const LeaveFleet: MessageCodec<LeaveFleet>
 
 /** Replaces principals and their tokens by those that the home had at the log index `revision`. */
 export interface PutPrincipals {
@@ -1546,6 +1612,11 @@ export interface PutPrincipals {
   readonly names: readonly string[]
   readonly principals: readonly PrincipalState[]
   readonly tokens: readonly TokenState[]
+  /**
+   * From cluster version 5 on: the mark of `revision`. A home on older disks is then recognized before
+   * it can bring back a right, however soon after the change it has stopped.
+   */
+  readonly mark?: HistoryMark | undefined
 }
 
 export declare const PutPrincipals: MessageCodec<PutPrincipals>
@@ -1583,6 +1654,8 @@ export interface ClusterLoad {
   readonly accessDigest: string
   /** With the filter `name`: the principals that have a grant for that database. */
   readonly grantees: readonly string[]
+  /** The sum of the sequence numbers of all copies, which changes with each commit. */
+  readonly commits?: number | undefined
 }
 
 export declare const ClusterLoad: MessageCodec<ClusterLoad>

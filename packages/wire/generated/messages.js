@@ -4846,6 +4846,7 @@ export const ListDatabasesRequest = {
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.copies != null && m.copies !== '') w.uint32(10).string(m.copies)
     if (m.name != null && m.name !== '') w.uint32(18).string(m.name)
+    if (m.identity != null && m.identity !== '') w.uint32(26).string(m.identity)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4881,6 +4882,12 @@ export const ListDatabasesRequest = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.name = v
           else delete m.name
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.identity = v
+          else delete m.identity
           continue
         }
       }
@@ -5030,6 +5037,7 @@ export const AccessExport = {
     if (m.digests != null && m.digests.length) {
       for (var i = 0; i < m.digests.length; ++i) w.uint32(42).string(m.digests[i])
     }
+    if (m.mark != null) HistoryMark.encode(m.mark, w.uint32(50).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5082,6 +5090,11 @@ export const AccessExport = {
           if (u !== 2) break
           if (!(m.digests && m.digests.length)) m.digests = []
           m.digests.push(r.stringVerify())
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.mark = HistoryMark.decode(r, r.size(), undefined, q + 1, m.mark)
           continue
         }
       }
@@ -7406,6 +7419,17 @@ export const DatabaseList = {
       w.uint32(24).uint64(m.databasePagesMax)
     if (m.fleet != null) FleetState.encode(m.fleet, w.uint32(34).fork(), q + 1).ldelim()
     if (m.load != null) ClusterLoad.encode(m.load, w.uint32(42).fork(), q + 1).ldelim()
+    if (
+      m.clusterVersion != null &&
+      (typeof m.clusterVersion === 'object'
+        ? m.clusterVersion.low || m.clusterVersion.high
+        : m.clusterVersion !== 0)
+    )
+      w.uint32(48).uint64(m.clusterVersion)
+    if (m.termStarts != null && m.termStarts.length) {
+      for (var i = 0; i < m.termStarts.length; ++i)
+        TermStart.encode(m.termStarts[i], w.uint32(58).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7458,6 +7482,18 @@ export const DatabaseList = {
         case 5: {
           if (u !== 2) break
           m.load = ClusterLoad.decode(r, r.size(), undefined, q + 1, m.load)
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.clusterVersion = v
+          else delete m.clusterVersion
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if (!(m.termStarts && m.termStarts.length)) m.termStarts = []
+          m.termStarts.push(TermStart.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }
@@ -9687,6 +9723,12 @@ export const FleetCluster = {
     }
     if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
     if (m.timeline != null && m.timeline !== '') w.uint32(34).string(m.timeline)
+    if (
+      m.admission != null &&
+      (typeof m.admission === 'object' ? m.admission.low || m.admission.high : m.admission !== 0)
+    )
+      w.uint32(40).uint64(m.admission)
+    if (m.obstacle != null && m.obstacle !== '') w.uint32(50).string(m.obstacle)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9736,6 +9778,18 @@ export const FleetCluster = {
           else m.timeline = ''
           continue
         }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.admission = v
+          else delete m.admission
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.obstacle = v
+          else delete m.obstacle
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -9771,6 +9825,13 @@ export const FleetConfig = {
     if (m.globals != null && m.globals.length) {
       for (var i = 0; i < m.globals.length; ++i) w.uint32(34).string(m.globals[i])
     }
+    if (
+      m.foundedAtMs != null &&
+      (typeof m.foundedAtMs === 'object'
+        ? m.foundedAtMs.low || m.foundedAtMs.high
+        : m.foundedAtMs !== 0)
+    )
+      w.uint32(40).uint64(m.foundedAtMs)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9820,6 +9881,12 @@ export const FleetConfig = {
           m.globals.push(r.stringVerify())
           continue
         }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.foundedAtMs = v
+          else delete m.foundedAtMs
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -9843,7 +9910,8 @@ export const FleetState = {
     accessRevision: 0,
     unconfirmedIndex: 0,
     changedIndex: 0,
-    droppedArrivals: [],
+    drops: [],
+    fencedAdmission: undefined,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -9872,9 +9940,12 @@ export const FleetState = {
         : m.changedIndex !== 0)
     )
       w.uint32(40).uint64(m.changedIndex)
-    if (m.droppedArrivals != null && m.droppedArrivals.length) {
-      for (var i = 0; i < m.droppedArrivals.length; ++i) w.uint32(50).string(m.droppedArrivals[i])
+    if (m.drops != null && m.drops.length) {
+      for (var i = 0; i < m.drops.length; ++i) w.uint32(50).string(m.drops[i])
     }
+    if (m.fencedAdmission != null) w.uint32(56).uint64(m.fencedAdmission)
+    if (m.observations != null)
+      Observations.encode(m.observations, w.uint32(66).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9932,8 +10003,19 @@ export const FleetState = {
         }
         case 6: {
           if (u !== 2) break
-          if (!(m.droppedArrivals && m.droppedArrivals.length)) m.droppedArrivals = []
-          m.droppedArrivals.push(r.stringVerify())
+          if (!(m.drops && m.drops.length)) m.drops = []
+          m.drops.push(r.stringVerify())
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          m.fencedAdmission = r.uint64()
+
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          m.observations = Observations.decode(r, r.size(), undefined, q + 1, m.observations)
           continue
         }
       }
@@ -9949,6 +10031,186 @@ export const FleetState = {
     }
     if (z !== undefined) throw Error('missing end group')
     if (!m.config) throw Error('FleetState.config is missing')
+    return m
+  },
+}
+
+export const Observations = {
+  create: () => ({ marks: [], missing: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.marks != null && m.marks.length) {
+      for (var i = 0; i < m.marks.length; ++i)
+        HistoryMark.encode(m.marks[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.missing != null && m.missing.length) {
+      for (var i = 0; i < m.missing.length; ++i) w.uint32(18).string(m.missing[i])
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Observations.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.marks && m.marks.length)) m.marks = []
+          m.marks.push(HistoryMark.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.missing && m.missing.length)) m.missing = []
+          m.missing.push(r.stringVerify())
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const HistoryMark = {
+  create: () => ({
+    cluster: '',
+    timeline: '',
+    admission: 0,
+    index: 0,
+    termIndex: 0,
+    termTimeMs: 0,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.cluster != null && m.cluster !== '') w.uint32(10).string(m.cluster)
+    if (m.timeline != null && m.timeline !== '') w.uint32(18).string(m.timeline)
+    if (
+      m.admission != null &&
+      (typeof m.admission === 'object' ? m.admission.low || m.admission.high : m.admission !== 0)
+    )
+      w.uint32(24).uint64(m.admission)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(32).uint64(m.index)
+    if (
+      m.termIndex != null &&
+      (typeof m.termIndex === 'object' ? m.termIndex.low || m.termIndex.high : m.termIndex !== 0)
+    )
+      w.uint32(40).uint64(m.termIndex)
+    if (
+      m.termTimeMs != null &&
+      (typeof m.termTimeMs === 'object'
+        ? m.termTimeMs.low || m.termTimeMs.high
+        : m.termTimeMs !== 0)
+    )
+      w.uint32(48).uint64(m.termTimeMs)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || HistoryMark.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.cluster = v
+          else m.cluster = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.timeline = v
+          else m.timeline = ''
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.admission = v
+          else m.admission = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 5: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.termIndex = v
+          else m.termIndex = 0
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.termTimeMs = v
+          else m.termTimeMs = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
     return m
   },
 }
@@ -9971,6 +10233,12 @@ export const FleetChange = {
       PutPrincipals.encode(m.change.value, w.uint32(42).fork(), q + 1).ldelim()
     if (m.change.kind === 'forgetGrants')
       ForgetGrants.encode(m.change.value, w.uint32(50).fork(), q + 1).ldelim()
+    if (m.change.kind === 'observe')
+      Observations.encode(m.change.value, w.uint32(58).fork(), q + 1).ldelim()
+    if (m.change.kind === 'recordDrop')
+      RecordDrop.encode(m.change.value, w.uint32(66).fork(), q + 1).ldelim()
+    if (m.change.kind === 'leaveFleet')
+      LeaveFleet.encode(m.change.value, w.uint32(74).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10066,6 +10334,42 @@ export const FleetChange = {
             m.change?.kind === 'forgetGrants' ? m.change.value : undefined,
           )
           m.change = { kind: 'forgetGrants', value }
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          const value = Observations.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'observe' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'observe', value }
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          const value = RecordDrop.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'recordDrop' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'recordDrop', value }
+          continue
+        }
+        case 9: {
+          if (u !== 2) break
+          const value = LeaveFleet.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.change?.kind === 'leaveFleet' ? m.change.value : undefined,
+          )
+          m.change = { kind: 'leaveFleet', value }
           continue
         }
       }
@@ -10290,6 +10594,11 @@ export const ConfigureFleet = {
     if (m.beginsUnconfirmed != null && m.beginsUnconfirmed !== false)
       w.uint32(32).bool(m.beginsUnconfirmed)
     if (m.confirms != null && m.confirms !== '') w.uint32(42).string(m.confirms)
+    if (
+      m.fences != null &&
+      (typeof m.fences === 'object' ? m.fences.low || m.fences.high : m.fences !== 0)
+    )
+      w.uint32(48).uint64(m.fences)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10344,6 +10653,12 @@ export const ConfigureFleet = {
           else delete m.confirms
           continue
         }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.fences = v
+          else delete m.fences
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -10357,6 +10672,104 @@ export const ConfigureFleet = {
     }
     if (z !== undefined) throw Error('missing end group')
     if (!m.config) throw Error('ConfigureFleet.config is missing')
+    return m
+  },
+}
+
+export const RecordDrop = {
+  create: () => ({ identity: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.identity != null && m.identity !== '') w.uint32(10).string(m.identity)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || RecordDrop.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.identity = v
+          else m.identity = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const LeaveFleet = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || LeaveFleet.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
     return m
   },
 }
@@ -10384,6 +10797,7 @@ export const PutPrincipals = {
       for (var i = 0; i < m.tokens.length; ++i)
         TokenState.encode(m.tokens[i], w.uint32(42).fork(), q + 1).ldelim()
     }
+    if (m.mark != null) HistoryMark.encode(m.mark, w.uint32(50).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10437,6 +10851,11 @@ export const PutPrincipals = {
           if (u !== 2) break
           if (!(m.tokens && m.tokens.length)) m.tokens = []
           m.tokens.push(TokenState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          m.mark = HistoryMark.decode(r, r.size(), undefined, q + 1, m.mark)
           continue
         }
       }
@@ -10621,6 +11040,11 @@ export const ClusterLoad = {
     if (m.grantees != null && m.grantees.length) {
       for (var i = 0; i < m.grantees.length; ++i) w.uint32(58).string(m.grantees[i])
     }
+    if (
+      m.commits != null &&
+      (typeof m.commits === 'object' ? m.commits.low || m.commits.high : m.commits !== 0)
+    )
+      w.uint32(64).uint64(m.commits)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10691,6 +11115,12 @@ export const ClusterLoad = {
           if (u !== 2) break
           if (!(m.grantees && m.grantees.length)) m.grantees = []
           m.grantees.push(r.stringVerify())
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commits = v
+          else delete m.commits
           continue
         }
       }

@@ -1,8 +1,9 @@
 import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
+import type { FleetChange } from './messages/fleet.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 5
+export const PROTOCOL_VERSION = 6
 /** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 4
 
@@ -21,6 +22,7 @@ export const CLUSTER_VERSION_MIN = 3
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 4, stateFormat: 5 },
   { protocol: 5, stateFormat: 6 },
+  { protocol: 6, stateFormat: 7 },
 ]
 
 /** The highest cluster version of this code. */
@@ -40,6 +42,9 @@ export const ADDED_FUNCTIONS_CLUSTER_VERSION = 4
 
 /** From this version on, a cluster can be a part of a fleet. */
 export const FLEET_CLUSTER_VERSION = 4
+
+/** From this version on, a cluster of a fleet records its drops, and can be fenced. */
+export const FENCING_CLUSTER_VERSION = 5
 
 export interface VersionRange {
   readonly version: number
@@ -142,13 +147,14 @@ export function requireKnownRequest(
   protocol: number,
   nodeId: number,
 ): void {
-  const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
+  const request = body.kind === 'write' ? body.value.operation : body
+  const { kind } = request.kind === 'changeFleet' ? request.value : request
   if (protocol === PROTOCOL_VERSION || protocol >= (FIRST_PROTOCOL_OF[kind] ?? 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind']
+type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetChange['kind']
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
 const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
@@ -158,6 +164,14 @@ const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
   purgeNode: 5,
   locate: 5,
   exportAccess: 5,
-  changeFleet: 5,
   putCommit: 5,
+  configureFleet: 5,
+  createCopy: 5,
+  changePlacement: 5,
+  changeFleetAccess: 5,
+  putPrincipals: 5,
+  forgetGrants: 5,
+  observe: 6,
+  recordDrop: 6,
+  leaveFleet: 6,
 }

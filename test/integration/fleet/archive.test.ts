@@ -111,3 +111,19 @@ test('a backup, the retirement of a key and a decryption cover all clusters', as
   await archives.decryptArchive(copy.url, plain, { ...copy.options, keys })
   expect(await restore(await archives.openArchive(plain, { clock }), 'a')).toBe(sha256)
 })
+
+test('the archive of a drained cluster is deleted when it is older than keep', async () => {
+  const { world, fleet, run, create, s3, write } = await setUp()
+  const stop = new AbortController()
+  const options = { url: s3.url, ...s3.options, clock: world.clock, ltxEvery: '2s', keep: '60s' }
+  const archiving = runFleetArchiver(fleet, { ...options, signal: stop.signal })
+  await create('a', 'c2')
+  await write('a')
+  await run(fleet.drain('c2'), 300_000)
+  const histories = () => s3.keys(/clusters\/c2\/[\da-f]{32}/)
+  await world.clock.advance(30_000)
+  expect(histories()).not.toEqual([])
+  await world.until(() => histories().length === 0, 'deletion of the history', 90_000)
+  stop.abort()
+  await run(archiving)
+})

@@ -13,8 +13,44 @@ import { recoverMachine, withStorage } from '../recovery/support.ts'
 
 const engine = await createEngine()
 
-/** Destroys the cluster, and starts it with the state that it had when this function was made. */
-export type Rewind = (options?: { readonly withoutFleet: true }) => Promise<void>
+/**
+ * Destroys the cluster, and starts it with the state that it had when this function was made. A
+ * restore can go `into` another cluster instead, which leaves the original alone.
+ */
+export type Rewind = (options?: {
+  readonly withoutFleet?: true
+  readonly into?: InlineCluster
+}) => Promise<void>
+
+/** Copies the disks of all nodes, from which the cluster is later started. */
+export function prepareOlderDisks(cluster: InlineCluster): Promise<Rewind> {
+  const copies = cluster.machines.map((machine) => ({ ...machine, disk: machine.disk.copy() }))
+  const running = cluster.running()
+  return Promise.resolve(() =>
+    startOn(
+      cluster,
+      copies.map((it) => ({ ...it, disk: it.disk.copy() })),
+      running,
+    ),
+  )
+}
+
+/** Stops the cluster. The result later starts it from these disks, in place of whatever runs then. */
+export function setAside(cluster: InlineCluster): () => Promise<void> {
+  const [machines, running] = [[...cluster.machines], cluster.running()]
+  for (const i of running) cluster.crash(i)
+  return () => startOn(cluster, machines, running)
+}
+
+async function startOn(
+  cluster: InlineCluster,
+  machines: InlineCluster['machines'],
+  running: number[],
+): Promise<void> {
+  for (const i of cluster.running()) cluster.crash(i)
+  cluster.machines.splice(0, Infinity, ...machines.map((it) => ({ ...it, node: undefined })))
+  for (const i of running) await cluster.startNode(i)
+}
 
 /** Stops a follower of three nodes, from whose log the cluster is later recovered. */
 export async function prepareRecovery(cluster: InlineCluster): Promise<Rewind> {
@@ -34,15 +70,16 @@ export async function prepareRestore(cluster: InlineCluster): Promise<Rewind> {
   const s3 = new FakeS3(clock)
   const client = await cluster.connect()
   await cluster.run(backup(client, s3.url, { ...s3.options, clock }).finally(() => client.close()))
-  return async (options) => {
+  return async (options = {}) => {
     const store = s3.copy()
     const realTime = { ...systemClock, wallMs: () => clock.wallMs() }
     const archive = await openArchive(store.url, { ...store.options, clock: realTime })
     await using source = await archive.readCluster({ scratchDirectory: temporaryDirectory() })
-    const seed = await readAhead(toSeed(source, engine, options ?? {}))
-    const { peerId } = replaceMachines(cluster)
-    await withStorage(cluster, 0, (storage) => seedStorage(storage, peerId, seed, {}))
-    await cluster.startNode(0)
+    const seed = await readAhead(toSeed(source, engine, options))
+    const { into = cluster } = options
+    const { peerId } = replaceMachines(into)
+    await withStorage(into, 0, (storage) => seedStorage(storage, peerId, seed, {}))
+    await into.startNode(0, { bootstrap: false })
   }
 }
 

@@ -33,13 +33,24 @@ async function setUp(large: readonly string[] = []) {
         .running()
         .every((i) => cluster.node(i).server.replica.state.fleet?.unconfirmedIndex === 0),
     )
-  /** Waits for the controller, and checks after each event that no name has two owners. */
-  const settle = async (): Promise<void> => {
+  /** Replaces these clusters, and checks after each event that no name has two owners. */
+  const settle = async (...names: string[]): Promise<void> => {
+    const operator = await world.connect()
+    const replaceAll = async (): Promise<void> => {
+      for (const name of names) await operator.replace(name)
+    }
+    const replacing = replaceAll()
+    let [isReplaced, hasFailed] = [false, false]
+    replacing.then(
+      () => (isReplaced = true),
+      () => (hasFailed = true),
+    )
     await world.until(() => {
       for (const [name, clusters] of owners())
         if (clusters.length > 1) throw new Error(`${clusters.join(' and ')} serve '${name}'`)
-      return isConfirmed()
+      return hasFailed || (isReplaced && isConfirmed())
     }, 'confirmed fleet')
+    await replacing
     await world.awaitConfirmed()
   }
   /** Where a new client finds a database, and its rows. The client from before must get the same. */
@@ -67,7 +78,7 @@ describe.each([
   const start = async (...victims: string[]) => {
     const started = await setUp(how === 'recovery' ? victims : [])
     const mark = (name: string): Promise<Rewind> => prepare(started.world.cluster(name))
-    return { ...started, mark }
+    return { ...started, mark, settle: () => started.settle(...victims) }
   }
 
   test('a source that has forgotten a move does not serve the database again', async () => {
@@ -78,6 +89,8 @@ describe.each([
     world.cluster('c3').crash(0)
     await rewind()
     // Only the cluster that is down has the later copy.
+    const { clusters } = await run(fleet.replace('c2'))
+    expect(clusters[1]).toMatchObject({ state: 'unconfirmed' })
     await world.clock.advance(15_000)
     expect(owners().get('a')).toBeUndefined()
     const direct = await world.cluster('c2').connect({ timeoutMs: 1_000 })
@@ -166,16 +179,21 @@ describe.each([
   })
 })
 
-test('empty nodes replace a lost cluster, and the names of its databases are free', async () => {
+test('empty nodes replace a lost cluster, and the names of its databases stay taken', async () => {
   const { world, fleet, run, codeOf, create, insert, settle, find } = await setUp()
   await create('lost', 'c3')
   await run(fleet.move('a', 'c3'))
   await insert('a', 2)
   await replaceByEmptyNode(world.cluster('c3'))
-  await settle()
+  await settle('c3')
   // The source still has the copy that it has released.
   expect(await find('a')).toEqual(['c2', [1]])
   expect(await codeOf(fleet.database('lost').query('select 1'))).toBe('DATABASE_NOT_FOUND')
+  expect(await codeOf(fleet.createDatabase('lost', { ifNotExists: true }))).toBe('DATABASE_EXISTS')
+  expect((await run(fleet.overview())).problems).toEqual([
+    expect.stringContaining("has them: 'lost'."),
+  ])
+  await run(fleet.dropDatabase('lost'))
   await create('lost', 'c3')
   expect(await find('lost')).toEqual(['c3', []])
 })
@@ -185,7 +203,7 @@ test('empty nodes replace a lost home, and its directory is rebuilt from the oth
   await run(fleet.execute('create table t as select 7 as v'))
   await run(fleet.move('main', 'c3'))
   await replaceByEmptyNode(world.home)
-  await settle()
+  await settle('c1')
   expect([await find('a'), await find('main')]).toEqual([
     ['c2', [1]],
     ['c3', [7]],
@@ -202,7 +220,7 @@ test.each(['c1', 'c3'])(
     await run(fleet.dropDatabase('a'))
     const rewind = await prepareRecovery(world.cluster(target))
     await rewind()
-    await settle()
+    await settle(target)
     expect(owners().get('a')).toBeUndefined()
   },
 )

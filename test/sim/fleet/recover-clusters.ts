@@ -63,6 +63,8 @@ export async function recoverClusters(
     await machines.start(survivor)
     await until(() => machines.isRunning(survivor), 'recovered node')
   }
+  for (const name of names.filter((it) => victims.includes(it)))
+    await world.run(context.clients[0]!.replace(name))
   await until(() => owners.areAllConfirmed, 'confirmation of the recovered clusters')
   // Answers that were on their way when the cluster was lost may have arrived a little later.
   return mayLose ? { fromMs, toMs: toMs + 100 } : undefined

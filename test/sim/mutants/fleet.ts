@@ -106,12 +106,41 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
       ],
     },
   }),
+  ...mutantsOfTests('test/integration/fleet/mishaps.test.ts', {
+    'in the first seeds': {
+      'a cluster on older disks is not compared with its marks': [
+        'fleet/src/controller/watch-histories.ts',
+        'if (!isBehind(listing)) continue',
+        'if (!isBehind(listing) || marks.length > 0) continue',
+      ],
+      'two clusters may serve one name': [
+        'fleet/src/controller/watch-histories.ts',
+        'if (!rival) continue',
+        'if (!rival || seen.size > 0) continue',
+      ],
+      'the absence of a database counts as its drop': [
+        'fleet/src/changes/create-database.ts',
+        "  if (!isDropped) return 'missing'\n",
+        "  if (!isDropped && name === '') return 'missing'\n",
+      ],
+      'the copy of a fenced cluster is not kept': [
+        'fleet/src/controller/resolve-copies.ts',
+        '|| mayHaveMore)',
+        '|| (mayHaveMore && !winner))',
+      ],
+      'a cluster is replaced while it answers': [
+        'fleet/src/changes/replace-cluster.ts',
+        'if (!isRunning) return',
+        "if (!isRunning || name !== '') return",
+      ],
+    },
+  }),
   ...mutantsOfTests('test/integration/fleet/recovery.test.ts', {
     'and dropped stays dropped after a recovery': {
       'a recovery brings back a database that was moved and dropped': [
         'fleet/src/controller/resolve-copies.ts',
-        '${placement.generation + 1}',
-        '${placement.generation}',
+        'isHandedOver(it) || dropped.has(identityOf(it))',
+        'isHandedOver(it)',
       ],
     },
   }),

@@ -31,8 +31,8 @@ c{{ add1 . }}:
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $before := int .spec.replicas }}
 {{- $wasFleet := hasKey (.metadata.annotations | default dict) "quorumlite/fleet" }}
-{{- if and $wasFleet (not $v.fleet.enabled) }}
-{{- fail "fleet.enabled cannot be turned off again." }}
+{{- if and $wasFleet (not $v.fleet.enabled) (or (ne $before 3) (ne (int $v.replicas) 3)) }}
+{{- fail "fleet.enabled cannot be turned off unless replicas is and stays 3. Drain the other clusters first." }}
 {{- else if and $v.fleet.enabled (not $wasFleet) (or (ne $before 3) (ne (int $v.replicas) 3)) }}
 {{- fail "Turn fleet.enabled on while replicas is and stays 3. Raise replicas in a later upgrade." }}
 {{- else if $wasFleet }}

@@ -27,7 +27,11 @@ export function areBranches(a: Layout, b: Layout): boolean {
 export async function findForeignHistories(own: Layout): Promise<Layout[]> {
   const foreign: Layout[] = []
   for (const other of await listHistories(own.store)) {
-    if (other.family === own.family && !areBranches(own, other)) continue
+    if (
+      !areBranches(own, other) &&
+      (other.family === own.family || (await hasSuccession(own.store)))
+    )
+      continue
     if (!(await isAccepted(own, other))) foreign.push(other)
   }
   return foreign
@@ -36,6 +40,17 @@ export async function findForeignHistories(own: Layout): Promise<Layout[]> {
 /** Records in the store that an operator knows of both histories. */
 export async function accept(own: Layout, other: Layout): Promise<void> {
   await own.store.create(acceptanceKey(own, other), new Uint8Array(0))
+}
+
+/** In the folder of a cluster of a fleet, this object says that unrelated clusters succeed each other. */
+const SUCCESSION_KEY = `${ACCEPTED_FOLDER}fleet`
+
+export async function acceptSuccession(store: ObjectStore): Promise<void> {
+  await store.create(SUCCESSION_KEY, new Uint8Array(0))
+}
+
+export async function hasSuccession(store: ObjectStore): Promise<boolean> {
+  return (await readBytes(store, SUCCESSION_KEY).catch(unlessDamaged)) !== undefined
 }
 
 export async function isAccepted(a: Layout, b: Layout): Promise<boolean> {

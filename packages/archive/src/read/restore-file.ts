@@ -81,6 +81,13 @@ async function restoreByName(
   const namesakes = (await describeTimeline(reader)).databases.filter(isWanted)
   const isLatest = target.index === undefined && target.timeMs === undefined
   const last = namesakes.at(-1)?.ranges.at(-1)!.to
+  const { state, peer } = namesakes.at(-1)?.placement ?? {}
+  // The last state in this cluster is not the latest one if the database has lived on elsewhere.
+  if (isLatest && state === 'released' && peer && options.databaseId === undefined) {
+    const message = `database '${name}' has moved to cluster ${peer}, whose archive does not have it`
+    const hint = `Name the URL of the whole fleet, and check that ${peer} has the option archive. To restore the state before the move, give its time.`
+    throw withNearest(new ArchiveError('ARCHIVE_INCOMPLETE', message, { hint }), { before: last })
+  }
   const dropped = isLatest && last && (await restore({ index: last.index }))
   if (dropped && 'name' in dropped) return dropped
   throw notFound(name, options.databaseId, result, namesakes)

@@ -6,13 +6,13 @@ import type { Clock } from '@quorumlite/runtime'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import type { RestoreIntoOptions } from '../api/options.ts'
 import type { RestoredDatabase } from '../api/results.ts'
+import type { Origin } from '../fleet-stores.ts'
 import { STAGED_PREFIX } from '../objects/lifetimes.ts'
-import type { ObjectStore } from '../stores/object-store.ts'
 import { restoreFile } from './restore-file.ts'
 import { createScratchDirectory } from './scratch-directory.ts'
 
 export async function restoreInto(
-  store: ObjectStore,
+  origin: Origin,
   client: Client,
   database: string,
   options: RestoreIntoOptions & { readonly clock: Clock },
@@ -20,7 +20,8 @@ export async function restoreInto(
   const { as: name = database, replace, signal, onProgress } = options
   checkDatabaseName(name)
   const call = { ...(signal && { signal }) }
-  const exists = (await client.databases(call)).some((each) => each.name === name)
+  const present = await client.databases(call)
+  const exists = present.some((each) => each.name === name)
   if (exists && !replace) {
     throw new QuorumliteError('DATABASE_EXISTS', `database '${name}' exists`, {
       hint: "Choose another name with the option 'as' (--as), or overwrite it with 'replace' (--replace).",
@@ -28,7 +29,10 @@ export async function restoreInto(
   }
   await using scratch = await createScratchDirectory(options.scratchDirectory)
   const path = join(scratch.path, 'database')
-  const restored = await restoreFile(store, database, path, options)
+  const restored = await restoreFile(origin.store, database, path, {
+    ...options,
+    timeline: origin.timeline ?? options.timeline,
+  })
   const size = restored.pageCount * PAGE_BYTES
   const source = { size, stream: () => createReadStream(path, { highWaterMark: 256 << 10 }) }
   const load: ImportOptions = {
@@ -42,13 +46,19 @@ export async function restoreInto(
   // The database is imported under a temporary name and then copied. Unlike an import, a copy fails
   // if another client has taken the name meanwhile.
   const staged = STAGED_PREFIX + randomUUID()
-  await client.createDatabase(staged)
+  // In a fleet, the copy of a pinned database is pinned where that is now, or else where it was.
+  const { cluster, isPinned } = present.find((each) => each.name === database) ?? origin
+  const isFleet = 'overview' in client
+  await client.createDatabase(staged, { ...call, ...(isFleet && isPinned && { cluster }) })
   try {
     // The archived limit may be below the size of the database, which would fail the import.
     const bytesMax = Math.max(restored.pagesMax * PAGE_BYTES, size)
     if (restored.pagesMax > 0) await client.setSizeLimit(bytesMax, { database: staged })
     await client.importDatabase(staged, source, load)
-    await client.copyDatabase(staged, name, call)
+    await client.copyDatabase(staged, name, {
+      ...call,
+      ...(isFleet && { replaceMissing: name === database }),
+    })
   } catch (cause) {
     // A failure of this cleanup is ignored, because it would hide the original error.
     await client.dropDatabase(staged).catch(() => undefined)

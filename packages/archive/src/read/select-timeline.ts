@@ -6,7 +6,7 @@ import { ArchiveError, isDamage, unlessDamaged } from '../api/archive-error.ts'
 import type { RestoreOptions } from '../api/options.ts'
 import { describeMoment, parseRestorePoint } from '../api/parse-time.ts'
 import type { ArchivedDatabase, ArchivedTimeline, Moment, RestorableRange } from '../api/results.ts'
-import { areBranches, isAccepted, listHistories } from '../objects/histories.ts'
+import { areBranches, hasSuccession, isAccepted, listHistories } from '../objects/histories.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { clip, isStaged, lifetimesOf } from '../objects/lifetimes.ts'
 import { readSegment } from '../objects/segment.ts'
@@ -88,7 +88,8 @@ async function chooseTimeline(
     readers = exact.length > 0 ? exact : named
   }
   if (readers.length === 1) return { reader: readers[0]!, target }
-  if (new Set(readers.map(({ layout }) => layout.family)).size > 1)
+  const families = new Set(readers.map(({ layout }) => layout.family))
+  if (families.size > 1 && !(await hasSuccession(store)))
     throw ambiguous('the archive has unrelated clusters', await spansOf(readers))
   const key = target.index === undefined ? 'timeMs' : 'index'
   // The latest state is ambiguous if another timeline was written after the last one began.

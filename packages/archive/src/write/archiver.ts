@@ -9,6 +9,7 @@ import { checkOptions, QuorumliteError, type ErrorCode } from '@quorumlite/wire'
 import type { ArchiverOptions } from '../api/options.ts'
 import type { ArchiverStatus } from '../api/results.ts'
 import { intervalsOf, RULES, type Intervals } from '../check-options.ts'
+import { pruneDrainedClusters } from '../fleet-stores.ts'
 import { accept, areBranches, findForeignHistories } from '../objects/histories.ts'
 import type { Layout } from '../objects/object-layout.ts'
 import { pruneTimeline } from '../retention.ts'
@@ -284,12 +285,18 @@ class Archiver {
   async #prune({ layout, signal, clock, changes }: TimelineContext, rounds: Rounds): Promise<void> {
     const { keepMs, ltxEveryMs } = this.#intervals
     const everyMs = Math.max(ltxEveryMs, Math.min(keepMs / PRUNES_PER_KEEP, PRUNE_EVERY_MS_MAX))
-    while (this.#retention !== 'off') {
+    for (let previousMs = 0; this.#retention !== 'off';) {
       await changes.until(() => !rounds.isBridging)
       const period = { nowMs: clock.wallMs(), keepMs, jumpMsMin: 10 * ltxEveryMs }
       try {
         const { oldest } = await pruneTimeline(layout, period, false)
         if (oldest) rounds.setOldest(oldest)
+        // A drained cluster has no times of its own that would reveal a jump of this clock. So its
+        // age counts only up to the previous run.
+        const nowMs = Math.min(previousMs, period.nowMs)
+        if (nowMs > 0)
+          await pruneDrainedClusters(this.#options.url, this.#options, { ...period, nowMs }, signal)
+        previousMs = period.nowMs
         this.#retention = 'on'
         this.#errors.delete('prune')
       } catch (error) {

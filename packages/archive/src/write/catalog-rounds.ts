@@ -1,5 +1,5 @@
 import type { Catalog, PageBatch, StoredDatabase } from '@quorumlite/client'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { isInHistory, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { unlessDamaged, type ArchiveError } from '../api/archive-error.ts'
 import type { ArchiveProgress, Moment } from '../api/results.ts'
 import {
@@ -15,7 +15,7 @@ import { collect, mapAhead } from '../waiting.ts'
 import type { LogWriter } from './segment-log-writer.ts'
 import { LtxUpload } from './ltx-upload.ts'
 import { nextCatalog } from './next-catalog.ts'
-import { HistoryDiverged, isInHistory } from './history-divergence.ts'
+import { HistoryDiverged } from './history-divergence.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 export interface RoundOptions {

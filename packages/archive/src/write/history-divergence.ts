@@ -4,7 +4,7 @@
 // same timeline.
 
 import type { Catalog } from '@quorumlite/client'
-import { QuorumliteError, TERM_STARTS_MAX, type TermStart } from '@quorumlite/wire'
+import { isInHistory, QuorumliteError, type TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog } from '../objects/catalog.ts'
@@ -64,19 +64,6 @@ async function hasPassed({ present, again }: Probe, points: HistoryPoint[]): Pro
   if (points.every((point) => isInHistory(present, point))) return true
   const latest = await again()
   return points.every((point) => isInHistory(latest, point))
-}
-
-/** Whether the cluster has passed through `point`, which was known before `present` was read. */
-export function isInHistory({ position, termStarts }: Catalog, point: HistoryPoint): boolean {
-  const { index, termStart } = point
-  if (index > position.index) return false
-  if (!termStart) return true
-  const at = termStarts.findIndex((each) => each.index === termStart.index)
-  // The cluster remembers only its latest terms, so an older term is accepted. If the history has
-  // diverged there, the verification of the files finds that.
-  if (at < 0) return termStarts.length >= TERM_STARTS_MAX && termStart.index < termStarts[0]!.index
-  if (termStart.timeMs > 0 && termStart.timeMs !== termStarts[at]!.timeMs) return false
-  return index < (termStarts[at + 1]?.index ?? Infinity)
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Catalog, CommitEvent } from '@quorumlite/client'
 import { nextTurn } from '@quorumlite/runtime'
-import type { QuorumliteError, TermStart } from '@quorumlite/wire'
+import { isInHistory, type QuorumliteError, type TermStart } from '@quorumlite/wire'
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ClockStep } from '../objects/catalog.ts'
@@ -15,7 +15,7 @@ import {
 } from '../objects/segment.ts'
 import { collect, mapAhead } from '../waiting.ts'
 import { hasChanged } from './missing-changes.ts'
-import { HistoryDiverged, isInHistory, type HistoryPoint } from './history-divergence.ts'
+import { HistoryDiverged, type HistoryPoint } from './history-divergence.ts'
 import { createObject, momentOf, probeTimeline, type TimelineContext } from './timeline-context.ts'
 
 /** What rounds need to know of a segment. */

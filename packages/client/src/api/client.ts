@@ -251,6 +251,8 @@ export interface DatabaseInfo {
   readonly checksum: string
   /** In the list of a fleet: the cluster that has the database. `id` and `sequence` are its own. */
   readonly cluster?: string
+  /** In the list of a fleet: whether the database is pinned to that cluster. */
+  readonly isPinned?: boolean
   /** In the list of a fleet: the position at which that cluster has answered. */
   readonly position?: LogPosition
   /** In the list of a fleet: tells the database from earlier ones of its name, also after a move. */

@@ -60,6 +60,11 @@ export class ClusterTopology {
     return this.#clusterId
   }
 
+  /** The timeline of the nodes that have reported the members; empty before any has. */
+  get timelineId(): Uint8Array {
+    return this.#timelineId
+  }
+
   get members(): readonly Member[] {
     return [...this.#members.values()]
   }

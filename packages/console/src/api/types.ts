@@ -118,7 +118,7 @@ export interface ArchivedDatabase {
 export interface FleetCluster {
   readonly name: string
   readonly addresses: readonly string[]
-  readonly state: 'joining' | 'serving' | 'unconfirmed' | 'draining' | 'drained'
+  readonly state: 'joining' | 'serving' | 'fenced' | 'unconfirmed' | 'draining' | 'drained'
   readonly usage: Readonly<
     Record<'databases' | 'bytes' | 'fill' | 'disk' | 'count' | 'busy', number>
   > | null

@@ -12,6 +12,7 @@ import { useResource } from '../ui/use-resource.ts'
 const TONES: Record<FleetCluster['state'] | Move['phase'], Tone> = {
   serving: 'good',
   joining: 'warning',
+  fenced: 'danger',
   unconfirmed: 'danger',
   draining: 'warning',
   drained: 'neutral',

@@ -3,6 +3,7 @@
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, type Placement, QuorumliteError } from '@quorumlite/wire'
+import { REQUESTED } from '../changes/move-database.ts'
 import {
   type ClusterLink,
   type Copy,
@@ -71,7 +72,7 @@ export class Mover {
   #isFinal(error: QuorumliteError): boolean {
     if (hasCode(error, 'POSITION_TOO_OLD', 'DATABASE_BUSY')) return ++this.#setbacks >= SETBACKS_MAX
     const silentMs = this.#options.clusters.clock.nowMs() - this.#advancedAtMs
-    const isHopeless = hasCode(error, 'DATABASE_NOT_FOUND', 'DISK_LOW', 'MEMORY_LOW')
+    const isHopeless = hasCode(error, 'DATABASE_NOT_FOUND', 'DISK_LOW', 'MEMORY_LOW', 'MOVE_FAILED')
     return isHopeless || silentMs > SILENCE_MS_MAX
   }
 
@@ -122,10 +123,13 @@ export class Mover {
 
   async #handOver(copier: Copier, source: Found): Promise<void> {
     const { own } = this.#options
-    const { force } = copier.copy.placement
+    const { force, reason } = copier.copy.placement
     let frozen: Copy | undefined
     while (!frozen) {
       const { copy: original } = await this.#catchUp(copier)
+      // The freeze is a compare-and-set, so no pin can come between this check and it.
+      if (original.placement.pinned && reason !== REQUESTED)
+        throw new QuorumliteError('MOVE_FAILED', 'the database was pinned meanwhile')
       const freezing = this.#place(
         original,
         { state: 'frozen', peer: own.name, force },
@@ -188,13 +192,14 @@ export class Mover {
   }
 
   async #findSource({ name, placement }: Copy): Promise<Found> {
-    const { clusters, router, scope } = this.#options
+    const { clusters, router, own, scope } = this.#options
     using deadline = clusters.deadline(STEP_MS, scope)
     if (placement.copyOf) return await router.findCopy(placement.copyOf, deadline)
     if (clusters.describe(placement.peer!)?.state === 'drained') throw sourceIsGone()
     const listing = await clusters.list(placement.peer!, { name }, deadline)
-    if (!listing.isConfirmed)
-      throw new QuorumliteError('UNAVAILABLE', 'the source is not confirmed')
+    // The source may know that this cluster was replaced.
+    if (!listing.isConfirmed || !own.isTrusted)
+      throw new QuorumliteError('UNAVAILABLE', 'the source or the target is not confirmed')
     const copy = listing.copies.find(isServing)
     const source = copy && { ...listing, copy }
     if (source && follows(placement.progress!, source)) return source

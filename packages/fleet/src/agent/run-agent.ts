@@ -4,20 +4,15 @@
 import type { Client } from '@quorumlite/client'
 import { type Deadline, Semaphore } from '@quorumlite/client/internal'
 import { onAbort } from '@quorumlite/runtime'
-import { type FleetCluster, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import { isUnderway } from '../changes/move-database.ts'
-import {
-  type ClusterLink,
-  hasCode,
-  type Listing,
-  STATUS_REQUEST,
-  within,
-} from '../clusters/cluster-link.ts'
+import { hasCode, type Listing, STATUS_REQUEST, within } from '../clusters/cluster-link.ts'
 import { Clusters, type ClustersOptions, type Seed } from '../clusters/clusters.ts'
-import { Controller, REGISTER_MS } from '../controller/controller.ts'
+import { Controller } from '../controller/controller.ts'
 import { Router } from '../routing/router.ts'
 import { STEP_MS } from './copier.ts'
 import { isMirror, keepMirror } from './keep-mirror.ts'
+import { Membership } from './membership.ts'
 import { Mover, type MoverOptions } from './mover.ts'
 
 export interface AgentOptions extends ClustersOptions {
@@ -35,9 +30,6 @@ const RETRY_MS = 500
 const REPEAT_MS = 60_000
 /** The number of copies that are filled at once. A node allows a client twice as many rounds. */
 const MOVERS_MAX = 4
-const ANSWER_MS = 3_000
-/** Processes start in any order, so a new cluster waits this long for its home before it complains. */
-const HOME_START_MS = 30_000
 
 /** Resolves after `signal` has aborted. */
 export async function runAgent(options: AgentOptions): Promise<void> {
@@ -48,11 +40,11 @@ export async function runAgent(options: AgentOptions): Promise<void> {
   const onProblem = reporter(options, scope)
   const link = clusters.adopt(own.name, client, false)
   const parts = { clusters, router: new Router(clusters), own: link, scope }
+  const membership = new Membership(clusters, link, own)
+  const control = { clusters, membership, seeds: [own, ...seeds.slice(1)], scope, onProblem }
   const tasks = [
-    new Agent(parts, onProblem).run(),
-    own.name === seeds[0]!.name
-      ? new Controller({ clusters, seeds: [own, ...seeds.slice(1)], scope, onProblem }).run()
-      : keepRegistered(parts, own, onProblem),
+    new Agent(parts, membership, onProblem).run(),
+    own.name === seeds[0]!.name ? new Controller(control).run() : membership.run(scope, onProblem),
   ]
   const error = await Promise.race(tasks).catch((cause: unknown) => cause)
   scope.end(STOPPED)
@@ -64,6 +56,7 @@ const STOPPED = new QuorumliteError('ABORTED', 'the agent was stopped')
 
 class Agent {
   readonly #parts: MoverOptions
+  readonly #membership: Membership
   readonly #onProblem: (error: unknown) => void
   /** The ids of the copies that have a mover. */
   readonly #moving = new Set<number>()
@@ -72,8 +65,9 @@ class Agent {
   readonly #mirrors = new Map<string, Deadline>()
   #seenIndex: number | undefined
 
-  constructor(parts: MoverOptions, onProblem: (error: unknown) => void) {
+  constructor(parts: MoverOptions, membership: Membership, onProblem: (error: unknown) => void) {
     this.#parts = parts
+    this.#membership = membership
     this.#onProblem = onProblem
   }
 
@@ -86,9 +80,10 @@ class Agent {
         const { fleet } = await within(deadline, (it) =>
           own.client.requestLeader(STATUS_REQUEST, 'status', it),
         )
-        if (fleet?.changedIndex !== this.#seenIndex)
+        if (fleet?.changedIndex !== this.#seenIndex && !this.#membership.isElsewhere) {
           await this.#start(await own.list('unsettled', deadline), deadline)
-        this.#seenIndex = fleet?.changedIndex
+          this.#seenIndex = fleet?.changedIndex
+        }
       } catch (error) {
         this.#onProblem(error)
         await scope.sleep(RETRY_MS)
@@ -126,60 +121,6 @@ class Agent {
     for (const copy of copies)
       if (isMirror(copy) && !globals.includes(copy.name)) await own.discard(copy, deadline)
   }
-}
-
-/** Enters this cluster into the configuration at the home, which then admits it. */
-async function keepRegistered(
-  { clusters, own, scope }: MoverOptions,
-  self: Seed,
-  onProblem: (error: unknown) => void,
-): Promise<never> {
-  const patientUntilMs = clusters.clock.nowMs() + HOME_START_MS
-  let isJoined = false
-  for (;;) {
-    try {
-      using deadline = clusters.deadline(ANSWER_MS + REGISTER_MS, scope)
-      const { fleet, isConfirmed } = await own.list('none', deadline)
-      isJoined = isConfirmed
-      await assertNameIsFree(clusters, own, self, deadline)
-      await clusters.configure(({ clusters: all }) => {
-        const old = all.find(({ name }) => name === self.name)
-        // New nodes take over the name of a drained cluster.
-        const isNew = !old || (old.state === 'drained' && !fleet)
-        if (!isNew && String(old.addresses) === String(self.addresses)) return undefined
-        const entry: FleetCluster = {
-          ...(isNew ? { state: 'serving', timeline: '' } : old),
-          ...self,
-        }
-        return { clusters: old ? all.with(all.indexOf(old), entry) : [...all, entry] }
-      }, deadline)
-    } catch (error) {
-      const mayPass = hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'NO_LEADER')
-      const isEarly = mayPass && clusters.clock.nowMs() < patientUntilMs
-      // A member needs the home only after a restore of it, and the home reports its own outages.
-      if ((!isJoined && !isEarly) || hasCode(error, 'INVALID_ARGUMENT')) onProblem(error)
-    }
-    await scope.sleep(isJoined ? REGISTER_MS : RETRY_MS)
-  }
-}
-
-/** @throws QuorumliteError INVALID_ARGUMENT if another running cluster has the name of this one */
-async function assertNameIsFree(
-  clusters: Clusters,
-  own: ClusterLink,
-  self: Seed,
-  deadline: Deadline,
-): Promise<void> {
-  await clusters.list(clusters.homeName, 'none', deadline)
-  const old = clusters.describe(self.name)
-  if (!old || old.state === 'drained' || String(old.addresses) === String(self.addresses)) return
-  const [theirs, ours] = await Promise.all([
-    clusters.timelineAt(old.addresses, ANSWER_MS),
-    own.list('none', deadline),
-  ])
-  if (theirs === undefined || theirs === ours.timeline) return
-  const message = `another cluster has the name ${self.name} in the fleet, at ${old.addresses.join(', ')}`
-  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Give this one another name.' })
 }
 
 function reporter({ clock, onProblem }: AgentOptions, scope: Deadline): (error: unknown) => void {

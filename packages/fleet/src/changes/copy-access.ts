@@ -28,10 +28,10 @@ async function copyPrincipals(
 ): Promise<void> {
   for (let at = 0, failures = 0; at < all.length && target !== home;) {
     const names = all.slice(at, at + BATCH_PRINCIPALS)
-    const { position, principals, tokens } = await exportAccess(home, names, deadline)
+    const { position, principals, tokens, mark } = await exportAccess(home, names, deadline)
     const source = { timeline: toHex(position.timelineId), revision: position.index }
     try {
-      const value = { ...source, names, principals, tokens }
+      const value = { ...source, names, principals, tokens, mark }
       await target.change({ kind: 'putPrincipals', value }, deadline)
       at += BATCH_PRINCIPALS
     } catch (error) {

@@ -5,8 +5,21 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { backoffMs, randomInteger } from '@quorumlite/runtime'
 import { QuorumliteError, toHex } from '@quorumlite/wire'
-import { type ClusterLink, type Copy, hasCode, ignoring, within } from '../clusters/cluster-link.ts'
-import { type Clusters, notAFleet } from '../clusters/clusters.ts'
+import {
+  type ClusterLink,
+  type Copy,
+  hasCode,
+  ignoring,
+  type Listing,
+  within,
+} from '../clusters/cluster-link.ts'
+import {
+  type Clusters,
+  fencedCluster,
+  HOME_PATIENCE_MS,
+  NO_LONGER_NEEDED,
+  notAFleet,
+} from '../clusters/clusters.ts'
 import { Directory, type DirectoryRow } from '../clusters/directory.ts'
 import { fillOf } from '../clusters/fill.ts'
 import type { Router } from '../routing/router.ts'
@@ -19,7 +32,12 @@ export interface Creation {
   readonly source?: string | undefined
   /** The cluster to which the database is pinned. Without it, one is chosen. */
   readonly cluster?: string | undefined
+  /** Whether the database may take the name, and the grants, of one that is missing. */
+  readonly replaceMissing?: boolean | undefined
 }
+
+/** What has become of a database that has a row in the directory. */
+export type Fate = 'exists' | 'dropped' | 'missing'
 
 const BACKOFF = { firstMs: 10, maxMs: 500 }
 /** A cluster that does not answer in this time gets no new database. */
@@ -52,23 +70,25 @@ async function attempt(
   deadline: Deadline,
 ): Promise<boolean> {
   const { name } = creation
-  const { link: home, fleet } = await clusters.list(clusters.homeName, 'none', deadline)
+  const answer = await askHome(clusters, router, name, deadline)
+  if (!answer) return false
+  const { link: home, fleet } = answer
   if (!fleet) return createWithoutFleet(home, creation, deadline)
   const directory = new Directory(home, deadline)
   const before = await directory.find(name)
-  if (before.row && (await settleRow(clusters, before.row, deadline))) return false
-  const link = creation.cluster
-    ? await acceptingCluster(clusters, creation.cluster, deadline)
-    : await chooseCluster(clusters, deadline)
-  const copy = await createHidden(clusters, router, link, creation, deadline)
+  const fate = before.row && (await settleRow(clusters, before.row, deadline))
+  if (fate === 'exists') return false
+  const missing = fate === 'missing' ? before.row : undefined
+  if (missing && !creation.replaceMissing) throw nameOfMissing(missing)
+  const { link, copy } = await createHidden(clusters, router, creation, deadline)
   const row = { name, identity: copy.placement.identity, cluster: link.name, generation: 0 }
   // A home that was recovered since the first answer may have lost the row of a rival.
-  if ((await directory.claim(row)) !== before.timeline) {
+  if ((await directory.claim(row, missing)) !== before.timeline) {
     await link.discard(copy, deadline)
     throw new QuorumliteError('PLACEMENT_CHANGED', `another call is creating database '${name}'`)
   }
   try {
-    if (await settleRow(clusters, row, deadline)) return true
+    if ((await settleRow(clusters, row, deadline)) === 'exists') return true
   } catch (error) {
     // While the home is the only cluster, its own clients create databases without a row.
     if (!hasCode(error, 'DATABASE_EXISTS')) throw error
@@ -80,33 +100,60 @@ async function attempt(
 }
 
 /**
+ * Resolves with the answer of the home. While that cannot answer, it resolves with undefined as soon
+ * as another cluster serves the name, because a service creates its databases at each start.
+ */
+async function askHome(
+  clusters: Clusters,
+  router: Router,
+  name: string,
+  deadline: Deadline,
+): Promise<Listing | undefined> {
+  using scope = clusters.deadline(Infinity, deadline)
+  const asking = clusters.list(clusters.homeName, 'none', scope)
+  const search = async (): Promise<undefined> => {
+    await scope.sleep(HOME_PATIENCE_MS)
+    await router.findCopy(name, scope)
+  }
+  const searching = search().catch(() => asking)
+  try {
+    const answer = await Promise.race([asking, searching])
+    if (!answer || answer.isConfirmed || !(answer.fleet ?? answer.isFenced)) return answer
+    if (!(await searching)) return undefined
+    throw answer.isFenced ? fencedCluster(answer.link.name) : notConfirmed(answer.link.name)
+  } finally {
+    scope.end(NO_LONGER_NEEDED)
+  }
+}
+
+/**
  * Brings a row of the directory and its cluster into agreement: it finishes a creation, follows a
- * move, or deletes the row and the grants of a dropped database. Resolves with whether it exists.
+ * move, or deletes the row and the grants of a database whose drop a cluster has recorded.
  */
 export async function settleRow(
   clusters: Clusters,
   row: DirectoryRow,
   deadline: Deadline,
-): Promise<boolean> {
+): Promise<Fate> {
   const { name, identity, cluster } = row
   const home = await clusters.home(deadline)
   const directory = new Directory(home, deadline)
   const isDrained = clusters.describe(cluster)?.state === 'drained'
-  const listing = isDrained ? undefined : await clusters.list(cluster, { name }, deadline)
+  const listing = isDrained ? undefined : await clusters.list(cluster, { name, identity }, deadline)
   if (listing && !listing.isConfirmed)
-    throw new QuorumliteError('UNAVAILABLE', `cluster ${cluster} is not confirmed yet`)
+    throw listing.isFenced ? fencedCluster(cluster) : notConfirmed(cluster)
   const find = (...states: string[]): Copy | undefined =>
     listing?.copies.findLast(
       ({ placement: it }) =>
         it.identity === identity && states.includes(it.state) && !it.superseded,
     )
-  if (find('active', 'frozen', 'sealed')) return true
+  if (find('active', 'frozen', 'sealed')) return 'exists'
   const [created, released] = [find('created'), find('released')]
   if (created) {
     const { link, load } = listing!
     await refreshGrantees(clusters, link, load?.grantees, deadline)
     const activating = link.place(created, { state: 'active', reason: undefined }, deadline)
-    if (await activating.catch(ignoring('PLACEMENT_CHANGED'))) return true
+    if (await activating.catch(ignoring('PLACEMENT_CHANGED'))) return 'exists'
     return settleRow(clusters, row, deadline)
   }
   if (released) {
@@ -115,14 +162,22 @@ export async function settleRow(
   }
   // The row may have changed since the caller has read it, and may then have a live database.
   const { row: now } = await directory.find(name)
-  if (now?.identity !== identity) return false
+  if (now?.identity !== identity) return 'dropped'
   if (now.cluster !== cluster || now.generation !== row.generation)
     return settleRow(clusters, now, deadline)
-  if (released) return true
+  if (released) return 'exists'
+  // A cluster of version 4 does not record its drops. A restored home may have a row from before the
+  // last move, so the other clusters are asked as well.
+  const hasDrop = ({ fleet }: Listing): boolean =>
+    fleet!.drops.some((it) => it.startsWith(`${identity} `))
+  const isDropped =
+    (listing && (!listing.canFence || hasDrop(listing))) ||
+    (await clusters.survey({ name, identity }, deadline)).some(hasDrop)
+  if (!isDropped) return 'missing'
   // The grants go first, so that the next database of this name cannot inherit them.
   await home.change({ kind: 'forgetGrants', value: { database: name } }, deadline)
   await directory.replace([{ from: row }])
-  return false
+  return 'dropped'
 }
 
 /** The home is an ordinary cluster until all its nodes are upgraded, and one has founded the fleet. */
@@ -143,19 +198,26 @@ async function createWithoutFleet(
 async function createHidden(
   clusters: Clusters,
   router: Router,
-  link: ClusterLink,
-  { name, source, cluster }: Creation,
+  { name, source, cluster: given }: Creation,
   deadline: Deadline,
-): Promise<Copy> {
-  const identity = toHex(clusters.random.bytes(IDENTITY_BYTES))
-  const placement = { state: 'created', identity, generation: 0, pinned: cluster !== undefined }
-  if (source === undefined) return link.create({ name }, placement, deadline)
-  const original = await router.findCopy(source, deadline)
-  if (original.link === link) return link.create({ name, source }, placement, deadline)
+): Promise<{ link: ClusterLink; copy: Copy }> {
+  const original = source === undefined ? source : await router.findCopy(source, deadline)
+  // A pin may say where data is allowed to be, so it also holds for copies.
+  const cluster = given ?? (original?.copy.placement.pinned ? original.link.name : undefined)
+  const link = cluster
+    ? await acceptingCluster(clusters, cluster, deadline)
+    : await chooseCluster(clusters, deadline)
+  const placement = { ...newIdentity(clusters), state: 'created', pinned: cluster !== undefined }
+  if (!original || original.link === link)
+    return { link, copy: await link.create({ name, source: source ?? '' }, placement, deadline) }
   const request = { name, pagesExpected: original.copy.pageCount }
   const copying = { ...placement, state: 'copying', copyOf: source, peer: original.link.name }
-  const copy = await link.create(request, copying, deadline)
-  return awaitCopy(clusters, link, copy, deadline, () => deadline.renew())
+  const begun = await link.create(request, copying, deadline)
+  return { link, copy: await awaitCopy(clusters, link, begun, deadline, () => deadline.renew()) }
+}
+
+export function newIdentity({ random }: Clusters): { identity: string; generation: number } {
+  return { identity: toHex(random.bytes(IDENTITY_BYTES)), generation: 0 }
 }
 
 /** @throws QuorumliteError INVALID_ARGUMENT unless the fleet has this cluster, and it is serving */
@@ -165,23 +227,38 @@ export async function acceptingCluster(
   deadline: Deadline,
 ): Promise<ClusterLink> {
   await clusters.refresh(deadline)
-  if (clusters.describe(name)?.timeline === '')
+  const { state, timeline, obstacle } = clusters.describe(name) ?? {}
+  if (obstacle)
+    throw new QuorumliteError('UNAVAILABLE', `cluster ${name} gets no new databases: ${obstacle}`)
+  if (timeline === '')
     throw new QuorumliteError('UNAVAILABLE', `cluster ${name} has not joined the fleet yet`)
-  const state = clusters.describe(name)?.state
   if (state === 'draining' || state === 'drained') {
     throw new QuorumliteError('INVALID_ARGUMENT', `cluster ${name} is ${state}`, {
       hint: `Choose another one, or let it accept databases again: 'quorumlite fleet undrain ${name}'.`,
     })
   }
   // The request also replaces a client from before a restore of that cluster.
-  const { link, isConfirmed } = await clusters.list(name, 'none', deadline)
+  const { link, isConfirmed, isFenced } = await clusters.list(name, 'none', deadline)
   if (isConfirmed) return link
-  throw new QuorumliteError('UNAVAILABLE', `cluster ${name} is not confirmed yet`)
+  throw isFenced ? fencedCluster(name) : notConfirmed(name)
+}
+
+export function notConfirmed(name: string): QuorumliteError {
+  return new QuorumliteError('UNAVAILABLE', `cluster ${name} is not confirmed yet`)
+}
+
+function nameOfMissing({ name, cluster }: DirectoryRow): QuorumliteError {
+  const message = `database '${name}' was not dropped, but is missing in cluster ${cluster}`
+  const hint = `Restore it with 'quorumlite restore URL --db ${name} --connect ADDRESS', or give it up with 'quorumlite databases drop ${name}'.`
+  return new QuorumliteError('DATABASE_EXISTS', message, { hint })
 }
 
 /** Returns the emptier of two random clusters, so that concurrent callers do not all choose one. */
 async function chooseCluster(clusters: Clusters, deadline: Deadline): Promise<ClusterLink> {
-  const left = clusters.members.filter((name) => clusters.describe(name)?.state === 'serving')
+  const left = clusters.members.filter((name) => {
+    const { state, obstacle } = clusters.describe(name) ?? {}
+    return state === 'serving' && !obstacle
+  })
   const take = (): string[] => left.splice(randomInteger(clusters.random, 0, left.length - 1), 1)
   while (left.length > 0) {
     using limit = clusters.deadline(CHOICE_MS, deadline)

@@ -1,8 +1,8 @@
 // Begins a move, and watches it. The agent of the target does the work: see agent/mover.ts.
 
 import type { Deadline } from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { ClusterLink, Copy } from '../clusters/cluster-link.ts'
+import { isServing, QuorumliteError } from '@quorumlite/wire'
+import { type ClusterLink, type Copy, ignoring } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import type { Found } from '../routing/mirrors.ts'
 import { refreshGrantees } from './copy-access.ts'
@@ -13,11 +13,14 @@ export interface MoveSettings {
   readonly pin?: boolean | undefined
 }
 
+/** The reason of a move that a caller has asked for. Only such a move takes a pinned database. */
+export const REQUESTED = 'it was requested'
 const POLL_MS = 25
 const CANCEL_MS = 5_000
 
 /**
- * Creates the hidden copy that the target then fills, or returns that of the same move.
+ * Creates the hidden copy that the target then fills, or returns that of the same move. It
+ * resolves with undefined if that move has gone on before it could get the pin.
  *
  * @throws QuorumliteError DISK_LOW, TOO_MANY_DATABASES if the target has no room
  */
@@ -27,7 +30,7 @@ export async function beginMove(
   target: ClusterLink,
   { reason, force, pin }: MoveSettings,
   deadline: Deadline,
-): Promise<Copy> {
+): Promise<Copy | undefined> {
   const { name, id, pageCount, placement } = copy
   const { identity, pinned, feedIdentity = `${timeline}-${id}` } = placement
   const generation = placement.generation + 1
@@ -36,12 +39,57 @@ export async function beginMove(
     ({ placement: it }) =>
       it.identity === identity && it.generation === generation && isUnderway(it.state),
   )
-  if (running) return running
+  if (running && (pin === undefined || pin === Boolean(running.placement.pinned))) return running
+  if (running)
+    return target
+      .place(running, { pinned: pin, reason }, deadline)
+      .catch(ignoring('PLACEMENT_CHANGED'))
   await refreshGrantees(clusters, target, load?.grantees, deadline)
   const progress = { timeline, database: id, index: 0, sequence: 0, pages: 0 }
   const fields = { identity, generation, feedIdentity, progress, reason, force }
   const arriving = { ...fields, state: 'arriving', peer: source.name, pinned: pin ?? pinned }
   return target.create({ name, pagesExpected: pageCount }, arriving, deadline)
+}
+
+/**
+ * Cancels the moves of a database, and resolves when none is left. With `pin`, it first pins or
+ * unpins the database.
+ *
+ * @throws QuorumliteError MOVE_FAILED if a move has been completed first
+ */
+export async function holdDatabase(
+  clusters: Clusters,
+  { link, copy: original }: Found,
+  pin: boolean | undefined,
+  deadline: Deadline,
+): Promise<void> {
+  const { name, id } = original
+  const isMoving = ({ placement: it }: Copy): boolean =>
+    it.identity === original.placement.identity && isUnderway(it.state)
+  for (let isQuiet = false; ;) {
+    const copy = (await link.list({ name }, deadline)).copies.find((it) => it.id === id)
+    if (!copy || !isServing(copy)) {
+      const message = `database '${name}' has left ${link.name} before that could be prevented`
+      throw new QuorumliteError('MOVE_FAILED', message)
+    }
+    const { state, pinned = false } = copy.placement
+    if (state === 'frozen' || pinned !== (pin ?? pinned)) {
+      // A thaw and a release exclude each other.
+      const fields = { state: 'active', peer: undefined, pinned: pin ?? pinned }
+      await link.place(copy, fields, deadline).catch(ignoring('PLACEMENT_CHANGED'))
+      continue
+    }
+    if (isQuiet) return
+    const targets = (await clusters.survey({ name }, deadline)).flatMap(({ link: to, copies }) =>
+      copies.filter(isMoving).map((arriving) => ({ to, arriving })),
+    )
+    isQuiet = targets.length === 0
+    // Only its agent may give up a sealed copy, when the source has answered.
+    for (const { to, arriving } of targets) {
+      if (arriving.placement.state === 'sealed') await deadline.sleep(POLL_MS)
+      else await to.discard(arriving, deadline).catch(ignoring('PLACEMENT_CHANGED'))
+    }
+  }
 }
 
 /**

@@ -8,16 +8,22 @@ import {
 import {
   type ChangePlacement,
   type ClusterLoad,
+  type ConfigureFleet,
   type CreateCopy,
   type DatabaseState,
   type ErrorCode,
   type FleetChange,
+  type FleetConfig,
   type FleetState,
+  FENCING_CLUSTER_VERSION,
+  HOME_CLUSTER,
   type LogPosition,
   type Placement,
   QuorumliteError,
+  type TermStart,
   toHex,
 } from '@quorumlite/wire'
+import { isAdmitted, isFenced } from './binding.ts'
 
 /** One copy of a database in one cluster. */
 export interface Copy extends DatabaseState {
@@ -36,11 +42,29 @@ export interface Listing {
   readonly position: LogPosition
   /** The timeline in hexadecimal. */
   readonly timeline: string
-  /** Whether the cluster is a part of a fleet, and serves its databases. */
+  /** Empty for a selection by name or of no copies, and for a client without `load`. */
+  readonly termStarts: readonly TermStart[]
+  /** Whether its cluster version lets it record drops and marks, and be fenced. */
+  readonly canFence: boolean
+  /** Whether the cluster is the one that has this name in the fleet, and serves its databases. */
   readonly isConfirmed: boolean
+  /** Whether it cannot be confirmed until an operator has called `replace`. */
+  readonly isFenced: boolean
 }
 
-export type Selection = 'all' | 'unsettled' | 'none' | { readonly name: string }
+/** With `identity`, the answer has the drop of that database if the cluster has recorded one. */
+export type Selection =
+  | 'all'
+  | 'unsettled'
+  | 'none'
+  | { readonly name: string; readonly identity?: string }
+
+/** What a process knows of its fleet. */
+export interface FleetKnowledge {
+  readonly config: FleetConfig | undefined
+  /** Called with each configuration that a cluster reports. */
+  learn(config: FleetConfig, from?: ClusterLink): void
+}
 
 type Conditions = Partial<Pick<ChangePlacement, 'checksum' | 'pagesMax' | 'isUnconfirmed'>>
 
@@ -49,37 +73,73 @@ export class ClusterLink {
   readonly name: string
   readonly client: RemoteClient
   readonly context: ClientContext
-  /** Whether the cluster is known to be the home, or a part of the fleet. */
+  /** The timeline that the cluster has last reported, in hexadecimal; empty if it has named none. */
+  timeline: string
+  /**
+   * Whether the name is bound to that timeline. Calls are sent only to such a cluster, because empty
+   * nodes at the addresses of the fleet have a database `main` of their own.
+   */
   isTrusted = false
   isDraining = false
-  readonly #onFleet: (fleet: FleetState) => void
+  readonly #fleet: FleetKnowledge
 
-  constructor(name: string, client: Client, onFleet: (fleet: FleetState) => void) {
+  constructor(name: string, client: Client, fleet: FleetKnowledge) {
     this.name = name
     this.client = client as RemoteClient
     this.context = RemoteDatabase.contextOf(client)!
-    this.#onFleet = onFleet
+    this.timeline = toHex(this.client.timelineId)
+    this.#fleet = fleet
+  }
+
+  /** Derives `isTrusted` and `isDraining` from the configuration that the process knows now. */
+  review(): void {
+    const { config } = this.#fleet
+    const entry = config?.clusters.find(({ name }) => name === this.name)
+    // Until the fleet is founded, the home serves as a plain cluster.
+    this.isTrusted = config ? entry?.timeline === this.timeline : this.name === HOME_CLUSTER
+    this.isDraining = entry?.state === 'draining'
   }
 
   async list(selection: Selection, deadline: Deadline): Promise<Listing> {
     const value =
       typeof selection === 'string' ? { copies: selection } : { copies: 'all', ...selection }
     const list = await this.client.ask({ kind: 'listDatabases', value }, 'databases', deadline)
-    const { fleet, load, databasePagesMax } = list
+    const { fleet, load, databasePagesMax, termStarts = [], clusterVersion = 0 } = list
     const misnamed = misnamedCluster(this.name, fleet)
     if (misnamed) throw misnamed
     const position = this.context.reads.observe(list.position)
-    const timeline = toHex(position.timelineId)
-    if (fleet) {
-      this.isTrusted = true
-      this.#onFleet(fleet)
-    }
+    const timeline = (this.timeline = toHex(position.timelineId))
+    if (fleet) this.#fleet.learn(fleet.config, this)
+    this.review()
     // A node of an earlier release ignores the selection, and reports no placements.
     const copies = list.databases
       .filter(({ name }) => typeof selection === 'string' || name === selection.name)
       .map((it) => (it.placement ? (it as Copy) : { ...it, placement: WITHOUT_FLEET }))
-    const isConfirmed = fleet?.unconfirmedIndex === 0
-    return { link: this, copies, fleet, load, databasePagesMax, position, timeline, isConfirmed }
+    const { config } = this.#fleet
+    const claim = { name: this.name, timeline, fleet }
+    return {
+      link: this,
+      copies,
+      fleet,
+      load,
+      databasePagesMax,
+      position,
+      timeline,
+      termStarts,
+      canFence: clusterVersion >= FENCING_CLUSTER_VERSION,
+      isConfirmed: isAdmitted(claim, config),
+      isFenced: isFenced(claim, config),
+    }
+  }
+
+  /** Gives the cluster a configuration, unless it has a newer one. */
+  async store(
+    config: FleetConfig,
+    deadline: Deadline,
+    effects?: Omit<ConfigureFleet, 'cluster' | 'config'>,
+  ): Promise<void> {
+    const value = { cluster: this.name, config, ...effects }
+    await this.change({ kind: 'configureFleet', value }, deadline)
   }
 
   change(change: FleetChange, deadline: Deadline): Promise<LogPosition> {

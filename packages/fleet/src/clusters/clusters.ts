@@ -1,19 +1,16 @@
 import type { Client } from '@quorumlite/client'
 import { Deadline, fleetStateOf } from '@quorumlite/client/internal'
 import { AbortScope, type Clock, type Random } from '@quorumlite/runtime'
-import {
-  type FleetCluster,
-  type FleetConfig,
-  type FleetState,
-  QuorumliteError,
-  toHex,
-} from '@quorumlite/wire'
+import { type FleetCluster, type FleetConfig, QuorumliteError } from '@quorumlite/wire'
+import { entryOf, isOtherFleet, overlaps } from './binding.ts'
 import {
   ClusterLink,
+  type FleetKnowledge,
   ignoring,
   type Listing,
   misnamedCluster,
   type Selection,
+  within,
 } from './cluster-link.ts'
 
 export interface ClustersOptions {
@@ -31,11 +28,13 @@ export type Seed = Pick<FleetCluster, 'name' | 'addresses'>
 
 /** A client learns of new and of drained clusters within this time, even if it meets none. */
 export const REFRESH_MS = 10_000
+/** A cluster that has not answered within this time counts as down. */
+export const ANSWER_MS = 3_000
 /** A client that is replaced gets this long to finish its calls. */
 const DRAIN_MS = 30_000
 
 /** The clusters of a fleet: what this process knows of them, and a client for each that it uses. */
-export class Clusters {
+export class Clusters implements FleetKnowledge {
   readonly clock: Clock
   readonly random: Random
   /** Ends when the fleet's client is closed. */
@@ -50,6 +49,8 @@ export class Clusters {
   /** The clients that this object has to close. */
   readonly #opened = new Set<Client>()
   readonly #closing = new AbortScope()
+  /** The link to the cluster of the node in this process, if there is one. */
+  #own: ClusterLink | undefined
 
   constructor(options: ClustersOptions) {
     this.#options = options
@@ -71,7 +72,7 @@ export class Clusters {
   }
 
   describe(name: string): FleetCluster | undefined {
-    return this.config?.clusters.find((cluster) => cluster.name === name)
+    return entryOf(this.config, name)
   }
 
   /** Whether calls may still use this client. */
@@ -83,28 +84,84 @@ export class Clusters {
     return new Deadline({ clock: this.clock, timeoutMs, parent })
   }
 
-  /** Uses a client that is open already. It is closed with the others only if it `isOwned`. */
+  /**
+   * Uses a client that is open already. It is closed with the others only if it `isOwned`; otherwise
+   * it is that of the node in this process. What it has heard of the fleet needs no leader.
+   */
   adopt(name: string, client: Client, isOwned: boolean): ClusterLink {
+    const link = new ClusterLink(name, client, this)
     if (isOwned) this.#opened.add(client)
-    const link = new ClusterLink(name, client, (fleet) => this.learn(fleet))
-    link.isDraining = this.describe(name)?.state === 'draining'
+    else this.#own = link
+    const known = fleetStateOf(client)
+    if (known) this.learn(known.config, link)
     this.#links.set(name, link)
+    link.review()
     return link
   }
 
-  learn({ config }: Pick<FleetState, 'config'>): void {
-    if (config.clusters.length === 0 || config.revision <= (this.config?.revision ?? -1)) return
+  learn(config: FleetConfig, from?: ClusterLink): void {
     const before = this.config
+    // Empty nodes found a fleet of their own, so only a known cluster can lead to another fleet.
+    const isNews =
+      before && isOtherFleet(before, config)
+        ? from && (from === this.#own || entryOf(before, from.name)?.timeline === from.timeline)
+        : config.revision > (before?.revision ?? -1) ||
+          (config.revision === before?.revision && config.foundedAtMs && !before.foundedAtMs)
+    if (config.clusters.length === 0 || !isNews) return
     this.config = config
     for (const link of this.#links.values()) {
-      const [was, is] = [
-        before?.clusters.find((it) => it.name === link.name),
-        this.describe(link.name),
-      ]
-      link.isDraining = is?.state === 'draining'
+      const [was, is] = [entryOf(before, link.name), this.describe(link.name)]
+      link.review()
       const isMoved = was && String(was.addresses) !== String(is?.addresses)
-      if (isMoved || (is?.state === 'drained' && was?.state !== 'drained')) this.reopen(link)
+      const isReplaced = was?.timeline && was.timeline !== is?.timeline && !link.isTrusted
+      const isDrained = is?.state === 'drained' && was?.state !== 'drained'
+      if (isMoved || isReplaced || isDrained) this.reopen(link)
     }
+  }
+
+  /** Whether the fleet knows this cluster under none of its addresses, as it is for a copy of it. */
+  isElsewhere({ name, client }: ClusterLink, listed: readonly string[] = []): boolean {
+    const recorded = this.describe(name)?.addresses
+    // While `peers` is changed node by node, the other members still have their former addresses.
+    const members = listed.length > 0 && client.members.length === 1 ? [] : client.members
+    const present = [...listed, ...members.flatMap(({ addresses }) => addresses)]
+    return recorded !== undefined && present.length > 0 && !overlaps(recorded, present)
+  }
+
+  /** As `isElsewhere`, after asking for the members and the configuration if `listed` leaves doubt. */
+  async checkElsewhere(
+    link: ClusterLink,
+    listed: readonly string[],
+    deadline: Deadline,
+  ): Promise<boolean> {
+    if (listed.length > 0 && !overlaps(this.describe(link.name)?.addresses ?? listed, listed)) {
+      await within(deadline, (it) => link.client.waitForLeader(it))
+      await link.list('none', deadline)
+    }
+    return this.isElsewhere(link, listed)
+  }
+
+  /**
+   * Waits until it is certain that calls may be sent to this cluster.
+   *
+   * @throws QuorumliteError UNAVAILABLE if they may not
+   */
+  async requireTrusted(link: ClusterLink, deadline: Deadline): Promise<void> {
+    // A copy of the home knows the addresses of the fleet from its data, and not from its options.
+    // The service and the clients of a restore drill must not end up there.
+    const home = this.#links.get(this.homeName)
+    if (home && home !== link) {
+      const isDrill =
+        home === this.#own
+          ? await this.checkElsewhere(home, this.#options.seeds[0]!.addresses, deadline)
+          : home.client.fleetState?.unconfirmedIndex && this.isElsewhere(home)
+      if (isDrill) throw fencedCluster(home.name)
+    }
+    if (link.isTrusted) return
+    const { isFenced } = await link.list('none', deadline)
+    if (isFenced) throw fencedCluster(link.name)
+    if (!link.isTrusted)
+      throw new QuorumliteError('UNAVAILABLE', `cluster ${link.name} has not joined yet`)
   }
 
   home(deadline: Deadline): Promise<ClusterLink> {
@@ -141,11 +198,23 @@ export class Clusters {
     return (await this.link(name, deadline)).list(selection, deadline)
   }
 
+  /** As `list`, but resolves with undefined if the cluster does not answer within a few seconds. */
+  async tryList(
+    name: string,
+    selection: Selection,
+    parent: Deadline,
+  ): Promise<Listing | undefined> {
+    using deadline = this.deadline(ANSWER_MS, parent)
+    return await this.list(name, selection, deadline).catch(() => undefined)
+  }
+
   /** Lists all members, including any that their answers reveal. It fails if one does not answer. */
   async survey(selection: Selection, deadline: Deadline): Promise<Listing[]> {
     for (;;) {
       const { members } = this
       const listings = await Promise.all(members.map((it) => this.list(it, selection, deadline)))
+      const fenced = listings.find(({ isFenced }) => isFenced)
+      if (fenced) throw fencedCluster(fenced.link.name)
       if (String(members) === String(this.members)) return listings
     }
   }
@@ -184,34 +253,46 @@ export class Clusters {
     }
   }
 
-  /** Changes the configuration at the home by compare-and-set. Undefined leaves it as it is. */
+  /**
+   * Changes the configuration at the home by compare-and-set. Undefined leaves it as it is.
+   *
+   * @param newHome the cluster that this change makes the home. Otherwise a fenced home refuses it.
+   */
   async configure(
-    change: (config: FleetConfig) => Partial<FleetConfig> | undefined,
+    change: (config: FleetConfig, revision: number) => Partial<FleetConfig> | undefined,
     deadline: Deadline,
+    newHome?: ClusterLink,
   ): Promise<void> {
     await this.awaitReady(deadline)
     for (;;) {
-      const { link, fleet, position } = await this.list(this.homeName, 'none', deadline)
+      const listing = newHome?.list('none', deadline) ?? this.list(this.homeName, 'none', deadline)
+      const { link, fleet, position, isFenced } = await listing
+      if (isFenced && !newHome) throw fencedCluster(link.name)
       if (!fleet?.config.clusters.length) throw notAFleet()
       // After a restore of the home, another cluster may have reported a newer configuration.
       const base = this.config!
-      const fields = change(base)
-      if (!fields && base.revision === fleet.config.revision) return
       // Log indexes grow with a restore, so this revision is above those that the home has lost.
-      const config = { ...base, ...fields, revision: Math.max(base.revision + 1, position.index) }
-      const value = { cluster: link.name, config, replaces: fleet.config.revision }
-      const request = link.change({ kind: 'configureFleet', value }, deadline)
-      if (await request.catch(ignoring('PLACEMENT_CHANGED'))) return this.learn({ config })
+      const revision = Math.max(base.revision + 1, position.index)
+      const fields = change(base, revision)
+      if (!fields && base.revision === fleet.config.revision) return
+      const config = { ...base, ...fields, revision }
+      const storing = link.store(config, deadline, { replaces: fleet.config.revision })
+      if (await storing.then(() => true, ignoring('PLACEMENT_CHANGED'))) return this.learn(config)
     }
   }
 
-  /** The timeline of the cluster at these addresses; undefined if none answers in time. */
-  async timelineAt(addresses: readonly string[], timeoutMs: number): Promise<string | undefined> {
-    using limit = new AbortScope(this.#closing.signal).abortAfter(this.clock, timeoutMs)
+  /**
+   * Runs `use` with a link to whichever cluster answers at these addresses, and closes the link. No
+   * call is routed to it. It resolves with undefined if no node answers within a few seconds.
+   */
+  async visit<T>(
+    name: string,
+    addresses: readonly string[],
+    use: (link: ClusterLink) => Promise<T>,
+  ): Promise<T | undefined> {
+    using limit = new AbortScope(this.#closing.signal).abortAfter(this.clock, ANSWER_MS)
     await using client = await this.#options.connect(addresses, limit.signal).catch(() => undefined)
-    const [member] = client?.members ?? []
-    const status = member && (await client!.status(member.nodeId).catch(() => undefined))
-    return client && (status ? toHex(status.timelineId) : '')
+    return client && (await use(new ClusterLink(name, client, this)))
   }
 
   async close(): Promise<void> {
@@ -271,7 +352,9 @@ export class Clusters {
         const all = [...this.#links.values()]
         const links = all.length > 1 ? all.filter(({ name }) => name !== this.homeName) : all
         using deadline = this.deadline(REFRESH_MS)
-        if (links.length > 0) await this.list(links[round % links.length]!.name, 'none', deadline)
+        const name = links[round % links.length]?.name
+        // A cluster that is silent may have been replaced by one at other addresses.
+        if (name && !(await this.tryList(name, 'none', deadline))) await this.refresh(deadline)
       } catch {
         // Calls report the cluster that does not answer.
       }
@@ -290,4 +373,10 @@ export function notAFleet(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the cluster is not a part of a fleet', {
     hint: "Give all its nodes the option `fleet`. It needs cluster version 4, which 'quorumlite status' shows.",
   })
+}
+
+export function fencedCluster(name: string): QuorumliteError {
+  const message = `the nodes that answer as cluster ${name} are not the ones that the fleet knows`
+  const hint = `'quorumlite fleet status' says why. Start the right nodes, or accept these with 'quorumlite fleet replace ${name}'.`
+  return new QuorumliteError('UNAVAILABLE', message, { hint })
 }

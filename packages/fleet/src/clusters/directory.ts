@@ -3,7 +3,14 @@
 
 import type { Database } from '@quorumlite/client'
 import type { Deadline } from '@quorumlite/client/internal'
-import { decodeRows, DIRECTORY_DATABASE, type FleetConfig, toHex } from '@quorumlite/wire'
+import {
+  DATABASE_PAGES_MAX,
+  decodeRows,
+  DIRECTORY_DATABASE,
+  type FleetConfig,
+  PAGE_BYTES,
+  toHex,
+} from '@quorumlite/wire'
 import { type ClusterLink, ignoring, within } from './cluster-link.ts'
 
 export interface DirectoryRow {
@@ -39,6 +46,11 @@ export class Directory {
   async create(): Promise<void> {
     await within(this.#deadline, async (options) => {
       await this.#home.client.createDatabase(DIRECTORY_DATABASE, { ...options, ifNotExists: true })
+      // The default size limit is meant for tenants.
+      await this.#home.client.setSizeLimit(DATABASE_PAGES_MAX * PAGE_BYTES, {
+        ...options,
+        database: DIRECTORY_DATABASE,
+      })
       await this.#db.execute(SCHEMA, [], options)
     })
   }
@@ -72,22 +84,21 @@ export class Directory {
     }
   }
 
-  /** Adds a row. Returns the timeline of the home that has stored it; undefined if it was taken. */
-  async claim(row: DirectoryRow): Promise<string | undefined> {
+  /**
+   * Adds a row, or replaces the row `from`. Returns the timeline of the home that has stored it;
+   * undefined if the name has another row.
+   */
+  async claim(to: DirectoryRow, from?: DirectoryRow): Promise<string | undefined> {
+    const { sql, params } = toStatement({ from, to })
     const { changes, position } = await within(this.#deadline, (options) =>
-      this.#db.execute(INSERT, valuesOf(row), options),
+      this.#db.execute(sql, params, options),
     )
     return changes === 1 ? toHex(position.timelineId) : undefined
   }
 
   /** Replaces, adds and deletes rows. A change has no effect if its row is not `from` any more. */
   async replace(changes: readonly RowChange[]): Promise<void> {
-    const statements = changes.map(({ from, to }) => {
-      if (!from) return { sql: INSERT, params: valuesOf(to!) }
-      if (!to) return { sql: `delete from placement where ${IS_ROW}`, params: valuesOf(from) }
-      const sql = `update placement set (name, identity, cluster, generation) = (?, ?, ?, ?) where ${IS_ROW}`
-      return { sql, params: [...valuesOf(to), ...valuesOf(from)] }
-    })
+    const statements = changes.map(toStatement)
     for (let at = 0; at < statements.length; at += BATCH_ROWS) {
       const batch = statements.slice(at, at + BATCH_ROWS)
       await within(this.#deadline, (options) => this.#db.batch(batch, options))
@@ -122,6 +133,13 @@ export class Directory {
 export interface RowChange {
   readonly from?: DirectoryRow | undefined
   readonly to?: DirectoryRow | undefined
+}
+
+function toStatement({ from, to }: RowChange): { sql: string; params: (string | number)[] } {
+  if (!from) return { sql: INSERT, params: valuesOf(to!) }
+  if (!to) return { sql: `delete from placement where ${IS_ROW}`, params: valuesOf(from) }
+  const sql = `update placement set (name, identity, cluster, generation) = (?, ?, ?, ?) where ${IS_ROW}`
+  return { sql, params: [...valuesOf(to), ...valuesOf(from)] }
 }
 
 function valuesOf({ name, identity, cluster, generation }: DirectoryRow): (string | number)[] {

@@ -1,34 +1,14 @@
-// Admits the clusters that are new, or were recovered or restored. Each step is a compare-and-set
+// Admits the clusters that are new, or that an operator has let replace another one. Each step is a compare-and-set
 // that a later attempt can repeat, and the clusters serve only after the last one.
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, PLACEMENT_STATES, QuorumliteError, stateOf } from '@quorumlite/wire'
 import { copyDifferences } from '../changes/copy-access.ts'
-import { type Copy, type Listing, within } from '../clusters/cluster-link.ts'
+import type { Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
-import { rebuildDirectory } from './rebuild-directory.ts'
-import { type PlacedCopy, type Resolution, resolveCopies } from './resolve-copies.ts'
-
-/** A name has 64 characters, and that of a kept copy ends with up to 24 of its own. */
-const KEPT_PREFIX_CHARS = 40
-
-/** Makes a cluster that is no part of a fleet an unconfirmed one. It must have no data. */
-export async function enrol(
-  clusters: Clusters,
-  { link }: Listing,
-  deadline: Deadline,
-): Promise<void> {
-  const { copies } = await link.list('all', deadline)
-  if (copies.some(({ sequence, pageCount }) => sequence > 0 || pageCount > 1)) {
-    const message = `cluster ${link.name} cannot join the fleet, because it has data of its own`
-    const hint =
-      'Only the home can bring data. Export it, and start the nodes with empty directories.'
-    throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
-  }
-  for (const { name } of copies) await within(deadline, (it) => link.client.dropDatabase(name, it))
-  const value = { cluster: link.name, config: clusters.config!, beginsUnconfirmed: true }
-  await link.change({ kind: 'configureFleet', value }, deadline)
-}
+import { keepCopy, keptNameOf } from './keep-copy.ts'
+import { droppedIdentities, rebuildDirectory } from './rebuild-directory.ts'
+import { type Doubt, type PlacedCopy, type Resolution, resolveCopies } from './resolve-copies.ts'
 
 /**
  * Compares the copies of all clusters, and confirms the unconfirmed ones.
@@ -40,27 +20,28 @@ export async function confirmClusters(
   names: readonly string[],
   deadline: Deadline,
 ): Promise<void> {
-  const list = (): Promise<Listing[]> =>
-    Promise.all(names.map((name) => clusters.list(name, 'all', deadline)))
-  const before = await list()
+  let first: string | undefined
+  const list = async (): Promise<Listing[]> => {
+    const all = await Promise.all(names.map((name) => clusters.list(name, 'all', deadline)))
+    const states = all.map(({ timeline, isConfirmed }) => [timeline, isConfirmed]).join()
+    first ??= states
+    if (states === first && all.every(({ fleet, isFenced }) => fleet && !isFenced)) return all
+    throw new QuorumliteError('PLACEMENT_CHANGED', 'another cluster was replaced meanwhile')
+  }
+  await list()
+  const compared = clusters.config!
   // The answers that decide are asked for after all unconfirmed clusters were seen as such.
   let listings = await list()
   while (await endUnfinished(listings, deadline)) listings = await list()
-  const assertSame = (later: readonly Listing[]): void => {
-    const describe = (all: readonly Listing[]): string =>
-      all.map(({ timeline, isConfirmed, fleet }) => [timeline, isConfirmed, !fleet]).join()
-    if (describe(later) === describe(before) && before.every(({ fleet }) => fleet)) return
-    throw new QuorumliteError('PLACEMENT_CHANGED', 'another cluster was recovered meanwhile')
-  }
-  assertSame(listings)
-  await resolveAll(listings, deadline)
-  assertSame((await rebuildDirectory(clusters, list, deadline)).listings)
+  await resolveAll(clusters, listings, deadline)
+  await rebuildDirectory(clusters, list, deadline)
   const timelines = new Map(listings.map(({ link, timeline }) => [link.name, timeline]))
+  // The name of a cluster that joins is bound here. Only an operator binds a name anew.
   await clusters.configure(
     (config) => ({
       clusters: config.clusters.map((it) => ({
         ...it,
-        timeline: timelines.get(it.name) ?? it.timeline,
+        timeline: it.timeline || (timelines.get(it.name) ?? ''),
       })),
     }),
     deadline,
@@ -68,14 +49,10 @@ export async function confirmClusters(
   // From now on a revocation waits for these clusters, too. They get all earlier ones here.
   const home = listings[0]!.link
   for (const { link, timeline, isConfirmed } of listings.toReversed()) {
-    const value = { cluster: link.name, config: clusters.config! }
-    await link.change({ kind: 'configureFleet', value }, deadline)
+    await link.store(clusters.config!, deadline)
     await copyDifferences(home, link, deadline)
-    if (!isConfirmed)
-      await link.change(
-        { kind: 'configureFleet', value: { ...value, confirms: timeline } },
-        deadline,
-      )
+    // The request has the configuration of the comparison, so it confirms no later replacement.
+    if (!isConfirmed) await link.store(compared, deadline, { confirms: timeline })
   }
 }
 
@@ -85,10 +62,10 @@ export async function confirmClusters(
  */
 async function endUnfinished(listings: readonly Listing[], deadline: Deadline): Promise<boolean> {
   const unconfirmed = new Set(listings.filter((it) => !it.isConfirmed).map(({ link }) => link.name))
-  const steps = listings.flatMap(({ link, copies, isConfirmed }) =>
+  const steps = listings.flatMap(({ link, fleet, copies, isConfirmed }) =>
     copies.flatMap((copy): Promise<unknown>[] => {
       const state = stateOf(copy)
-      const conditions = { isUnconfirmed: !isConfirmed }
+      const conditions = { isUnconfirmed: fleet!.unconfirmedIndex > 0 }
       const hasUnconfirmedPeer = unconfirmed.has(copy.placement.peer ?? '')
       if (state === 'frozen' && isConfirmed && hasUnconfirmedPeer)
         return [link.place(copy, { state: 'active', peer: undefined }, deadline)]
@@ -103,41 +80,44 @@ async function endUnfinished(listings: readonly Listing[], deadline: Deadline): 
   return steps.length > 0
 }
 
-async function resolveAll(listings: readonly Listing[], deadline: Deadline): Promise<void> {
-  const unconfirmed = new Map<string, number>()
+async function resolveAll(
+  clusters: Clusters,
+  listings: readonly Listing[],
+  deadline: Deadline,
+): Promise<void> {
+  const unconfirmed = new Map<string, Doubt>()
   const byName = new Map<string, PlacedCopy[]>()
   for (const { link, fleet, copies, isConfirmed } of listings) {
-    if (!isConfirmed) unconfirmed.set(link.name, fleet!.unconfirmedIndex)
+    const { unconfirmedIndex: index, fencedAdmission } = fleet!
+    if (!isConfirmed)
+      unconfirmed.set(link.name, { index, hasServed: fencedAdmission !== undefined })
     for (const copy of copies)
       byName.set(copy.name, [...(byName.get(copy.name) ?? []), { cluster: link.name, copy }])
   }
-  const dropped = new Set(listings.flatMap(({ fleet }) => fleet!.droppedArrivals))
+  const dropped = droppedIdentities(listings)
   for (const copies of byName.values()) {
     const generation = 1 + Math.max(...copies.map(({ copy }) => copy.placement.generation))
     for (const step of resolveCopies(copies, unconfirmed, dropped)) {
       const listing = listings.find(({ link }) => link.name === step.cluster)!
       const isKept = byName.get(keptNameOf(step.copy))?.some(({ copy }) => isServing(copy))
-      if (step.action !== 'keep' || !isKept) await take(step, listing, generation, deadline)
+      if (step.action !== 'keep' || !isKept)
+        await take(clusters, step, listing, generation, deadline)
     }
   }
 }
 
 async function take(
+  clusters: Clusters,
   { action, copy }: Resolution,
-  { link, fleet, isConfirmed }: Listing,
+  listing: Listing,
   generation: number,
   deadline: Deadline,
 ): Promise<unknown> {
-  const conditions = { isUnconfirmed: !isConfirmed }
-  const { name, placement } = copy
+  const { link, fleet } = listing
+  const conditions = { isUnconfirmed: fleet!.unconfirmedIndex > 0 }
   switch (action) {
-    case 'keep': {
-      const request = { name: keptNameOf(copy), source: name, sourceRevision: placement.revision }
-      const fields = { identity: `${placement.identity}-kept`, generation: 0 }
-      const kept = await link.create(request, { ...fields, state: 'created' }, deadline)
-      const reason = `after a restore, two databases had the name '${name}'`
-      return link.place(kept, { state: 'active', reason }, deadline, conditions)
-    }
+    case 'keep':
+      return keepCopy(clusters, listing, copy, deadline)
     case 'retire': {
       const fields = { state: 'released', superseded: true, peer: undefined }
       return link.place(copy, { ...fields, fence: fleet!.unconfirmedIndex }, deadline, conditions)
@@ -152,9 +132,4 @@ async function take(
       return link.place(copy, { ...fields, reason }, deadline, conditions)
     }
   }
-}
-
-/** The name under which a copy is kept that has lost its own to another database. */
-function keptNameOf({ name, checksum }: Copy): string {
-  return `${name.slice(0, KEPT_PREFIX_CHARS)}.conflict-${checksum.slice(0, 12)}`
 }

@@ -1,19 +1,23 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { type Membership, REGISTER_MS } from '../agent/membership.ts'
 import { copyDifferences } from '../changes/copy-access.ts'
 import { settleRow } from '../changes/create-database.ts'
 import { beginMove, isUnderway } from '../changes/move-database.ts'
-import { type ClusterLink, type Listing, within } from '../clusters/cluster-link.ts'
-import type { Clusters, Seed } from '../clusters/clusters.ts'
-import { Directory } from '../clusters/directory.ts'
-import { confirmClusters, enrol } from './confirm-clusters.ts'
+import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
+import { ANSWER_MS, type Clusters, type Seed } from '../clusters/clusters.ts'
+import { Directory, type DirectoryRow } from '../clusters/directory.ts'
+import { findArchiveObstacles } from './archive-obstacles.ts'
+import { confirmClusters } from './confirm-clusters.ts'
 import { Leftovers } from './leftovers.ts'
 import type { PlannedMove } from './plan-moves.ts'
-import { rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
+import { droppedIdentities, rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
 import { surveyPlan } from './survey-plan.ts'
+import { HistoryWatch } from './watch-histories.ts'
 
 export interface ControllerOptions {
   readonly clusters: Clusters
+  readonly membership: Membership
   /** The clusters that this process's options name. The first is the home, where it runs. */
   readonly seeds: readonly Seed[]
   readonly scope: Deadline
@@ -25,32 +29,37 @@ const [PASS_MS, BUSY_PASS_MS] = [1_000, 200]
 const FULL_PASS_MS = 30_000
 /** A full pass reads every name, so a large fleet waits this much longer for each database. */
 const FULL_PASS_MS_PER_DATABASE = 0.3
-const ANSWER_MS = 3_000
 const STEP_MS = 15_000
 /** The time limit of the steps that read or change all databases. */
 const LONG_STEP_MS = 300_000
-/** The other clusters register this often, so a home that has forgotten them learns of them. */
-export const REGISTER_MS = 5_000
+/** A home that has replaced another waits this long for clusters that it has not heard of. */
+const UNKNOWN_CLUSTERS_MS = 3 * REGISTER_MS
 /** The number of moves from one cluster that begin together. */
 const BATCH_MOVES = 16
 
 /**
  * Runs on the leader of the home. In each pass it asks all clusters for their state, and takes the
- * steps that are due. It stores nothing of its own, so its successor simply does the same.
+ * steps that are due. What it has to remember is in the clusters, so its successor does the same.
  */
 export class Controller {
   readonly #options: ControllerOptions
   readonly #clusters: Clusters
   readonly #leftovers: Leftovers
+  readonly #histories: HistoryWatch
   readonly #startedAtMs: number
   #planned: readonly PlannedMove[] = []
   #fullPassAtMs = 0
   #savedRevision = 0
+  /** The terms of the clusters that have answered in the last pass. */
+  #terms = ''
+  /** The databases that the last full pass has not found; undefined before the first. */
+  #missing: readonly string[] | undefined
 
   constructor(options: ControllerOptions) {
     this.#options = options
     this.#clusters = options.clusters
     this.#leftovers = new Leftovers(options.clusters)
+    this.#histories = new HistoryWatch(options.clusters)
     this.#startedAtMs = options.clusters.clock.nowMs()
   }
 
@@ -72,76 +81,101 @@ export class Controller {
     const clusters = this.#clusters
     const home = await clusters.list(clusters.homeName, 'unsettled', deadline)
     if (!home.fleet?.config.clusters.length) return this.#found(home, deadline)
-    const names = this.#namesToAsk(home)
-    const others = await Promise.all(names.slice(1).map((name) => this.#tryList(name, 'unsettled')))
-    const answers = [home, ...others.filter((it) => it !== undefined)]
-    // This also gives a restored home the newest configuration that another cluster has reported.
-    const { addresses } = this.#options.seeds[0]!
-    await clusters.configure(({ clusters: [own, ...rest] }) => {
-      const isSame = String(own!.addresses) === String(addresses)
-      return isSame ? undefined : { clusters: [{ ...own!, addresses }, ...rest] }
-    }, deadline)
-    const config = clusters.config!
-    if (config.revision !== this.#savedRevision) {
-      await new Directory(home.link, deadline).saveConfig(config)
-      this.#savedRevision = config.revision
-      this.#fullPassAtMs = 0
+    // A copy of the home, as in a restore drill, must not even ask the other clusters.
+    await this.#options.membership.keepName(deadline)
+    const names = clusters
+      .config!.clusters.filter(({ state }) => state !== 'drained')
+      .map(({ name }) => name)
+    const others = await this.#listAll(names.slice(1), 'unsettled')
+    const answers = [home, ...others.filter(({ fleet, isFenced }) => fleet && !isFenced)]
+    // The other clusters may know that this home was replaced, or that it has been further.
+    await this.#options.membership.keepName(deadline)
+    await this.#histories.checkMarks(answers, deadline)
+    await this.#updateConfig(home, deadline)
+    const terms = [home, ...others]
+      .map((it) => [it.timeline, it.isConfirmed, it.termStarts.at(-1)?.index])
+      .join()
+    // Each start of a cluster begins a term, and its disks may be older ones.
+    if (terms !== this.#terms) this.#fullPassAtMs = 0
+    this.#terms = terms
+    const isFullPassDue = clusters.clock.nowMs() >= this.#fullPassAtMs
+    if (isFullPassDue && home.isConfirmed) {
+      // After a fence the answers above are outdated, so only that ends the pass.
+      await this.#fullPass().catch((error: unknown) => {
+        if (hasCode(error, 'WRONG_CLUSTER')) throw error
+        this.#fullPassAtMs = clusters.clock.nowMs() + ANSWER_MS
+        this.#options.onProblem(error)
+      })
     }
     for (const listing of answers.slice(1))
       await this.#step((it) => this.#update(home, listing, it))
-    const isKnown = ({ link, timeline, isConfirmed }: Listing): boolean =>
-      isConfirmed && clusters.describe(link.name)?.timeline === timeline
-    if (answers.some((it) => it.fleet && !isKnown(it)))
-      await this.#step((it) => this.#confirm(home, answers, it), LONG_STEP_MS)
+    await this.#step((it) => this.#confirm(names, answers, it), LONG_STEP_MS)
     if (!home.isConfirmed) return
-    const confirmed = answers.filter(isKnown)
+    const confirmed = answers.filter(({ isConfirmed }) => isConfirmed)
+    await this.#step((it) =>
+      this.#histories.store([home, ...confirmed.slice(1)], this.#missing, it),
+    )
     for (const listing of confirmed)
       await this.#step((it) => this.#leftovers.clean(listing, confirmed, it))
-    if (clusters.clock.nowMs() >= this.#fullPassAtMs)
-      await this.#step((it) => this.#fullPass(it), LONG_STEP_MS)
-    else await this.#beginPlanned(confirmed)
+    if (!isFullPassDue) await this.#beginPlanned(confirmed)
   }
 
-  /** A home that may have forgotten clusters also asks those that only its options name. */
-  #namesToAsk(home: Listing): string[] {
-    const clusters = this.#clusters
-    const known = clusters.config!.clusters.filter(({ state }) => state !== 'drained')
-    const seeds = home.isConfirmed ? [] : this.#options.seeds
-    return [...known, ...seeds.filter(({ name }) => !clusters.describe(name))].map(
-      ({ name }) => name,
-    )
-  }
-
-  async #tryList(name: string, selection: 'all' | 'unsettled'): Promise<Listing | undefined> {
-    using deadline = this.#clusters.deadline(ANSWER_MS, this.#options.scope)
-    // `fleet status` reports a cluster that does not answer, and so do its own nodes.
-    return await this.#clusters.list(name, selection, deadline).catch(() => undefined)
+  /** Lists the clusters that answer. `fleet status` reports the others, and so do their own nodes. */
+  async #listAll(names: readonly string[], selection: 'all' | 'unsettled'): Promise<Listing[]> {
+    const { scope } = this.#options
+    const all = await Promise.all(names.map((it) => this.#clusters.tryList(it, selection, scope)))
+    return all.filter((it) => it !== undefined)
   }
 
   /** Makes the cluster the home of a fleet, or gives a restored home its configuration again. */
   async #found({ link, fleet, timeline }: Listing, deadline: Deadline): Promise<void> {
+    const clusters = this.#clusters
     const [own, ...seeds] = this.#options.seeds as [Seed, ...Seed[]]
     const directory = new Directory(link, deadline)
     await directory.create()
-    // If others are in a fleet already, this cluster has replaced their home, and may be outdated.
-    const others = await Promise.all(seeds.map(({ name }) => this.#tryList(name, 'unsettled')))
-    const beginsUnconfirmed = others.some((it) => it?.fleet)
-    const home = { ...own, state: 'serving', timeline: fleet || beginsUnconfirmed ? '' : timeline }
-    const first = { revision: 1, clusters: [home], balance: 'auto', globals: [] }
-    const config = this.#clusters.config ?? (await directory.loadConfig()) ?? first
-    const value = { cluster: link.name, config, beginsUnconfirmed }
-    await link.change({ kind: 'configureFleet', value }, deadline)
+    // If others are in a fleet already, these nodes are in the place of its home, and are fenced.
+    await this.#listAll(
+      seeds.map(({ name }) => name),
+      'unsettled',
+    )
+    const home = { ...own, state: 'serving', timeline: fleet ? '' : timeline }
+    const first = {
+      revision: 1,
+      clusters: [home],
+      balance: 'auto',
+      globals: [],
+      foundedAtMs: Math.floor(clusters.clock.wallMs()),
+    }
+    const config = clusters.config ?? (await directory.loadConfig()) ?? first
+    const beginsUnconfirmed = config.clusters[0]!.timeline !== timeline
+    await link.store(config, deadline, { beginsUnconfirmed, replaces: fleet?.config.revision ?? 0 })
+  }
+
+  /** Gives the home the newest configuration, and stores that where the archive has it. */
+  async #updateConfig({ link, canFence }: Listing, deadline: Deadline): Promise<void> {
+    const clusters = this.#clusters
+    await clusters.configure(({ foundedAtMs }) => {
+      const isUpgraded = canFence && !foundedAtMs
+      return isUpgraded ? { foundedAtMs: Math.floor(clusters.clock.wallMs()) } : undefined
+    }, deadline)
+    const config = clusters.config!
+    if (config.revision === this.#savedRevision) return
+    const directory = new Directory(link, deadline)
+    // A directory of release 0.4 lacks its own size limit.
+    if (this.#savedRevision === 0) await directory.create()
+    await directory.saveConfig(config)
+    this.#savedRevision = config.revision
+    this.#fullPassAtMs = 0
   }
 
   /** Gives another cluster the configuration, the rights and the default size limit of the home. */
   async #update(home: Listing, listing: Listing, deadline: Deadline): Promise<void> {
-    const { link, fleet, load, databasePagesMax } = listing
+    const { link, fleet, load, databasePagesMax, canFence } = listing
     const config = this.#clusters.config!
-    if (!fleet) return enrol(this.#clusters, listing, deadline)
-    if (fleet.config.revision < config.revision)
-      await link.change({ kind: 'configureFleet', value: { cluster: link.name, config } }, deadline)
-    if (!home.isConfirmed || config.clusters[0]!.timeline !== home.timeline) return
-    if (fleet.config.clusters.some((it) => it.name === link.name && it.state === 'drained')) return
+    const isUpgraded = canFence && fleet!.config.foundedAtMs !== config.foundedAtMs
+    if (fleet!.config.revision < config.revision || isUpgraded) await link.store(config, deadline)
+    if (!home.isConfirmed) return
+    if (fleet!.config.clusters.some((it) => it.name === link.name && it.state === 'drained')) return
     if (load!.accessDigest !== home.load!.accessDigest)
       await copyDifferences(home.link, link, deadline)
     if (databasePagesMax !== home.databasePagesMax)
@@ -150,48 +184,102 @@ export class Controller {
       )
   }
 
-  async #confirm(home: Listing, answers: readonly Listing[], deadline: Deadline): Promise<void> {
+  /** Checks the archives of the clusters, and confirms those that join or have replaced another. */
+  async #confirm(
+    names: readonly string[],
+    answers: readonly Listing[],
+    deadline: Deadline,
+  ): Promise<void> {
     const clusters = this.#clusters
-    const waitedMs = clusters.clock.nowMs() - this.#startedAtMs
-    if (!home.isConfirmed && waitedMs < 2 * REGISTER_MS) return
+    const home = answers[0]!
+    const isJoining = (name: string): boolean => clusters.describe(name)?.timeline === ''
+    using limit = clusters.deadline(ANSWER_MS, deadline)
+    const obstacles = await findArchiveObstacles(names.length > 1 ? answers : [], isJoining, limit)
+    const obstacleOf = (it: FleetCluster): string | undefined =>
+      names.length > 1 ? (obstacles.get(it.name) ?? it.obstacle) || undefined : undefined
+    if (home.canFence && clusters.config!.clusters.some((it) => obstacleOf(it) !== it.obstacle)) {
+      await clusters.configure(
+        (config) => ({
+          clusters: config.clusters.map((it) => ({ ...it, obstacle: obstacleOf(it) })),
+        }),
+        deadline,
+      )
+      await this.#updateConfig(home, deadline)
+    }
     // A cluster that is only about to join has no databases, so nobody has to wait for it.
-    const isNeeded = (name: string): boolean =>
-      answers.some(({ link, fleet }) => link.name === name && fleet) ||
-      (clusters.describe(name)?.timeline ?? 'unknown') !== ''
-    const names = this.#namesToAsk(home).filter(isNeeded)
-    const silent = names.filter((name) => !answers.some(({ link }) => link.name === name))
-    if (silent.length === 0) return confirmClusters(clusters, names, deadline)
+    const needed = names.filter((name) => !isJoining(name) || obstacles.get(name) === '')
+    if (answers.every(({ link, isConfirmed }) => isConfirmed || !needed.includes(link.name))) return
+    const waitedMs = clusters.clock.nowMs() - this.#startedAtMs
+    if (!home.isConfirmed && waitedMs < UNKNOWN_CLUSTERS_MS) return
+    const silent = needed.filter((name) => !answers.some(({ link }) => link.name === name))
+    if (silent.length === 0) return await confirmClusters(clusters, needed, deadline)
     const message = `new, recovered or restored clusters wait for an answer of ${silent.join(', ')}`
-    const hint = 'Start it, recover or restore it, or start new nodes at its addresses.'
+    const hint = "Start it, or let other nodes take its place with 'quorumlite fleet replace'."
     throw new QuorumliteError('UNAVAILABLE', message, { hint })
   }
 
-  async #fullPass(deadline: Deadline): Promise<void> {
+  /**
+   * Compares all databases with each other and with the directory, and plans moves.
+   *
+   * @throws QuorumliteError WRONG_CLUSTER after it has fenced a cluster
+   */
+  async #fullPass(): Promise<void> {
     const clusters = this.#clusters
-    this.#fullPassAtMs = clusters.clock.nowMs() + FULL_PASS_MS
     this.#planned = []
+    this.#fullPassAtMs = clusters.clock.nowMs() + FULL_PASS_MS
     if (clusters.config!.clusters.length === 1) return
+    using deadline = clusters.deadline(LONG_STEP_MS, this.#options.scope)
+    let [answers, listings]: [Listing[], Listing[]] = [[], []]
     const list = async (): Promise<Listing[]> => {
-      const all = await Promise.all(clusters.members.map((name) => this.#tryList(name, 'all')))
-      return all.filter((it): it is Listing => it?.isConfirmed === true)
-    }
-    // Without all answers, a copy that has left a cluster could seem to be the latest one.
-    const listAll = async (): Promise<Listing[]> => {
-      listings = await list()
+      answers = await this.#listAll(clusters.members, 'all')
+      listings = answers.filter(({ isConfirmed }) => isConfirmed)
+      await this.#histories.checkCopies(listings, deadline)
+      // Without all answers, a copy that has left a cluster could seem to be the latest one.
       return listings.length === clusters.members.length ? listings : []
     }
-    let listings: Listing[] = []
-    const rebuilt = await rebuildDirectory(clusters, listAll, deadline)
+    const rebuilt = await rebuildDirectory(clusters, list, deadline)
     for (const { copies } of listings)
       this.#fullPassAtMs += copies.length * FULL_PASS_MS_PER_DATABASE
-    if (rebuilt.listings.length > 0)
-      for (const row of rebuilt.orphans) await this.#step((it) => settleRow(clusters, row, it))
-    else await recordArrivals(clusters, listings, deadline)
-    for (const listing of listings) await this.#endDrain(listing, deadline)
+    if (rebuilt.listings.length === 0) await recordArrivals(clusters, listings, deadline)
+    this.#missing = await this.#settleOrphans(rebuilt.orphans, answers)
+    for (const listing of listings) await this.#step((it) => this.#endDrain(listing, it))
     const balances = clusters.config!.balance === 'auto'
     this.#planned = (await surveyPlan(clusters, listings, balances, deadline)).moves
-    if (clusters.config!.clusters.some(({ state }) => state === 'draining'))
+    const isDraining = clusters.config!.clusters.some(({ state }) => state === 'draining')
+    // An operator who restores a missing database should soon see that the problem is gone.
+    if (isDraining || this.#missing.length > 0)
       this.#fullPassAtMs -= FULL_PASS_MS - (this.#planned.length > 0 ? FULL_PASS_MS / 3 : ANSWER_MS)
+  }
+
+  /**
+   * Finishes the creations and the drops of the rows for which no cluster serves a database. Returns
+   * the names of the other rows, unless their cluster has not answered. They stay taken.
+   */
+  async #settleOrphans(
+    rows: readonly DirectoryRow[],
+    answers: readonly Listing[],
+  ): Promise<string[]> {
+    const clusters = this.#clusters
+    const copies = answers.flatMap((it) => it.copies)
+    const identitiesOf = (some: typeof copies): Set<string> =>
+      new Set(some.map((it) => it.placement.identity))
+    const [served, present] = [identitiesOf(copies.filter(isServing)), identitiesOf(copies)]
+    const dropped = droppedIdentities(answers)
+    const missing: string[] = []
+    for (const row of rows.filter(({ identity }) => !served.has(identity))) {
+      const owner = answers.find(({ link }) => link.name === row.cluster)
+      if (!owner && clusters.members.includes(row.cluster)) continue
+      const isKnown =
+        present.has(row.identity) || dropped.has(row.identity) || owner?.canFence === false
+      if (!isKnown || owner?.isConfirmed === false) {
+        if (!dropped.has(row.identity)) missing.push(row.name)
+        continue
+      }
+      await this.#step(async (it) => {
+        if ((await settleRow(clusters, row, it)) === 'missing') missing.push(row.name)
+      })
+    }
+    return missing
   }
 
   /** Marks a draining cluster as drained when it has nothing but mirrors. The home stays. */
@@ -206,8 +294,7 @@ export class Controller {
     if (fleet!.config.revision !== config.revision) return
     const drained = config.clusters.map((it) => (isDraining(it) ? { ...it, state: 'drained' } : it))
     // The cluster learns of it first, and deletes its tokens: later revocations will not reach it.
-    const value = { cluster: link.name, config: { ...config, clusters: drained } }
-    await link.change({ kind: 'configureFleet', value }, deadline)
+    await link.store({ ...config, clusters: drained }, deadline)
     await clusters.configure(
       (now) => (now.revision === config.revision ? { clusters: drained } : undefined),
       deadline,

@@ -1,7 +1,9 @@
 import type { Deadline } from '@quorumlite/client/internal'
+import { settleRow } from '../changes/create-database.ts'
 import { type Copy, type Listing, within, STATUS_REQUEST } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { Directory } from '../clusters/directory.ts'
+import { isKept, keepCopy, keptNameOf } from './keep-copy.ts'
 
 /**
  * A hidden copy that has done its job is kept for this long. Reads that have begun on a released
@@ -38,8 +40,9 @@ export class Leftovers {
       const ageMs = clock.nowMs() - sinceMs.get(key)!
       if (ageMs < KEEP_MS) continue
       const target = listings.find((it) => it.link.name === peer)
-      if (state !== 'released' || !target || (await hasArchived(target, ageMs, deadline)))
-        await link.discard(copy, deadline)
+      if (state === 'released' && target && !(await hasArchived(target, ageMs, deadline))) continue
+      if (state === 'released') await this.#keepIfLast(own, copy, deadline)
+      await link.discard(copy, deadline)
     }
     this.#sinceMs.set(link.name, sinceMs)
   }
@@ -51,6 +54,16 @@ export class Leftovers {
     const isWaiting = ({ placement: it }: Copy): boolean =>
       it.identity === identity && it.generation === generation + 1 && it.state === 'sealed'
     return listings.find(({ link }) => link.name === peer)?.copies.some(isWaiting) === false
+  }
+
+  /** A released copy is the last one of its database if the target has lost its own. */
+  async #keepIfLast(own: Listing, copy: Copy, deadline: Deadline): Promise<void> {
+    const clusters = this.#clusters
+    const { row } = await new Directory(await clusters.home(deadline), deadline).find(copy.name)
+    if (row?.identity !== copy.placement.identity) return
+    if ((await settleRow(clusters, row, deadline)) !== 'missing') return
+    const { copies } = await own.link.list({ name: keptNameOf(copy) }, deadline)
+    if (!copies.some(isKept)) await keepCopy(clusters, own, copy, deadline)
   }
 
   async #recordMove({ name, placement }: Copy, deadline: Deadline): Promise<void> {

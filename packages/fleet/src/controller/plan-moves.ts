@@ -15,6 +15,8 @@ export interface PlannerCluster {
   readonly isDraining: boolean
   /** False if it does not answer, is being upgraded, or tolerates no failure. */
   readonly isHealthy: boolean
+  /** True if databases may only leave it. */
+  readonly isClosed?: boolean
   readonly load: Load
   readonly databases: readonly PlannerDatabase[]
 }
@@ -133,7 +135,7 @@ const BUSY_MIN = 1e-6
 function bestTarget(targets: readonly Planned[], database: PlannerDatabase): Planned | undefined {
   let [best, lowest]: [Planned | undefined, number] = [undefined, Infinity]
   for (const target of targets) {
-    if (target.fill >= lowest) continue
+    if (target.fill >= lowest || target.cluster.isClosed) continue
     const { fill, disk, count } = fillOf(loadWith(target.load, database, 1))
     if (fill < lowest && Math.max(disk, count) <= FILL_MAX) [best, lowest] = [target, fill]
   }

@@ -6,7 +6,7 @@ import { Directory, type DirectoryRow, type RowChange } from '../clusters/direct
 
 /**
  * Gives each database its row in the directory. Returns the listings of the clusters, and the rows
- * for which they have no database.
+ * for which none of them serves a database.
  */
 export async function rebuildDirectory(
   clusters: Clusters,
@@ -17,11 +17,12 @@ export async function rebuildDirectory(
   // The rows are read first, so a listing is never older than a row that is still unchanged.
   const rows = await directory.rows()
   const listings = await list()
+  const dropped = droppedIdentities(listings)
   const owners = new Map<string, DirectoryRow & { isServing: boolean }>()
   for (const { link, copies } of listings) {
     for (const copy of copies) {
       const { state, identity, generation, peer, superseded } = copy.placement
-      const hasLeft = state === 'released' && !superseded
+      const hasLeft = state === 'released' && !superseded && !dropped.has(identity)
       if (!isServing(copy) && !hasLeft) continue
       const place = hasLeft
         ? { cluster: peer!, generation: generation + 1 }
@@ -37,7 +38,8 @@ export async function rebuildDirectory(
     const from = rows.get(to.name)
     // A copy that has left may be of a database that was dropped since, whose name has a new one.
     if (from && from.identity !== to.identity && !to.isServing) continue
-    rows.delete(to.name)
+    if (to.isServing) rows.delete(to.name)
+    else rows.set(to.name, to)
     const isSame = from?.identity === to.identity && from.generation === to.generation
     if (!isSame || from.cluster !== to.cluster) changes.push({ from, to })
   }
@@ -64,4 +66,9 @@ export async function recordArrivals(
         await directory.advance({ name, identity, cluster: link.name, generation })
     }
   }
+}
+
+/** The identities of the databases whose drops these clusters have listed. */
+export function droppedIdentities(listings: readonly Listing[]): Set<string> {
+  return new Set(listings.flatMap(({ fleet }) => fleet?.drops ?? []).map((it) => it.split(' ')[0]!))
 }

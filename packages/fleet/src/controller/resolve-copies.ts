@@ -1,4 +1,4 @@
-// Decides who has a database after clusters were recovered or restored. Such a cluster may have a
+// Decides who has a database after clusters were recovered, restored or fenced. Such a cluster may have a
 // database that has left it in the lost part of its log, and may lack one that has arrived then.
 
 import { isServing } from '@quorumlite/wire'
@@ -7,6 +7,14 @@ import type { Copy } from '../clusters/cluster-link.ts'
 export interface PlacedCopy {
   readonly cluster: string
   readonly copy: Copy
+}
+
+/** What is known of an unconfirmed cluster. */
+export interface Doubt {
+  /** The last log index that it has kept. */
+  readonly index: number
+  /** Whether it has served since it lost a part of its log. Its copies may then have any writes. */
+  readonly hasServed: boolean
 }
 
 /**
@@ -21,15 +29,17 @@ export interface Resolution extends PlacedCopy {
  * Returns the steps after which at most one of the copies of a name serves. It is the one that
  * serves now, or else the one with the latest content. It is a pure function.
  *
- * @param unconfirmed for each unconfirmed cluster, the last log index that it has kept
- * @param dropped the `droppedArrivals` of all clusters
+ * @param unconfirmed the unconfirmed clusters, by name
+ * @param dropped the identities of the databases whose drop any cluster has recorded
  */
 export function resolveCopies(
   all: readonly PlacedCopy[],
-  unconfirmed: ReadonlyMap<string, number>,
+  unconfirmed: ReadonlyMap<string, Doubt>,
   dropped: ReadonlySet<string>,
 ): Resolution[] {
   const isDoubted = ({ cluster }: PlacedCopy): boolean => unconfirmed.has(cluster)
+  const hasServed = (it: PlacedCopy | undefined): boolean =>
+    it !== undefined && unconfirmed.get(it.cluster)?.hasServed === true
   const hasDoubtedPeer = (it: PlacedCopy): boolean =>
     !isServing(it.copy) && unconfirmed.has(it.copy.placement.peer ?? '')
   const isLive = (it: PlacedCopy): boolean => !isDoubted(it) && isServing(it.copy)
@@ -38,7 +48,7 @@ export function resolveCopies(
     const { state, generation, fence = 0 } = it.copy.placement
     if (isLive(it)) return [Infinity, generation, 0]
     if (state === 'sealed') return [generation - 1, fence, 1]
-    return [generation, state === 'released' ? fence : unconfirmed.get(it.cluster)!, 0]
+    return [generation, state === 'released' ? fence : unconfirmed.get(it.cluster)!.index, 0]
   }
   const complete = all
     .filter((it) => isServing(it.copy) || ['released', 'sealed'].includes(stateOf(it)))
@@ -48,10 +58,10 @@ export function resolveCopies(
     (it) => it === complete.find((other) => identityOf(other) === identityOf(it)),
   )
   // A latest copy that a confirmed cluster has taken over was dropped there, or is arriving there.
-  const hasEnded = ({ copy: { placement } }: PlacedCopy): boolean =>
-    placement.superseded || dropped.has(`${placement.identity} ${placement.generation + 1}`)
+  const isHandedOver = (it: PlacedCopy): boolean =>
+    stateOf(it) === 'released' && (!hasDoubtedPeer(it) || it.copy.placement.superseded === true)
   const claims = latest.filter(
-    (it) => stateOf(it) !== 'released' || (hasDoubtedPeer(it) && !hasEnded(it)),
+    (it) => isLive(it) || !(isHandedOver(it) || dropped.has(identityOf(it))),
   )
   const isUntouched = (it: PlacedCopy): boolean => !isDoubted(it) && !hasDoubtedPeer(it)
   const rankOf = (it: PlacedCopy): number[] => [
@@ -70,7 +80,11 @@ export function resolveCopies(
       isServing(it.copy) &&
       identityOf(it) === identityOf(winner) &&
       it.copy.placement.generation >= winner.copy.placement.generation
-    if ((claims.includes(it) || rivalsWinner) && it.copy.pageCount > 1)
+    // The versions of copies say nothing about a cluster that has written a second history.
+    const mayHaveMore = isServing(it.copy)
+      ? hasServed(it)
+      : hasServed(winner) && it.copy.placement.generation >= winner!.copy.placement.generation
+    if ((claims.includes(it) || rivalsWinner || mayHaveMore) && it.copy.pageCount > 1)
       steps.push({ ...it, action: 'keep' })
     if (isServing(it.copy)) steps.push({ ...it, action: 'retire' })
     else if (stateOf(it) === 'sealed') steps.push({ ...it, action: 'discard' })

@@ -34,7 +34,9 @@ export async function surveyPlan(
   const nowMs = clusters.clock.wallMs()
   const described = listings.map(({ link, copies, load, isConfirmed }, i): PlannerCluster => {
     const obstacle = isConfirmed ? obstacleOf(statuses[i]) : 'it is not confirmed yet'
+    const refusal = clusters.describe(link.name)?.obstacle
     if (obstacle) obstacles.push(`nothing moves from or to ${link.name}: ${obstacle}`)
+    else if (refusal) obstacles.push(`nothing moves to ${link.name}: ${refusal}`)
     const databases = copies.flatMap((copy, at) => {
       const { pinned = false, generation, changedAtMs } = copy.placement
       const isRecent = generation > 0 && nowMs - changedAtMs < REST_MS
@@ -50,6 +52,7 @@ export async function surveyPlan(
       name: link.name,
       isDraining: clusters.describe(link.name)?.state !== 'serving',
       isHealthy: !obstacle,
+      isClosed: refusal !== undefined,
       load: { ...rest, databases: load!.databases - left.length, busy: load!.busy },
       databases,
     }

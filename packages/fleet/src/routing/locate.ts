@@ -19,6 +19,7 @@ export async function locate(
       let home: ClusterLink | undefined
       try {
         home = await clusters.home(scope)
+        await clusters.requireTrusted(home, scope)
         const { row } = await new Directory(home, scope).find(name)
         return row ? await clusters.link(row.cluster, scope) : home
       } catch (error) {

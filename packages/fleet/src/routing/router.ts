@@ -10,7 +10,7 @@ import {
 import { backoffMs } from '@quorumlite/runtime'
 import { isSameTimeline, isServing, QuorumliteError } from '@quorumlite/wire'
 import { type ClusterLink, hasCode, within } from '../clusters/cluster-link.ts'
-import { type Clusters, REFRESH_MS } from '../clusters/clusters.ts'
+import { type Clusters, fencedCluster, REFRESH_MS } from '../clusters/clusters.ts'
 import { locate } from './locate.ts'
 import { type Found, Mirrors } from './mirrors.ts'
 
@@ -78,6 +78,7 @@ export class Router implements DatabaseRouter {
       for (;;) {
         const listing = await link.list({ name }, deadline)
         const copy = listing.fleet?.unconfirmedIndex ? undefined : listing.copies.find(isServing)
+        if (listing.isFenced) throw fencedCluster(link.name)
         if (copy) return { ...listing, copy }
         // The query fails with the reason, unless the database has arrived meanwhile.
         const db = link.client.background().database(name)
@@ -205,13 +206,7 @@ export class Router implements DatabaseRouter {
     deadline: Deadline,
   ): Promise<Options> {
     const { link } = route
-    link.isTrusted ||= link.name === this.#clusters.homeName
-    if (!link.isTrusted) {
-      // New nodes at the addresses of a lost cluster have an empty database `main` of their own.
-      const { fleet } = await link.list('none', deadline)
-      if (!fleet)
-        throw new QuorumliteError('UNAVAILABLE', `cluster ${link.name} has not joined yet`)
-    }
+    await this.#clusters.requireTrusted(link, deadline)
     const isStale = options.consistency === 'stale' && !hasFailed
     const mirrors =
       options.attach && (await this.#mirrors.find(name, link, options, isStale, deadline))

@@ -20,7 +20,7 @@ export const FleetState = v.object({
       v.object({
         name: v.string(),
         addresses: v.array(v.string()),
-        state: v.picklist(['joining', 'serving', 'unconfirmed', 'draining', 'drained']),
+        state: v.picklist(['joining', 'serving', 'fenced', 'unconfirmed', 'draining', 'drained']),
         usage: described(v.nullable(Usage), 'null if it is drained, or has not answered.'),
       }),
     ),

@@ -33,7 +33,7 @@ const UNKNOWN_FLEET: FleetState = {
   config: { revision: 0, clusters: [], balance: '', globals: [] },
   accessRevision: 0,
   unconfirmedIndex: 0,
-  droppedArrivals: [],
+  drops: [],
   changedIndex: 1,
 }
 

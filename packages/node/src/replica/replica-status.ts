@@ -62,7 +62,8 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     roleSettings: roleSettingsOf(state.members, sources.timing),
     roleChanges: withoutDatabases ? [] : state.members.roleChanges,
     databases: withoutDatabases ? [] : state.databases.list(),
-    ...(state.fleet && { fleet: state.fleet }),
+    // The drops may be thousands, and only a list of the copies needs them.
+    ...(state.fleet && { fleet: { ...state.fleet, drops: [] } }),
     databasePagesMax: state.databases.defaultPagesMax,
     peers: peers
       .filter((peer) => peer.id !== id)

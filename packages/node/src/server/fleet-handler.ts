@@ -4,15 +4,15 @@ import { createHash } from 'node:crypto'
 import {
   type AccessExport,
   type ClientRequestBodies,
-  CLUSTER_FAMILY_BYTES,
   type DatabaseList,
   type DatabaseState,
   DIRECTORY_DATABASE,
   encodeParameters,
   encodeStatement,
+  identityOf,
   type ListDatabasesRequest,
   PAGE_BYTES,
-  toHex,
+  toHistoryMark,
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -46,12 +46,10 @@ export class FleetHandler {
   }
 
   /** Returns the parts of the answer to a `listDatabases` that has the field `copies`. */
-  listCopies({
-    copies,
-    name,
-  }: ListDatabasesRequest): Pick<DatabaseList, 'databases' | 'fleet' | 'load'> {
+  listCopies(request: ListDatabasesRequest): Omit<DatabaseList, 'position' | 'databasePagesMax'> {
+    const { copies, name } = request
     const { state, clock } = this.#replica
-    const { databases, access, fleet } = state
+    const { databases, access, fleet, clusterVersion, termStarts } = state
     const candidates = name
       ? databases.copiesOf(name)
       : copies === 'all'
@@ -80,17 +78,26 @@ export class FleetHandler {
       busyByDatabase: listed.map((it) => this.#busyOf(it, nowMs)),
       accessDigest: name ? '' : this.#digestsOf(access).all,
       grantees: name ? access.granteesOf(name) : [],
+      commits: all.reduce((sum, { sequence }) => sum + sequence, 0),
     }
-    return { databases: listed.map((it) => this.#withPlacement(it)), fleet, load }
+    return {
+      databases: listed.map((it) => this.#withPlacement(it)),
+      fleet: fleet && { ...fleet, drops: selectDrops(fleet.drops, request) },
+      load,
+      clusterVersion,
+      ...(!name && copies !== 'none' && { termStarts }),
+    }
   }
 
   exportAccess(names: readonly string[]): AccessExport {
     const { state, reads } = this.#replica
-    const { access } = state
+    const { access, fleet, termStarts } = state
     const wanted = new Set(names)
     const digests = names.length === 0 ? this.#digestsOf(access).byName : new Map<string, string>()
+    const position = reads.positionAt(state.appliedIndex)
     return {
-      position: reads.positionAt(state.appliedIndex),
+      position,
+      mark: fleet && toHistoryMark(fleet, { position, termStarts }),
       principals: names.flatMap((name) => access.principal(name) ?? []).map(encodePrincipal),
       tokens: [...access.tokens()].filter((it) => wanted.has(it.principal) && !isJoinToken(it)),
       names: [...digests.keys()],
@@ -98,13 +105,11 @@ export class FleetHandler {
     }
   }
 
-  /** Gives a database from before the fleet a placement, whose identity survives a restore. */
+  /** Gives a database from before the fleet a placement. */
   #withPlacement(database: Database): DatabaseState {
-    if (database.placement) return { ...database }
-    const family = toHex(this.#replica.state.clusterId.subarray(-CLUSTER_FAMILY_BYTES))
-    const identity = `${family}-${database.id}`
-    const placement = { state: 'active', identity, generation: 0, revision: 0, changedAtMs: 0 }
-    return { ...database, placement }
+    const { placement = { state: 'active', generation: 0, revision: 0, changedAtMs: 0 } } = database
+    const identity = identityOf(this.#replica.state.clusterId, database)
+    return { ...database, placement: { ...placement, identity } }
   }
 
   #busyOf(database: Database, nowMs: number): number {
@@ -132,6 +137,14 @@ export class FleetHandler {
     this.#digests = { revision: access.revision, byName, all }
     return this.#digests
   }
+}
+
+function selectDrops(
+  drops: readonly string[],
+  { copies, name, identity }: ListDatabasesRequest,
+): readonly string[] {
+  if (identity) return drops.filter((drop) => drop.startsWith(`${identity} `))
+  return copies === 'all' && !name ? drops : []
 }
 
 /** Principals and tokens are immutable, so each is hashed only once. */

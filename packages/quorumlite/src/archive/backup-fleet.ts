@@ -1,9 +1,14 @@
-import { backup, type BackupOptions, type BackupResult } from '@quorumlite/archive'
+import {
+  backup,
+  type BackupOptions,
+  type BackupResult,
+  joinFleetArchive,
+} from '@quorumlite/archive'
 import type { Fleet } from '@quorumlite/fleet'
 import { archiveUrlOf, OptionError } from '@quorumlite/wire'
 
 /**
- * Backs up all clusters of a fleet at once. They have no common instant, so a database that moves
+ * Backs up all clusters of a fleet. They have no common instant, so a database that moves
  * may be in neither of two backups. The backup is then repeated, which uploads only the changes.
  */
 export async function backupFleet(
@@ -28,7 +33,14 @@ export async function backupFleet(
   for (let bytesWritten = 0; ;) {
     const { clusters } = await fleet.overview(call)
     const members = clusters.filter(({ state }) => state !== 'joining' && state !== 'drained')
-    const backups = members.map(({ name }) => backUp(name))
+    // The home is the first, so that its directory names no database that the others lack.
+    const home = backUp(members[0]!.name)
+    const others = members.slice(1).map(async ({ name }) => {
+      await home
+      await joinFleetArchive(url, name, { ...options, singleArchiver: true })
+      return backUp(name)
+    })
+    const backups = [home, ...others]
     // All of them end before an error is thrown, so that nothing runs after the call.
     await Promise.allSettled(backups)
     const results = await Promise.all(backups)

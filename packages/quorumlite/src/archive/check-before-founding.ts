@@ -11,7 +11,7 @@ import {
 import type { BeforeFounding, FoundingContext, NodeOptions } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { type ArchiveOptions, storeOptionsOf } from './archive-options.ts'
+import { type ArchiveOptions, type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
 
 type StartOptions = Pick<NodeOptions, 'dataDir' | 'signal'>
 
@@ -26,7 +26,7 @@ const PROGRESS_STEP_PERCENT = 10
 
 /** Returns the hook for `openNode`. `archive` has passed `prepareNodeArchive`. */
 export function checkArchiveBeforeFounding(
-  archive: ArchiveOptions,
+  archive: NodeArchiveOptions,
   options: StartOptions,
 ): BeforeFounding {
   const { ifExists = 'refuse' } = archive
@@ -35,7 +35,9 @@ export function checkArchiveBeforeFounding(
   let checked: Promise<void> | undefined
   return async (context) => {
     const { isFounder, onWaiting } = context
-    if (ifExists === 'refuse') await (checked ??= refuseIfUsed(archive, options))
+    // Outside the home, the fleet fences empty nodes if their name has databases, and admits them if
+    // its former cluster was drained.
+    if (ifExists === 'refuse' && !archive.member) await (checked ??= refuseIfUsed(archive, options))
     if (ifExists !== 'restore' || !isFounder) return undefined
     const ids = await untilReachable(
       () => listTimelines(archive, options.signal),

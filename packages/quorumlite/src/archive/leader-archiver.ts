@@ -1,27 +1,34 @@
 // The work of the option `archive` on one node: it checks the store, and archives while the node
 // leads.
 
-import { type ArchiveSettings, checkArchive, type DrainPlan } from '@quorumlite/archive'
+import { checkArchive, type DrainPlan, joinFleetArchive } from '@quorumlite/archive'
 import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
-import { nodeRequestsOf } from '@quorumlite/client/internal'
-import { AbortScope, onAbort, sleep, systemClock, whenAborted } from '@quorumlite/runtime'
+import { fleetStateOf, nodeRequestsOf } from '@quorumlite/client/internal'
+import {
+  AbortScope,
+  backoffMs,
+  onAbort,
+  sleep,
+  systemClock,
+  whenAborted,
+} from '@quorumlite/runtime'
 import { createIdentity } from '@quorumlite/transport'
 import {
   type ArchiveCheck,
   type LogPosition,
   type NodeStatus,
   OptionError,
-  type QuorumliteError,
+  QuorumliteError,
 } from '@quorumlite/wire'
 import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
 import { knownAddresses } from '../known-addresses.ts'
-import { storeOptionsOf } from './archive-options.ts'
+import { type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
 import { describeFailure, runReportingArchiver, sendReport } from './reporting-archiver.ts'
 
 export interface LeaderArchiverOptions {
   readonly node: LocalNode
   readonly secret: ConnectOptions['secret']
-  readonly archive: ArchiveSettings
+  readonly archive: NodeArchiveOptions
   /** Stops the archiver. Its reason is an `ArchiverStop`. */
   readonly signal: AbortSignal
 }
@@ -38,6 +45,7 @@ export interface ArchiverStop {
 
 const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
+const CHECK_BACKOFF = { firstMs: 250, maxMs: RETRY_MS }
 /** A former leader has this long to upload its last commits. Its successor uploads them too. */
 const HANDOVER_MS = 3_000
 /**
@@ -70,8 +78,15 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
       waitForMajority: true,
       tracing: false,
     })
-    const checking = { ...options, signal: new AbortScope(signal, ended.signal).signal }
-    await Promise.all([checkStore(client, checking), archiveWhileLeading(client, options)])
+    const checked = checkStore(client, options, ended.signal)
+    // Nothing may be written below the URL of a fleet without the keys of its home.
+    const problem = options.archive.member && (await checked)
+    if (await awaitConfirmation(client, options)) {
+      if (problem)
+        throw new QuorumliteError('ARCHIVE_INCOMPLETE', `nothing was archived: ${problem}`)
+      await archiveWhileLeading(client, options)
+    }
+    await checked
   } finally {
     ended.abort()
     await transport.close()
@@ -80,30 +95,54 @@ export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise
 
 /**
  * Checks that this node can use the store, until that succeeds, and reports the result to the node.
- * Followers check too: otherwise their wrong credentials would show only after a failover.
+ * Followers check too: otherwise their wrong credentials would show only after a failover. After a
+ * stop, it resolves with the last failure.
  */
 async function checkStore(
   client: Client,
-  { node, archive, signal }: LeaderArchiverOptions,
-): Promise<void> {
+  { node, archive, signal: stop }: LeaderArchiverOptions,
+  ended: AbortSignal,
+): Promise<string | undefined> {
+  // The archiver of a fleet's member depends on the check, so a stop lets that finish.
+  const signal = archive.member ? ended : new AbortScope(stop, ended).signal
   const { nodeId, clusterId } = node.info
   const name = `node-${nodeId}-${clusterId}`
   const report = (check: ArchiveCheck): Promise<boolean> =>
     sendReport(client, nodeId, { status: undefined, check })
   await report({ name: '', error: '' })
-  while (!signal.aborted) {
-    const check = await checkArchive(archive.url, {
-      ...storeOptionsOf(archive),
-      singleArchiver: archive.singleArchiver,
-      node: name,
-      signal,
-    }).then(
-      () => ({ name, error: '' }),
-      (error: unknown) => ({ name: '', error: describeFailure(error) }),
-    )
-    if (signal.aborted || ((await report(check)) && !check.error)) return
-    await sleep(systemClock, RETRY_MS, signal)
+  const { url, member, singleArchiver } = archive
+  const store = { ...storeOptionsOf(archive), singleArchiver, signal }
+  const attempt = async (): Promise<ArchiveCheck> => {
+    if (member) await joinFleetArchive(member.url, member.cluster, store)
+    await checkArchive(url, { ...store, node: name })
+    return { name, error: '' }
   }
+  for (let failures = 1; ; failures++) {
+    const check = await attempt().catch((error: unknown) => ({
+      name: '',
+      error: describeFailure(error),
+    }))
+    if (!signal.aborted && (await report(check)) && !check.error) return undefined
+    if (signal.aborted || stop.aborted) return check.error || undefined
+    // A cluster that starts together with its home has to wait for that only a moment.
+    await sleep(systemClock, backoffMs(failures, CHECK_BACKOFF), stop)
+  }
+}
+
+/**
+ * Waits while a fleet has not confirmed the node's cluster. It has no writes then, and may be a
+ * restore drill, which must not add a history to the archive. Resolves with false after a stop.
+ */
+async function awaitConfirmation(
+  client: Client,
+  { node, archive, signal }: LeaderArchiverOptions,
+): Promise<boolean> {
+  for (let fleet = fleetStateOf(client); fleet ? fleet.unconfirmedIndex > 0 : archive.member;) {
+    if (signal.aborted) return false
+    await sleep(systemClock, ROLE_CHECK_MS, signal)
+    fleet = (await briefStatus(client, node.info.nodeId))?.fleet ?? fleet
+  }
+  return true
 }
 
 /**
@@ -127,7 +166,13 @@ async function archiveWhileLeading(
       await sleep(systemClock, ROLE_CHECK_MS, until)
     }
   }
-  const { ifExists, keepTokens: _keepTokens, closeTimeout: _closeTimeout, ...settings } = archive
+  const {
+    ifExists,
+    keepTokens: _keepTokens,
+    closeTimeout: _closeTimeout,
+    member: _member,
+    ...settings
+  } = archive
   const options = { ...settings, sharedWith, startAnew: ifExists === 'start-anew' }
   // A follower also runs an archiver once when it stops, because the leader may be stopping as
   // well.
@@ -173,10 +218,10 @@ function lastDrain(client: Client, nodeId: number, { drainMs, position }: Archiv
 function briefStatus(
   client: Client,
   nodeId: number,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<NodeStatus | undefined> {
   const request = { kind: 'status', value: { withoutDatabases: true } } as const
   return nodeRequestsOf(client)
-    .requestNode(nodeId, request, 'status', { timeoutMs: RETRY_MS, signal })
+    .requestNode(nodeId, request, 'status', { timeoutMs: RETRY_MS, ...(signal && { signal }) })
     .catch(() => undefined)
 }

@@ -2,6 +2,7 @@ import { openArchive, type StoreOptions } from '@quorumlite/archive'
 import type { Archive } from './archive-types.ts'
 import { openPastDatabase } from './past-database.ts'
 import { restoreCluster } from './restore-cluster.ts'
+import { verifyFleet } from './verify-fleet.ts'
 
 /** Implements `openArchive`. */
 export async function openStoredArchive(url: string, store?: StoreOptions): Promise<Archive> {
@@ -11,7 +12,11 @@ export async function openStoredArchive(url: string, store?: StoreOptions): Prom
     list: (options) => archive.list(options),
     restoreFile: (name, path, options) => archive.restoreFile(name, path, options),
     restoreInto: (client, name, options) => archive.restoreInto(client, name, options),
-    verify: (options) => archive.verify(options),
+    async verify(options = {}) {
+      const result = await archive.verify(options)
+      if (!options.timeline) await verifyFleet(archive, options)
+      return result
+    },
     prune: (options) => archive.prune(options),
     open: (name, options = {}) => openPastDatabase(archive, name, options),
     restoreCluster: (options) => restoreCluster((read) => archive.readCluster(read), options),

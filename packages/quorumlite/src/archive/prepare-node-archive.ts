@@ -2,7 +2,7 @@
 
 import { checkArchiveOptions } from '@quorumlite/archive'
 import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
-import type { ArchiveOptions } from './archive-options.ts'
+import type { NodeArchiveOptions } from './archive-options.ts'
 import { checkArchiveBeforeFounding } from './check-before-founding.ts'
 import { type NodeArchiver, startNodeArchiver } from './start-node-archiver.ts'
 
@@ -18,11 +18,11 @@ export interface NodeArchive {
  * @throws OptionError
  */
 export function prepareNodeArchive(
-  archive: ArchiveOptions,
+  archive: NodeArchiveOptions,
   options: Pick<NodeOptions, 'dataDir' | 'secret' | 'signal'>,
 ): NodeArchive {
-  const { url } = archive
-  checkArchiveOptions({ ...archive, url: typeof url === 'string' ? '.' : url })
+  const { url, member: _member, ...settings } = archive
+  checkArchiveOptions({ ...settings, url: typeof url === 'string' ? '.' : url })
   return {
     beforeFounding: checkArchiveBeforeFounding(archive, options),
     startArchiver: (node) => startNodeArchiver(node, archive, options),

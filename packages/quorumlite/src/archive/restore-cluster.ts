@@ -5,6 +5,7 @@ import { createEngine, type Engine } from '@quorumlite/sqlite'
 import {
   checkOption,
   DIRECTORY_DATABASE,
+  NO_IDENTITY,
   PAGE_BYTES,
   QuorumliteError,
   rule,
@@ -107,7 +108,10 @@ export function toSeed(
     }),
     isInFleet:
       !withoutFleet &&
-      databases.some(({ name, placement }) => placement || name === DIRECTORY_DATABASE),
+      databases.some(
+        ({ name, placement }) =>
+          (placement && placement.identity !== NO_IDENTITY) || name === DIRECTORY_DATABASE,
+      ),
     databasePagesMax: source.databasePagesMax,
     policy: source.policy,
     principals: withoutPrincipals ? [] : source.principals,

@@ -1,4 +1,4 @@
-import { ArchiveError, type ArchiverOptions } from '@quorumlite/archive'
+import { ArchiveError, type ArchiverOptions, joinFleetArchive } from '@quorumlite/archive'
 import type { Fleet } from '@quorumlite/fleet'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import { archiveUrlOf } from '@quorumlite/wire'
@@ -35,11 +35,12 @@ export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): 
   const unlessOutage = (error: { readonly retryable?: boolean }): void => {
     if (!error.retryable && !all.signal.aborted) fail(error)
   }
+  const joined = new Set<string>()
   let members: readonly string[] = []
   while (!all.signal.aborted) {
     const overview = await fleet.overview(call).catch(unlessOutage)
     const serving = overview?.clusters.filter(
-      ({ state }) => !['joining', 'drained'].includes(state),
+      ({ state }) => !['joining', 'fenced', 'drained'].includes(state),
     )
     members = serving?.map(({ name }) => name) ?? members
     for (const [cluster, { scope, ended }] of running) {
@@ -50,6 +51,14 @@ export async function runFleetArchiver(fleet: Fleet, options: ArchiverOptions): 
     }
     const missing = members.filter((cluster) => !running.has(cluster))
     await Promise.all(missing.map((cluster) => start(cluster).catch(unlessOutage)))
+    // The archivers report a store that cannot be used, so this is only repeated.
+    for (const cluster of members.slice(1).filter((it) => !joined.has(it))) {
+      const joining = joinFleetArchive(options.url, cluster, { ...options, ...call })
+      await joining.then(
+        () => joined.add(cluster),
+        () => undefined,
+      )
+    }
     await sleep(clock, SURVEY_MS, all.signal).catch(() => undefined)
   }
   await Promise.all([...running.values()].map(({ ended }) => ended))

@@ -145,8 +145,10 @@ class FleetMember implements Quorumlite {
   }
 
   get cluster(): Cluster {
-    // Rights are changed for the whole fleet.
-    return Object.assign(clusterOf(this.#started.client), { access: this.fleet.access })
+    // Rights and purges concern the whole fleet.
+    const { fleet } = this
+    const shared = { access: fleet.access, purge: fleet.purge.bind(fleet) }
+    return Object.assign(clusterOf(this.#started.client), shared)
   }
 
   get node(): NodeInfo {

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path'
 import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
+import { withoutPeer } from '@quorumlite/transport'
 import { archiveUrlOf, OptionError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../archive/archive-options.ts'
 import type { HttpOptions } from '../gateway/node-gateway.ts'
-import { knownAddresses } from '../known-addresses.ts'
 import { type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
 import type { AgentTask } from './leader-agent.ts'
 import { superviseAgent } from './supervise-agent.ts'
@@ -40,24 +40,26 @@ export async function prepareFleetNode(
     layout,
     isHome,
     secret,
-    archive: archive && { ...archive, url: archiveUrlOf(archive.url, own.name) },
+    archive: archive && {
+      ...archive,
+      url: archiveUrlOf(archive.url, own.name),
+      ...(!isHome && { member: { url: archive.url, cluster: own.name } }),
+    },
     http: http && !isHome ? { ...http, homeAddresses: seeds[0]!.addresses } : http,
     runAgent: (node, signal) =>
       superviseAgent({
+        node,
         createTask(): AgentTask {
-          const addresses = node.info.members.flatMap((member) => member.addresses)
-          // A cluster that has bootstrapped has no option `peers`.
+          // A cluster that has bootstrapped has no option `peers`. `members` is from the node's start.
+          const { members, nodeId, addresses: present } = node.info
+          const addresses = members.flatMap((it) => (it.nodeId === nodeId ? present : it.addresses))
           return {
-            own: own.addresses.length > 0 ? own : { ...own, addresses },
+            own: own.addresses.length > 0 ? own : { ...own, addresses: addresses.map(withoutPeer) },
             seeds,
-            addresses: knownAddresses(node.info),
             secret,
           }
         },
-        isLeader: () => node.health().leader,
-        isInline: options.threads === 'inline',
         signal,
-        onProblem: (message) => node.emit({ kind: 'fleetProblem', message }),
       }),
   }
 }

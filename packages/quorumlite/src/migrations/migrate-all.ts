@@ -1,6 +1,10 @@
 import { isPromise } from 'node:util/types'
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { MIGRATION_TIMEOUT_MS, requireAllDatabases } from '@quorumlite/client/internal'
+import {
+  MIGRATION_TIMEOUT_MS,
+  requireAllDatabases,
+  surveyDatabases,
+} from '@quorumlite/client/internal'
 import { checkOptions, DATABASES_RULE, OptionError, QuorumliteError, rule } from '@quorumlite/wire'
 import { applyToCopy, isCopyOfDryRun, type TableRows } from './dry-run.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
@@ -45,6 +49,7 @@ export interface MigratedDatabase extends MigrateResult {
 }
 
 export interface FailedDatabase {
+  /** Its name. In a fleet, `c2/*` stands for all databases of a cluster that has not answered. */
   readonly database: string
   /** The migrations that this call has applied before the one that failed. They stay applied. */
   readonly applied: readonly string[]
@@ -81,7 +86,8 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
  *
  * Each database records its own migrations. So another call continues where this one was stopped,
  * and all processes of a service may call it at once. Databases that are created meanwhile are
- * migrated too, since they may be copies of one that was not migrated yet.
+ * migrated too, since they may be copies of one that was not migrated yet. In a fleet, a cluster that
+ * is down is listed in `failed`, and the others are migrated, so that a service can start without it.
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if the source is wrong for any database; ABORTED,
  *   CLOSED; the errors of `Client.databases`, such as TIMEOUT if the cluster is down
@@ -109,12 +115,13 @@ export async function migrateAll(
   const seen = new Set<string>()
   const queues = new Map<string | undefined, string[]>()
   const errors: unknown[] = []
+  const unreachable = new Map<string, QuorumliteError>()
   let done = 0
   let failures = 0
 
   const mayContinue = (): boolean => failures < stopAfterFailures && errors.length === 0
-  async function work(waiting: string[]): Promise<void> {
-    while (waiting.length > 0 && mayContinue()) {
+  async function work(cluster: string | undefined, waiting: string[]): Promise<void> {
+    while (waiting.length > 0 && mayContinue() && !unreachable.has(cluster!)) {
       const name = waiting.shift()!
       const outcome = await migrateOne(client, name, migrations, options)
       if (outcome) outcomes.set(name, outcome)
@@ -123,13 +130,17 @@ export async function migrateAll(
       // This throws if the cluster is down. Otherwise each database would wait for its own time
       // limit.
       if (outcome && 'error' in outcome && mayBeOutage(outcome.error))
-        await client.databases({ ...(options.signal && { signal: options.signal }) })
+        await surveyDatabases(client, {
+          isSelected: () => false,
+          unreachable,
+          signal: options.signal,
+        })
     }
   }
 
   while (mayContinue()) {
     queues.clear()
-    for (const { id, name, cluster } of await select(client, options)) {
+    for (const { id, name, cluster } of await select(client, options, unreachable)) {
       if (seen.has(id)) continue
       if (!queues.has(cluster)) queues.set(cluster, [])
       queues.get(cluster)!.push(name)
@@ -141,13 +152,15 @@ export async function migrateAll(
     if (queues.size === 0) break
     // All workers end before an error is thrown, so that nothing runs after the call.
     await Promise.all(
-      [...queues.values()].flatMap((waiting) =>
-        Array.from({ length: concurrency }, () => work(waiting).catch((e) => errors.push(e))),
+      [...queues].flatMap((queue) =>
+        Array.from({ length: concurrency }, () => work(...queue).catch((e) => errors.push(e))),
       ),
     )
     if (errors.length > 0) throw errors[0]
   }
 
+  for (const [cluster, error] of unreachable)
+    outcomes.set(`${cluster}/*`, { database: `${cluster}/*`, applied: [], error })
   const sorted = [...outcomes.keys()].toSorted().map((name) => outcomes.get(name)!)
   return {
     migrated: sorted.filter((it) => 'version' in it),
@@ -163,17 +176,20 @@ export async function migrateAll(
 async function select(
   client: Client,
   { databases = () => true, signal }: MigrateAllOptions,
+  unreachable: Map<string, QuorumliteError>,
 ): Promise<{ id: string; name: string; cluster?: string }[]> {
   if (typeof databases !== 'function') return databases.map((name) => ({ id: name, name }))
   requireAllDatabases(client, 'migrateAll')
-  const all = await client.databases({ ...(signal && { signal }) })
-  const selected = all.filter(({ name }) => {
+  const isSelected = (name: string): boolean => {
     const answer: unknown = !isCopyOfDryRun(name) && databases(name)
     // Any promise would count as true, and so select all databases, including `main`.
     if (isPromise(answer)) throw new OptionError('databases', 'must not be an async function')
-    return answer
-  })
-  return selected.map((it) => ({ ...it, id: `${it.name}/${it.identity ?? it.id}` }))
+    return Boolean(answer)
+  }
+  const all = await surveyDatabases(client, { isSelected, unreachable, signal })
+  return all
+    .filter(({ name }) => isSelected(name))
+    .map((it) => ({ ...it, id: `${it.name}/${it.identity ?? it.id}` }))
 }
 
 async function migrateOne(

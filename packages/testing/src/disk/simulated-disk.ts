@@ -94,6 +94,11 @@ export interface SimulatedDisk {
   ): void
   /** Returns the value of a key that would survive any crash. The caller must not change it. */
   readDurable(part: LevelPart, key: Uint8Array): Uint8Array | undefined
+  /**
+   * Returns a disk with a copy of the present content, as a snapshot of the volume would have it. It
+   * has the same random numbers and scheduler.
+   */
+  copy(): SimulatedDisk
   readonly counters: SimulatedDiskCounters
 }
 
@@ -203,6 +208,20 @@ class Disk implements SimulatedDisk {
 
   readDurable(part: LevelPart, key: Uint8Array): Uint8Array | undefined {
     return this.#levels[part].durable.get(toByteString(key))
+  }
+
+  copy(): SimulatedDisk {
+    const copy = new Disk({ random: this.#random, schedule: this.#schedule })
+    for (const part of ['level', 'blocks'] as const) {
+      const { content } = this.#levels[part]
+      Object.assign(copy.#levels[part], {
+        durable: new SortedMap(content),
+        content: new SortedMap(content),
+      })
+    }
+    for (const [number, { bytes, size }] of this.#files.contents)
+      copy.#files.contents.set(number, { bytes: bytes.slice(), size })
+    return copy
   }
 
   #survivors({ unsynced }: LevelContent, loss: CrashLoss): (readonly BatchOperation[])[] {

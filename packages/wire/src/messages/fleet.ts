@@ -1,6 +1,8 @@
 // The state that a cluster has as a part of a fleet, and the changes of it.
 
 import type * as pb from '../../generated/messages.js'
+import { CLUSTER_FAMILY_BYTES } from '../limits.ts'
+import { toHex } from '../to-buffer.ts'
 import type { AccessChange, PrincipalState } from './access.ts'
 
 export type {
@@ -12,12 +14,20 @@ export type {
   FleetCluster,
   FleetConfig,
   FleetState,
+  HistoryMark,
+  Observations,
   Placement,
   PutCommitRequest,
 } from '../../generated/messages.js'
 
 /** The database of the home that says where each database is. Only administrators can use it. */
 export const DIRECTORY_DATABASE = 'quorumlite.fleet'
+
+/**
+ * The identity in the placement of a database whose cluster has left its fleet. Such a placement
+ * remains only for its `feedIdentity`.
+ */
+export const NO_IDENTITY = 'none'
 
 /**
  * The states of a copy of a database. Clients see a copy that `serves`. One that `takesPages` is
@@ -59,6 +69,15 @@ export function stateOf({ placement }: Placed): PlacementState {
 /** Whether this is the copy that clients use, and not a hidden one. */
 export function isServing(database: Placed): boolean {
   return !database.placement || PLACEMENT_STATES[stateOf(database)].serves
+}
+
+/** A database from before the fleet has no placement. It gets an identity that survives a restore. */
+export function identityOf(
+  clusterId: Uint8Array,
+  { id, placement }: { readonly id: number; readonly placement?: pb.Placement | undefined },
+): string {
+  if (placement && placement.identity !== NO_IDENTITY) return placement.identity
+  return `${toHex(clusterId.subarray(-CLUSTER_FAMILY_BYTES))}-${id}`
 }
 
 export type FleetChange = pb.OneOf<FleetChanges>

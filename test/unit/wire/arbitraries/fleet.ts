@@ -36,6 +36,15 @@ const config = fc.record({
   globals: list(text),
 })
 
+const mark = fc.record({
+  cluster: text,
+  timeline: text,
+  admission: natural,
+  index: natural,
+  termIndex: natural,
+  termTimeMs: natural,
+})
+
 export const principalsWithTokens = {
   names: list(text),
   principals: list(principalState),
@@ -62,4 +71,7 @@ export const fleetChange: Arbitrary<FleetChange> = oneOf<FleetChanges>({
   changeFleetAccess: accessChange,
   putPrincipals: fc.record({ timeline: text, revision: natural, ...principalsWithTokens }),
   forgetGrants: fc.record({ database: text }),
+  observe: fc.record({ marks: list(mark), missing: list(text) }),
+  recordDrop: fc.record({ identity: text }),
+  leaveFleet: fc.constant({}),
 })

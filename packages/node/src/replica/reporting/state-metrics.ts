@@ -159,6 +159,15 @@ function registerFleet({ metrics, state, clock }: MetricSources): void {
     for (const copy of state.databases.all()) counts[stateOf(copy)]!++
     return by('state', counts)
   })
+  metrics.gauge('fleet_problems', 'In a fleet: what an operator has to mend, by its kind.', () => {
+    if (!state.fleet) return undefined
+    const { cluster, config, unconfirmedIndex, observations } = state.fleet
+    return by('kind', {
+      unconfirmed: Number(unconfirmedIndex > 0),
+      missing: observations?.missing.length ?? 0,
+      archive: Number(config.clusters.some((it) => it.name === cluster && it.obstacle)),
+    })
+  })
   /** Reads a value from the placements of the moves to this cluster, for each of their phases. */
   const eachPhase = (read: (changedAtMs: number[]) => number): Reading => {
     const copies = [...state.databases.unsettled]

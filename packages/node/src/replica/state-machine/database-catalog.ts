@@ -78,8 +78,8 @@ export class DatabaseCatalog {
   /** The size limit in pages for databases that have none of their own; 0 if it is not set. */
   pagesMax = 0
   /**
-   * True after a recovery or a restore in a fleet. All databases are hidden then, because any of
-   * them may have moved to another cluster in the part of the log that was lost.
+   * True in a fleet after a recovery or a restore, and while the cluster is fenced. All databases are
+   * hidden then, because any of them may have moved away in the part of the log that was lost.
    */
   isUnconfirmed = false
 
@@ -266,9 +266,9 @@ export class DatabaseCatalog {
   /** Returns the error for a request that names a database which `find` does not find. */
   whyAbsent(name: string): QuorumliteError {
     if (this.isUnconfirmed) {
-      const message =
-        'the cluster was recovered or restored, and its fleet has not confirmed it yet'
-      const hint = "That needs an answer of every cluster. 'quorumlite fleet status' shows them."
+      const message = 'the cluster serves no database until its fleet has confirmed it'
+      const hint =
+        "'quorumlite fleet status' says why. A cluster that was recovered, restored, or started from older or empty disks needs 'quorumlite fleet replace'."
       return new QuorumliteError('UNAVAILABLE', message, { hint })
     }
     const placements = this.copiesOf(name).map(({ placement }) => placement)

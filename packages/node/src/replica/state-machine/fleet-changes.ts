@@ -5,7 +5,11 @@
 import {
   checksumToHex,
   DATABASES_MAX,
+  DIRECTORY_DATABASE,
+  FENCING_CLUSTER_VERSION,
+  identityOf,
   isServing,
+  NO_IDENTITY,
   QuorumliteError,
   stateOf,
   toHex,
@@ -14,9 +18,12 @@ import {
   type ConfigureFleet,
   type CreateCopy,
   type FleetCluster,
+  type FleetConfig,
   type FleetState,
+  type HistoryMark,
   type Placement,
   type PutPrincipals,
+  type TermStart,
 } from '@quorumlite/wire'
 import type { AccessTable } from './access-table.ts'
 import type { ApplyResult } from './apply-result.ts'
@@ -24,7 +31,10 @@ import type { Database, DatabaseCatalog } from './database-catalog.ts'
 
 /** The parts of the state machine that these entries use. */
 export interface FleetTables {
+  readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
+  readonly clusterVersion: number
+  readonly termStarts: readonly TermStart[]
   readonly timeMs: number
   readonly databases: DatabaseCatalog
   readonly access: AccessTable
@@ -35,9 +45,10 @@ export interface FleetTables {
 type Outcome = ApplyResult | QuorumliteError
 
 const NONE: ApplyResult = { kind: 'none' }
-/** A source keeps its copy for a minute, or longer while a cluster or an archive is down. */
-const ARRIVAL_MS = 24 * 3_600_000
-const DROPPED_ARRIVALS_MAX = 100
+/** Only the home creates databases, so this many records cover all drops while it is down. */
+const DROPS_MAX = DATABASES_MAX
+/** Cluster version 4 records only the last drops of databases that have arrived within a day. */
+const [ARRIVAL_MS, DROPPED_ARRIVALS_MAX] = [24 * 3_600_000, 100]
 
 export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: number): Outcome {
   const { kind, value } = entry.change
@@ -59,6 +70,14 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
     case 'forgetGrants':
       if (!databases.find(value.database)) access.onDropped(value.database)
       return NONE
+    case 'observe':
+      state.fleet = withMarks(fleet, value.marks, value.missing)
+      return NONE
+    case 'recordDrop':
+      state.fleet = withDrop(fleet, `${value.identity} 0`, DROPS_MAX)
+      return NONE
+    case 'leaveFleet':
+      return leave(state, fleet)
   }
 }
 
@@ -66,46 +85,83 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
  * Whether names and rights are shared with other clusters, so that a client of this cluster alone
  * must not create a database or change a right.
  */
-export function needsFleetClient({ fleet }: Pick<FleetTables, 'fleet'>): boolean {
-  return fleet !== undefined && (fleet.config.clusters.length > 1 || fleet.unconfirmedIndex > 0)
+export function needsFleetClient(state: Pick<FleetTables, 'fleet' | 'clusterVersion'>): boolean {
+  const { fleet } = state
+  if (!fleet) return false
+  const others = fleet.config.clusters.slice(1)
+  const isLast = canFence(state) && isHome(fleet) && others.every((it) => it.state === 'drained')
+  return fleet.unconfirmedIndex > 0 || (others.length > 0 && !isLast)
 }
 
-/** Records the drop of a database whose source may still have a copy: see `droppedArrivals`. */
-export function recordDrop(state: FleetTables, { placement }: Database): void {
+/** Records a drop, so that the fleet can tell it from the loss of the database. */
+export function recordDrop(state: FleetTables, database: Database): void {
   const { fleet, timeMs } = state
-  if (!fleet || !placement?.generation || timeMs - placement.changedAtMs > ARRIVAL_MS) return
-  const all = [...fleet.droppedArrivals, `${placement.identity} ${placement.generation}`]
-  state.fleet = { ...fleet, droppedArrivals: all.slice(-DROPPED_ARRIVALS_MAX) }
+  const { generation = 0, changedAtMs = 0 } = database.placement ?? {}
+  if (!fleet) return
+  const drop = `${identityOf(state.clusterId, database)} ${generation}`
+  if (canFence(state)) state.fleet = withDrop(fleet, drop, DROPS_MAX)
+  else if (generation > 0 && timeMs - changedAtMs <= ARRIVAL_MS)
+    state.fleet = withDrop(fleet, drop, DROPPED_ARRIVALS_MAX)
+}
+
+function withDrop(fleet: FleetState, drop: string, dropsMax: number): FleetState {
+  return { ...fleet, drops: [...fleet.drops, drop].slice(-dropsMax) }
+}
+
+/** Keeps one mark of each cluster. Within one log, that is the one that is furthest. */
+function withMarks(
+  fleet: FleetState,
+  added: readonly HistoryMark[],
+  missing = fleet.observations?.missing ?? [],
+): FleetState {
+  const marks = new Map(fleet.observations?.marks.map((it) => [it.cluster, it]))
+  for (const mark of added) {
+    const old = marks.get(mark.cluster)
+    const isSameLog = old?.timeline === mark.timeline && old.admission === mark.admission
+    if (!isSameLog || old.index <= mark.index) marks.set(mark.cluster, mark)
+  }
+  return { ...fleet, observations: { marks: [...marks.values()], missing } }
+}
+
+function canFence({ clusterVersion }: Pick<FleetTables, 'clusterVersion'>): boolean {
+  return clusterVersion >= FENCING_CLUSTER_VERSION
 }
 
 export function isHome({ cluster, config }: FleetState): boolean {
   return config.clusters[0]?.name === cluster
 }
 
-function ownEntry({ cluster, config }: FleetState): FleetCluster | undefined {
+function ownEntry({
+  cluster,
+  config,
+}: Pick<FleetState, 'cluster' | 'config'>): FleetCluster | undefined {
   return config.clusters.find(({ name }) => name === cluster)
 }
 
 function configure(state: FleetTables, request: ConfigureFleet, index: number): Outcome {
-  const { cluster, replaces, beginsUnconfirmed, confirms } = request
+  const { cluster, replaces } = request
   const { fleet: old, databases } = state
   if (replaces !== undefined && replaces !== (old?.config.revision ?? 0))
     return changed('the configuration of the fleet has changed meanwhile')
-  const config = old && old.config.revision > request.config.revision ? old.config : request.config
-  const unconfirmedBefore = old?.unconfirmedIndex ?? (beginsUnconfirmed ? index : 0)
-  const unconfirmedIndex = confirms === toHex(state.timelineId) ? 0 : unconfirmedBefore
+  const given = toStoredConfig(state, request.config)
+  const isOtherFleet = old?.config.foundedAtMs && old.config.foundedAtMs !== given.foundedAtMs
+  if (isOtherFleet && replaces === undefined) return changed('the cluster is in another fleet')
+  const isOutdated = old && !isOtherFleet && old.config.revision > given.revision
+  const config = isOutdated ? old.config : given
   // The revisions of rights are log indexes of the home, which may begin anew after its restore.
-  const isSameHome = old?.config.clusters[0]?.timeline === config.clusters[0]?.timeline
-  const accessRevision = old && isSameHome ? old.accessRevision : 0
-  const droppedArrivals = old?.droppedArrivals ?? []
+  const [homeBefore, home] = [old?.config.clusters[0], config.clusters[0]]
+  const isSameHome =
+    homeBefore?.timeline === home?.timeline && homeBefore?.admission === home?.admission
   state.fleet = {
     cluster,
     config,
-    accessRevision,
-    unconfirmedIndex,
+    accessRevision: old && isSameHome ? old.accessRevision : 0,
     changedIndex: index,
-    droppedArrivals,
+    drops: old?.drops ?? [],
+    observations: old?.observations,
+    ...confirmationAfter(state, request, config, index),
   }
+  const { unconfirmedIndex } = state.fleet
   // A drained cluster learns of no more revocations.
   if (ownEntry(state.fleet)?.state === 'drained') state.access.clear()
   if (databases.isUnconfirmed === unconfirmedIndex > 0) return NONE
@@ -113,19 +169,68 @@ function configure(state: FleetTables, request: ConfigureFleet, index: number): 
   return { kind: 'placed', changes: [...databases.all()].map((it) => databases.visibilityOf(it)) }
 }
 
+/**
+ * Release 0.4 drops the fields that it does not know. So they are not stored while a member may run
+ * it, and are kept if the request has come from such a client.
+ */
+function toStoredConfig(state: FleetTables, given: FleetConfig): FleetConfig {
+  if (!canFence(state)) {
+    const { foundedAtMs: _foundedAtMs, clusters, ...config } = given
+    return { ...config, clusters: clusters.map(({ admission: _a, obstacle: _o, ...it }) => it) }
+  }
+  const old = state.fleet?.config
+  if (given.foundedAtMs || !old?.foundedAtMs) return given
+  const clusters = given.clusters.map((it) => {
+    const { admission, obstacle } = old.clusters.find(({ name }) => name === it.name) ?? {}
+    return { ...it, admission, obstacle }
+  })
+  return { ...given, foundedAtMs: old.foundedAtMs, clusters }
+}
+
+/** Decides whether the cluster serves, once the request has left it with `config`. */
+function confirmationAfter(
+  state: FleetTables,
+  request: ConfigureFleet,
+  config: FleetConfig,
+  index: number,
+): Pick<FleetState, 'unconfirmedIndex' | 'fencedAdmission'> {
+  const { cluster, beginsUnconfirmed, confirms, fences } = request
+  const { fleet: old, termStarts } = state
+  const timeline = toHex(state.timelineId)
+  const before = old?.unconfirmedIndex ?? (beginsUnconfirmed ? index : 0)
+  if (!canFence(state)) return { unconfirmedIndex: confirms === timeline ? 0 : before }
+  const { admission = 0, timeline: bound = '' } = ownEntry({ cluster, config }) ?? {}
+  // An operator may have replaced the cluster since the sender has looked at it.
+  const isCurrent = admission === (ownEntry(request)?.admission ?? 0)
+  if (isCurrent && fences && termStarts.some(({ timeMs }) => timeMs === fences))
+    return { unconfirmedIndex: before || index, fencedAdmission: admission }
+  const isForeign = bound !== '' && bound !== timeline
+  const admissionBefore = old ? (ownEntry(old)?.admission ?? 0) : admission
+  if (!before && (isForeign || admission !== admissionBefore))
+    return { unconfirmedIndex: index, fencedAdmission: admissionBefore }
+  const fencedAdmission = old?.fencedAdmission
+  if (confirms === timeline && isCurrent && !isForeign && fencedAdmission !== admission)
+    return { unconfirmedIndex: 0 }
+  return { unconfirmedIndex: before, fencedAdmission }
+}
+
 function createCopy(
-  { databases, fleet, timeMs }: FleetTables,
+  state: FleetTables,
   { name, placement: given, source: sourceName, sourceRevision }: CreateCopy,
   { page1, checksum }: ChangeFleet,
   index: number,
 ): Outcome {
+  const { databases, fleet, timeMs } = state
   const placement = { ...given, revision: index, changedAtMs: timeMs }
   if (isServing({ placement })) return changed('a new copy begins as a hidden one')
   // Mirrors and the controller's own copies name a revision, or are no tenants of this cluster.
   const isTenant = sourceRevision === undefined && placement.state !== 'mirroring'
-  if (isTenant && (ownEntry(fleet!)?.state !== 'serving' || databases.isUnconfirmed))
+  const own = ownEntry(fleet!)
+  if (isTenant && (own?.state !== 'serving' || own.obstacle || databases.isUnconfirmed))
     return changed(`cluster ${fleet!.cluster} accepts no new databases now`)
-  if (databases.size >= DATABASES_MAX)
+  // A copy that loses its name has to be kept also in a full cluster. The original is dropped later.
+  const isKept = !isTenant && placement.state === 'created' && canFence(state)
+  if (databases.size >= DATABASES_MAX && !isKept)
     return new QuorumliteError('TOO_MANY_DATABASES', `the cluster has ${DATABASES_MAX} databases`)
   if (sourceName === '') {
     const database = databases.create(name, checksumToHex(checksum), index, false, placement)
@@ -140,11 +245,8 @@ function createCopy(
   return { kind: 'copied', database, source, isHidden: true }
 }
 
-function changePlacement(
-  { databases, timeMs }: FleetTables,
-  request: ChangePlacement,
-  index: number,
-): Outcome {
+function changePlacement(state: FleetTables, request: ChangePlacement, index: number): Outcome {
+  const { databases, timeMs } = state
   const { name, revision, placement: given, checksum, pagesMax } = request
   if (request.isUnconfirmed !== databases.isUnconfirmed)
     return changed('the cluster was recovered, restored or confirmed meanwhile')
@@ -152,7 +254,7 @@ function changePlacement(
   if (!database) return changed(`the copy of database '${name}' has changed meanwhile`)
   if (checksum !== '' && checksum !== database.checksum)
     return changed(`the copy of database '${name}' has another checksum`)
-  if (!given) return discard(databases, database)
+  if (!given) return discard(state, database)
   const placement: Placement = { ...given, revision: index, changedAtMs: timeMs }
   if (isServing({ placement }) && !isServing(database) && databases.hasName(name))
     return new QuorumliteError('DATABASE_EXISTS', `database '${name}' exists`)
@@ -162,10 +264,28 @@ function changePlacement(
   return { kind: 'placed', changes: [databases.visibilityOf(database)], wasHidden }
 }
 
-function discard(databases: DatabaseCatalog, database: Database): Outcome {
+function discard(state: FleetTables, database: Database): Outcome {
   if (isServing(database)) return changed(`database '${database.name}' is ${stateOf(database)}`)
-  databases.drop(database)
+  state.databases.drop(database)
+  // A creation that is given up may have its row in the directory already.
+  if (stateOf(database) === 'created') recordDrop(state, database)
   return { kind: 'dropped', database }
+}
+
+function leave(state: FleetTables, fleet: FleetState): Outcome {
+  const { databases } = state
+  const directory = databases.find(DIRECTORY_DATABASE)
+  if (!directory || needsFleetClient(state) || !isHome(fleet) || databases.unsettled.size > 0)
+    return changed('the cluster is not the last one of its fleet, or has hidden copies')
+  state.fleet = undefined
+  databases.drop(directory)
+  for (const database of databases.all()) {
+    const { placement } = database
+    if (placement?.feedIdentity)
+      database.placement = { ...placement, identity: NO_IDENTITY, generation: 0, pinned: undefined }
+    else delete database.placement
+  }
+  return { kind: 'dropped', database: directory }
 }
 
 function putPrincipals(state: FleetTables, fleet: FleetState, request: PutPrincipals): Outcome {
@@ -176,7 +296,8 @@ function putPrincipals(state: FleetTables, fleet: FleetState, request: PutPrinci
   if (!isCurrent || isHome(fleet)) return changed('the cluster has newer rights')
   if (ownEntry(fleet)?.state === 'drained') return changed('the cluster is drained')
   state.access.replace(request)
-  state.fleet = { ...fleet, accessRevision: request.revision }
+  const marked = request.mark && canFence(state) ? withMarks(fleet, [request.mark]) : fleet
+  state.fleet = { ...marked, accessRevision: request.revision }
   return NONE
 }
 

@@ -26,6 +26,7 @@ import {
   type ChangeAccess,
   type ChangeFleet,
   DIRECTORY_DATABASE,
+  FENCING_CLUSTER_VERSION,
   type FleetState,
   type Commit,
   type CopyDatabase,
@@ -244,7 +245,7 @@ export class StateMachine {
       return { kind: 'rejected', reason }
     }
     if (!database) return reject('unknownDatabase')
-    if (database.placement && !this.databases.isWritable(database)) return reject('notActive')
+    if (this.fleet && !this.#acceptsCommits(database)) return reject('notActive')
     // Leaders propose a commit only in the term in which they executed it. The state machine checks
     // that anyway, so that safety does not depend on it.
     if (commit.term !== entry.term) return reject('termMismatch')
@@ -269,6 +270,12 @@ export class StateMachine {
     this.#record(entry, commit)
     for (const answer of others) this.#record(entry, answer)
     return { kind: 'committed', database, pages: header ? pages : undefined, fragmented }
+  }
+
+  /** A cluster is fenced while it runs, so transactions that have begun before must not commit. */
+  #acceptsCommits(database: Database): boolean {
+    const isFenced = this.fleet?.fencedAdmission !== undefined && this.databases.isHidden(database)
+    return !isFenced && this.databases.isWritable(database)
   }
 
   #addFragment(entry: Entry, fragment: Fragment): ApplyResult {
@@ -296,7 +303,7 @@ export class StateMachine {
     if (!draft) return { kind: 'rejected', reason: 'unknownDatabase' }
     this.databases.endDraft(draft)
     const database = this.databases.get(draft.target)!
-    if (!this.databases.isWritable(database)) return { kind: 'rejected', reason: 'notActive' }
+    if (!this.#acceptsCommits(database)) return { kind: 'rejected', reason: 'notActive' }
     if (adopt.baseSequence !== database.sequence)
       return { kind: 'rejected', reason: 'baseMismatch' }
     const isComplete = checksumToHex(adopt.checksum) === draft.checksum
@@ -373,8 +380,10 @@ export class StateMachine {
       return request.ifNotExists ? EMPTY_RESULT : failed('DATABASE_EXISTS', request.name)
     }
     if (this.databases.provisional.has(request.name)) return failed('DATABASE_EXISTS', request.name)
-    if (needsFleetClient(this) && request.name !== DIRECTORY_DATABASE)
-      return failed('FLEET_REQUIRED', 'create a database')
+    const isDirectory = request.name === DIRECTORY_DATABASE
+    if (needsFleetClient(this) && !isDirectory) return failed('FLEET_REQUIRED', 'create a database')
+    // A cluster that has the maximum of databases must be able to found the fleet that relieves it.
+    if (isDirectory && this.clusterVersion >= FENCING_CLUSTER_VERSION) return undefined
     return this.databases.size < DATABASES_MAX ? undefined : failed('TOO_MANY_DATABASES', '')
   }
 

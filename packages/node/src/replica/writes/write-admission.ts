@@ -1,4 +1,9 @@
-import { type QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
+import {
+  DIRECTORY_DATABASE,
+  type QuorumliteError,
+  limitExceeded,
+  type RequestKey,
+} from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -38,9 +43,11 @@ export class WriteAdmission {
     // Changes of access are always accepted, so that a client cannot prevent its own revocation by
     // filling the disk or the queue.
     if (operation.kind === 'changeAccess') return undefined
-    // So are the steps of a fleet, which include revocations, and the moves that free a disk.
-    if (operation.kind === 'changeFleet') return undefined
-    return this.diskRefusal(operation.kind) ?? this.#queueRefusal(database, bytes)
+    // So are the steps of a fleet, which include revocations, and the moves that free a disk. Those
+    // also write to the directory, which only administrators can use.
+    if (operation.kind === 'changeFleet' || changesDirectory(operation)) return undefined
+    const name = operation.kind === 'execute' ? operation.writes.database : undefined
+    return this.diskRefusal(operation.kind, name) ?? this.#queueRefusal(database, bytes)
   }
 
   /**
@@ -85,10 +92,17 @@ export class WriteAdmission {
     )
   }
 
-  /** Returns DISK_LOW if less space than the reserve is free and the operation needs space. */
-  diskRefusal(kind: WriteOperation['kind'] | 'begin'): QuorumliteError | undefined {
+  /**
+   * Returns DISK_LOW if less space than the reserve is free and the operation needs space. A write to
+   * `database` needs none if that has moved to another cluster, and its client has to learn of that.
+   */
+  diskRefusal(
+    kind: WriteOperation['kind'] | 'begin',
+    database?: string,
+  ): QuorumliteError | undefined {
     const { isLow, freeBytes, reserveBytes } = this.#disk
     if (!isLow || ACCEPTED_ON_LOW_DISK.has(kind)) return undefined
+    if (database && this.#state.fleet && !this.#state.databases.find(database)) return undefined
     return limitExceeded(
       'DISK_LOW',
       'diskReserveBytes',
@@ -118,4 +132,10 @@ export class WriteAdmission {
       message,
     )
   }
+}
+
+function changesDirectory(operation: WriteOperation): boolean {
+  if (operation.kind === 'execute') return operation.writes.database === DIRECTORY_DATABASE
+  if (operation.kind === 'setSizeLimit') return operation.database === DIRECTORY_DATABASE
+  return operation.kind === 'createDatabase' && operation.name === DIRECTORY_DATABASE
 }

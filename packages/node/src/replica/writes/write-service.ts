@@ -4,6 +4,7 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   failureToError,
+  FENCING_CLUSTER_VERSION,
   FLEET_CLUSTER_VERSION,
   memoryLow,
   PLACEMENT_STATES,
@@ -149,7 +150,7 @@ export class WriteService {
   assertCanBegin(name: string): void {
     const { admission, gate } = this.#options
     if (!this.isOpen || this.#refusesTransactions) throw this.#notLeader()
-    const refusal = gate.beginRefusal(name) ?? admission.diskRefusal('begin')
+    const refusal = gate.beginRefusal(name) ?? admission.diskRefusal('begin', name)
     if (refusal) throw refusal
   }
 
@@ -463,6 +464,8 @@ export class WriteService {
     }
     try {
       requireClusterVersion(state, FLEET_CLUSTER_VERSION, 'a fleet')
+      if (['observe', 'recordDrop', 'leaveFleet'].includes(change.kind))
+        requireClusterVersion(state, FENCING_CLUSTER_VERSION, 'this change of a fleet')
       if (change.kind === 'createCopy' && change.value.pagesExpected > 0)
         await members.requireRoom(change.value.pagesExpected)
       if (change.kind === 'changePlacement') reopen = await this.#drainFor(change.value)

@@ -98,9 +98,9 @@ export function isAdministrative({ kind, value }: ClientRequestBody): boolean {
   return !ROUTINE.has(kind === 'write' ? value.operation.kind : kind)
 }
 
-/** A mirror records its progress after each commit. */
+/** A mirror records its progress after each commit, and the controller that of the clusters. */
 function isProgress({ kind, value }: FleetChange): boolean {
-  return kind === 'changePlacement' && value.placement?.state === 'mirror'
+  return kind === 'observe' || (kind === 'changePlacement' && value.placement?.state === 'mirror')
 }
 
 /** Emits all audit events of a node, and counts refusals. */

@@ -45,7 +45,7 @@ export function redact(body: ClientResponseBody, principal: Principal): ClientRe
 }
 
 function redactList(
-  { fleet, load: _load, ...list }: DatabaseList,
+  { fleet, load: _load, termStarts: _termStarts, ...list }: DatabaseList,
   principal: Principal,
 ): DatabaseList {
   const databases = readable(list.databases, principal)
@@ -54,7 +54,7 @@ function redactList(
 
 function redactFleet(fleet: FleetState, principal: Principal): FleetState {
   const globals = fleet.config.globals.filter((name) => hasRole(principal, 'read', name))
-  return { ...fleet, config: { ...fleet.config, globals } }
+  return { ...fleet, config: { ...fleet.config, globals }, drops: [], observations: undefined }
 }
 
 function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {

@@ -2,7 +2,7 @@ import type { DrainProgress, Fleet, FleetOverview, FleetPlan, MoveStatus } from 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { DefineCommand } from '../command-types.ts'
 import { connectToAllBy, withConnection } from '../connection-flags.ts'
-import { databaseName, oneOf } from '../option-parsers.ts'
+import { commaSeparated, databaseName, oneOf } from '../option-parsers.ts'
 import { counted, printable, toJson } from '../output.ts'
 import { toMib } from '../parse-size.ts'
 import { table } from '../shell/rendering/table-layout.ts'
@@ -71,6 +71,50 @@ database without moving it, name the cluster that has it.`)
         await fleet.move(database, cluster, { ...options, signal, onProgress })
         const text = `${database} ${options.wait ? 'is in' : 'moves to'} ${cluster}`
         return [{ database, cluster, done: options.wait }, text]
+      }),
+    )
+  parent
+    .command('cancel')
+    .description('cancels the moves of a database, whoever has begun them')
+    .argument('<NAME>', 'the database', databaseName)
+    .action((database) =>
+      run(async (fleet) => {
+        await fleet.cancelMove(database, { signal })
+        const { cluster } = await fleet.locate(database, { signal })
+        return [{ database, cluster }, `${database} stays in ${cluster}`]
+      }),
+    )
+  parent
+    .command('replace')
+    .summary('lets recovered, restored or empty nodes take the place of a cluster')
+    .description(`Lets nodes that are recovered, restored, empty, on older disks or at new addresses
+take the place of a cluster. Until then they are fenced, and serve nothing. This accepts the loss of
+the writes that they lack, and is refused while a node of the former cluster answers. If several
+clusters are replaced, begin with the home. The command then shows the status of the fleet, and its
+exit code is 1 if that has a problem.`)
+    .argument('<CLUSTER>', 'its name')
+    .option(
+      '--at <LIST>',
+      'the addresses of the new nodes (default: those of --connect if they have this name, or else the former ones)',
+      commaSeparated,
+    )
+    .action((cluster, { at: addresses }) =>
+      run(async (fleet) => {
+        io.progress('comparing the databases of all clusters')
+        const overview = await fleet.replace(cluster, { addresses, signal })
+        if (overview.problems.length > 0) setExitCode(1)
+        return [overview, describeOverview(overview)]
+      }),
+    )
+  parent
+    .command('dissolve')
+    .summary('makes the last cluster of a fleet a plain cluster')
+    .description(`Makes the home a plain cluster again. First drain all other clusters, and restart
+the nodes of the home one at a time without the options of the fleet.`)
+    .action(() =>
+      run(async (fleet) => {
+        await fleet.dissolve({ signal })
+        return [{ done: true }, 'the cluster is no longer a part of a fleet']
       }),
     )
   parent

@@ -1,17 +1,17 @@
 import { clusterOf, type MemberPurge, PurgeError } from '@quorumlite/cluster'
 import type { DefineCommand } from '../../command-types.ts'
-import { connectBy, withConnection } from '../../connection-flags.ts'
+import { connectToAllBy, withConnection } from '../../connection-flags.ts'
 import { toJson } from '../../output.ts'
 import { durationMs } from '../../option-parsers.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
     .description(`Erases dropped databases and former versions of pages from the files of every
-member, while writes continue. The exit code is 1 if a member has not purged; it is then safe to run
+member, in a fleet of all clusters, while writes continue. The exit code is 1 if a member has not purged; it is then safe to run
 the command again. Deleted rows, the archive and copies need further steps: see docs/guides/erase-data.md.`)
     .option('--wait <DURATION>', 'the time for the whole purge (default: 10m)', durationMs)
     .action(async (options) => {
-      await using client = await connectBy(options)
+      await using client = await connectToAllBy(options)
       const onProgress = (members: readonly MemberPurge[]): void => {
         const open = members.filter(({ state }) => state !== 'purged')
         const done = `${members.length - open.length} of ${members.length} members have purged`
@@ -31,7 +31,7 @@ the command again. Deleted rows, the archive and copies need further steps: see 
     })
 }
 
-function describe({ nodeId, name, state, reason }: MemberPurge): string {
+function describe({ cluster, nodeId, name, state, reason }: MemberPurge): string {
   const outcome = state === 'purged' ? 'has purged' : `has NOT purged (${state}): ${reason}`
-  return `node ${nodeId} (${name}) ${outcome}`
+  return `node ${nodeId} (${name})${cluster ? ` of ${cluster}` : ''} ${outcome}`
 }

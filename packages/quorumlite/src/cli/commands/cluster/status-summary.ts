@@ -91,10 +91,7 @@ export function describeArchive({ archive }: ClusterStatus): string[] {
 export function describeFleet({ nodes }: ClusterStatus): string[] {
   const fleet = nodes.find(({ status }) => status?.fleet)?.status?.fleet
   if (!fleet) return []
-  const waits = fleet.unconfirmedIndex > 0 ? ', and serves nothing until it is confirmed' : ''
-  return [
-    `this is cluster ${printable(fleet.cluster)} of a fleet${waits}: see 'quorumlite fleet status'`,
-  ]
+  return [`this is cluster ${printable(fleet.cluster)} of a fleet: see 'quorumlite fleet status'`]
 }
 
 /** Problems are shown whole or not at all, because their end says what to do. */

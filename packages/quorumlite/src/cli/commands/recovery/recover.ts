@@ -66,7 +66,7 @@ async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): P
   io.out(`\n${dataDir} is the only voter of timeline ${timeline}, which begins at index ${index}.`)
   for (const path of setAside) io.out(`Old data was moved to ${path}.`)
   io.out(
-    "Start this node as usual. When it is ready, run 'quorumlite recover --rejoin' on any other survivor, and start the other nodes.",
+    "Start this node as usual. When it is ready, run 'quorumlite recover --rejoin' on any other survivor, and start the other nodes. A cluster of a fleet then needs 'quorumlite fleet replace'.",
   )
 }
 

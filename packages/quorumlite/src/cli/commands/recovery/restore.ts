@@ -68,7 +68,8 @@ ${URL_HELP}`)
         for (const line of withoutPrincipals ? [] : describeTokens(result.tokens, keepTokens))
           (json ? io.err : io.out)(line)
         const content = `${counted(result.databases.length, 'database')} as of ${describeMoment(result)}`
-        const next = 'Start it, and the others with empty directories.'
+        const next =
+          "Start it, and the others with empty directories. A cluster of a fleet then needs 'quorumlite fleet replace'."
         return print(
           result,
           `${dataDir} is the first node of a new cluster, with ${content}.\n${next}`,

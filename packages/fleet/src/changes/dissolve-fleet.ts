@@ -1,0 +1,35 @@
+import type { Deadline } from '@quorumlite/client/internal'
+import { isServing, QuorumliteError } from '@quorumlite/wire'
+import type { Clusters } from '../clusters/clusters.ts'
+import { REGISTER_MS } from '../agent/membership.ts'
+
+/** Makes the home a plain cluster, and checks that no agent founds the fleet again. */
+export async function dissolveFleet(clusters: Clusters, deadline: Deadline): Promise<void> {
+  const { link, fleet, copies, canFence } = await clusters.list(
+    clusters.homeName,
+    'unsettled',
+    deadline,
+  )
+  if (!fleet) return
+  const refuse = (message: string, hint: string): never => {
+    throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
+  }
+  if (!canFence)
+    throw new QuorumliteError('UPGRADE_REQUIRED', 'dissolving a fleet needs cluster version 5')
+  const others = fleet.config.clusters.slice(1).filter(({ state }) => state !== 'drained')
+  if (others.length > 0)
+    refuse(
+      `the fleet still has ${others.map(({ name }) => name).join(', ')}`,
+      'Drain all clusters but the home first.',
+    )
+  if (fleet.observations?.missing.length)
+    refuse(`database '${fleet.observations.missing[0]}' is missing`, 'Restore or drop it first.')
+  for (const copy of copies.filter((it) => !isServing(it))) await link.discard(copy, deadline)
+  await link.change({ kind: 'leaveFleet', value: {} }, deadline)
+  await deadline.sleep(REGISTER_MS)
+  if ((await link.list('none', deadline)).fleet)
+    refuse(
+      'the leader has founded the fleet again',
+      'First restart all nodes without the option fleet.',
+    )
+}

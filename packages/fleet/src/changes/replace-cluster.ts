@@ -1,0 +1,128 @@
+// The explicit step by which other nodes take the place of a cluster. It only binds the name anew.
+// The controller then compares their databases with those of the other clusters, and confirms them.
+
+import type { Deadline } from '@quorumlite/client/internal'
+import { QuorumliteError } from '@quorumlite/wire'
+import { entryOf, isOtherFleet, overlaps, withEntry } from '../clusters/binding.ts'
+import type { ClusterLink, Listing } from '../clusters/cluster-link.ts'
+import { ANSWER_MS, type Clusters } from '../clusters/clusters.ts'
+import { hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
+
+const POLL_MS = 200
+
+/** Resolves when the cluster serves, or when it has to wait for a cluster that is down or fenced. */
+export async function replaceCluster(
+  clusters: Clusters,
+  name: string,
+  given: readonly string[] | undefined,
+  deadline: Deadline,
+): Promise<void> {
+  await clusters.awaitReady(deadline)
+  // The configuration of a restored home may be older than that of the other clusters.
+  const listOthers = (): Promise<(Listing | undefined)[]> =>
+    Promise.all(
+      clusters.members
+        .filter((it) => it !== name)
+        .map((it) => clusters.tryList(it, 'none', deadline)),
+    )
+  await listOthers()
+  const addresses = given ?? (await presentAddresses(clusters, name, deadline))
+  const isBound = await clusters.visit(name, addresses, async (link) => {
+    await bind(clusters, await awaitEnrolled(clusters, link, deadline), addresses, deadline)
+    while (!(await link.list('none', deadline)).isConfirmed) {
+      if ((await listOthers()).some((it) => !it || it.isFenced)) break
+      await deadline.sleep(POLL_MS)
+    }
+    return true
+  })
+  if (isBound) return
+  throw new QuorumliteError('UNAVAILABLE', `no node answers at ${addresses.join(', ')}`, {
+    hint: 'Start the nodes that take the place of the cluster, and connect to one of them with the secret.',
+  })
+}
+
+/** The addresses of the nodes that this client reaches under the name. */
+async function presentAddresses(
+  clusters: Clusters,
+  name: string,
+  deadline: Deadline,
+): Promise<readonly string[]> {
+  const recorded = clusters.describe(name)?.addresses
+  using limit = clusters.deadline(ANSWER_MS, deadline)
+  const link = await clusters.link(name, limit).catch((error: unknown) => {
+    if (!recorded) throw error
+  })
+  // This updates the members that the client knows.
+  await link?.client.waitForLeader({ timeoutMs: ANSWER_MS }).catch(() => undefined)
+  if (recorded && (!link || !clusters.isElsewhere(link))) return recorded
+  return link!.client.members.flatMap((member) => member.addresses)
+}
+
+/** The agent of new or restored nodes gives them their name soon after their start. */
+async function awaitEnrolled(
+  clusters: Clusters,
+  link: ClusterLink,
+  deadline: Deadline,
+): Promise<Listing> {
+  const endMs = clusters.clock.nowMs() + 3 * ANSWER_MS
+  for (; clusters.clock.nowMs() < endMs; await deadline.sleep(POLL_MS)) {
+    const { fleet } = await link.list('none', deadline)
+    if (fleet?.cluster && !isOtherFleet(fleet.config, clusters.config!))
+      return listWithTermTime(link, deadline)
+  }
+  const message = `the nodes that should replace cluster ${link.name} are not a part of this fleet`
+  const hint =
+    'Start them with the option fleet, while the home runs. The log of their leader says more.'
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
+}
+
+async function bind(
+  clusters: Clusters,
+  candidate: Listing,
+  addresses: readonly string[],
+  deadline: Deadline,
+): Promise<void> {
+  const { link, timeline, isFenced } = candidate
+  const { name } = link
+  const former = clusters.describe(name)
+  const isSame = former?.timeline === timeline && !isFenced && former.state !== 'drained'
+  if (isSame && overlaps(former.addresses, addresses)) return
+  if (former && former.state !== 'drained')
+    await Promise.all(former.addresses.map((it) => requireGone(clusters, candidate, it, deadline)))
+  await clusters.configure(
+    (config, revision) => {
+      const old = entryOf(config, name)
+      // A cluster that has only moved keeps its admission, so that its marks still apply.
+      if (isSame) return { clusters: withEntry(config, { ...old!, addresses }) }
+      const state = old?.state === 'draining' ? old.state : 'serving'
+      return {
+        clusters: withEntry(config, { name, addresses, state, timeline, admission: revision }),
+      }
+    },
+    deadline,
+    name === clusters.homeName ? link : undefined,
+  )
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT if a node of the former cluster answers at the address */
+async function requireGone(
+  clusters: Clusters,
+  candidate: Listing,
+  address: string,
+  deadline: Deadline,
+): Promise<void> {
+  const { name } = candidate.link
+  const isRunning = await clusters.visit(name, [address], async (link) => {
+    if (link.timeline !== clusters.describe(name)!.timeline) return false
+    if (link.timeline !== candidate.timeline) return true
+    // A copy has the timeline of its original, so only their logs tell them apart.
+    using limit = clusters.deadline(ANSWER_MS, deadline)
+    const listing = await link.list('unsettled', limit).catch(() => undefined)
+    return !listing || !(listing.isFenced || hasPassed(listing, markOf(candidate)))
+  })
+  if (!isRunning) return
+  const message = `cluster ${name} cannot be replaced, because one of its nodes answers at ${address}`
+  const hint =
+    'Stop all its nodes first. To look at a backup beside the fleet, restore it with --without-fleet.'
+  throw new QuorumliteError('INVALID_ARGUMENT', message, { hint })
+}

@@ -1,0 +1,42 @@
+// The archive is a setting of the whole fleet: once one cluster has it, a database in a cluster without
+// it would be missing from a restore. A node proves its setting by its check of the store, which
+// compares the URL and the keys with the archive of the home.
+
+import type { Deadline } from '@quorumlite/client/internal'
+import { type Listing, STATUS_REQUEST, within } from '../clusters/cluster-link.ts'
+
+/** These failures of a check are mistakes in the options. Any other may be an outage of the store. */
+const MISTAKE = /\((ARCHIVE_(KEYS_MISSING|KEY_UNKNOWN|NOT_ENCRYPTED|NOT_SHARED)|INVALID_ARGUMENT)\)/
+
+/**
+ * Returns, by name, why each cluster must get no new databases, or '' if it may. A cluster is left
+ * out while that is not known.
+ *
+ * @param isJoining whether a cluster is about to join. It needs a check that has passed.
+ */
+export async function findArchiveObstacles(
+  listings: readonly Listing[],
+  isJoining: (name: string) => boolean,
+  deadline: Deadline,
+): Promise<Map<string, string>> {
+  const answers = await Promise.all(
+    listings.map(async ({ link: { name, client } }) => {
+      const asking = within(deadline, (it) => client.requestLeader(STATUS_REQUEST, 'status', it))
+      return { name, ...(await asking) }
+    }),
+  )
+  const members = answers.filter(({ name }) => !isJoining(name))
+  const model = members.find(({ archiveCheck }) => archiveCheck?.name)?.name
+  const isUndecided = !model && members.some(({ archiveCheck }) => archiveCheck)
+  const obstacles = new Map<string, string>()
+  for (const { name, archive, archiveCheck: check } of answers) {
+    const isMistake = check?.error && (isJoining(name) || (model && MISTAKE.test(check.error)))
+    if (isMistake) obstacles.set(name, `it cannot write to the archive: ${check.error}`)
+    else if (check?.name || (check?.error && !isJoining(name))) obstacles.set(name, '')
+    // A cluster may also be archived by another process, which reports to its nodes.
+    else if (!check && model && !archive)
+      obstacles.set(name, `it has no option archive, unlike ${model}`)
+    else if (!check && !isUndecided) obstacles.set(name, '')
+  }
+  return obstacles
+}

@@ -1,0 +1,144 @@
+// Finds the clusters that were started from older copies of their disks, and fences them. They have
+// lost acknowledged writes, and may serve databases that have left them or were dropped.
+
+import type { Deadline } from '@quorumlite/client/internal'
+import { type HistoryMark, isServing, QuorumliteError } from '@quorumlite/wire'
+import type { Copy, Listing } from '../clusters/cluster-link.ts'
+import type { Clusters } from '../clusters/clusters.ts'
+import { fence, hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
+
+/** A cluster that has only committed gets a new mark this often. Other changes get one at once. */
+const MARK_MS = 2_000
+/** The status names this many missing databases. */
+export const MISSING_MAX = 100
+
+interface Held {
+  readonly listing: Listing
+  readonly copy: Copy
+}
+
+export class HistoryWatch {
+  readonly #clusters: Clusters
+  /** The state of each cluster at the last mark that was stored of it, by holder and cluster. */
+  readonly #marked = new Map<string, { changes: string; commits: number; atMs: number }>()
+
+  constructor(clusters: Clusters) {
+    this.#clusters = clusters
+  }
+
+  /**
+   * Compares each cluster with the marks that the others have of it. The first is the home.
+   *
+   * @throws QuorumliteError WRONG_CLUSTER after it has fenced one
+   */
+  async checkMarks(listings: readonly Listing[], deadline: Deadline): Promise<void> {
+    const marks = listings.flatMap(({ fleet }) => fleet?.observations?.marks ?? [])
+    for (const listing of listings.filter(({ isConfirmed }) => isConfirmed)) {
+      const isBehind = (it: Listing): boolean =>
+        marks.some((mark) => isOf(it, mark) && !hasPassed(it, mark))
+      if (!isBehind(listing)) continue
+      // Another controller may have stored a mark after this cluster had answered.
+      const later = await listWithTermTime(listing.link, deadline)
+      if (isBehind(later))
+        await this.#fence(later, 'its log lacks entries that it has had', deadline)
+    }
+  }
+
+  /**
+   * Checks that each name is served once. Marks do not cover the last seconds before a cluster has
+   * stopped, nor clusters that were set back together.
+   *
+   * @throws QuorumliteError WRONG_CLUSTER after it has fenced a cluster
+   */
+  async checkCopies(listings: readonly Listing[], deadline: Deadline): Promise<void> {
+    const seen = new Map<string, Held>()
+    for (const listing of listings) {
+      for (const copy of listing.copies.filter(isServing)) {
+        const rival = seen.get(copy.name)
+        seen.set(copy.name, { listing, copy })
+        if (!rival) continue
+        const [stale, current] = [rival, { listing, copy }].toSorted(byAge) as [Held, Held]
+        // The clusters answer at different times, so a database that moves can be in two answers. A
+        // copy that has stopped serving never serves again, so a second answer of each settles it.
+        const later = await listWithTermTime(stale.listing.link, deadline)
+        if (!(await stillServes(current, deadline)) || !(await stillServes(stale, deadline)))
+          continue
+        const reason = `it serves an older copy of '${copy.name}' than ${current.listing.link.name}`
+        await this.#fence(later, reason, deadline)
+      }
+    }
+  }
+
+  /** Stores a mark of the home in each other cluster, and marks of those and `missing` in the home. */
+  async store(
+    [home, ...others]: readonly [Listing, ...Listing[]],
+    missing: readonly string[] | undefined,
+    deadline: Deadline,
+  ): Promise<void> {
+    await this.#storeIn(home, others, missing?.slice(0, MISSING_MAX), deadline)
+    for (const other of others) await this.#storeIn(other, [home], undefined, deadline)
+  }
+
+  async #storeIn(
+    { link, fleet, canFence }: Listing,
+    subjects: readonly Listing[],
+    missing: readonly string[] | undefined,
+    deadline: Deadline,
+  ): Promise<void> {
+    const nowMs = this.#clusters.clock.nowMs()
+    const before = fleet!.observations?.missing ?? []
+    // Storing a mark changes nothing of this, so an idle fleet writes nothing.
+    const states = subjects
+      .filter((it) => it.canFence)
+      .map((subject) => ({
+        subject,
+        key: `${link.name} ${subject.link.name}`,
+        changes: describeChanges(subject),
+        commits: subject.load!.commits ?? 0,
+        atMs: nowMs,
+      }))
+    const isDue = states.some(({ key, changes, commits }) => {
+      const last = this.#marked.get(key)
+      return last?.changes !== changes || (last.commits !== commits && nowMs >= last.atMs + MARK_MS)
+    })
+    if (!canFence || (!isDue && String(missing ?? before) === String(before))) return
+    const value = {
+      marks: states.map(({ subject }) => markOf(subject)),
+      missing: missing ?? before,
+    }
+    await link.change({ kind: 'observe', value }, deadline)
+    for (const { key, subject: _subject, ...state } of states) this.#marked.set(key, state)
+  }
+
+  async #fence(listing: Listing, reason: string, deadline: Deadline): Promise<never> {
+    const { name } = listing.link
+    // Only a home of cluster version 5 can record the replacement that ends the fence.
+    const canFence = listing.canFence && this.#clusters.config!.foundedAtMs
+    const isFenced = canFence && (await fence(this.#clusters, listing, deadline))
+    const message = `cluster ${name} runs on older disks, because ${reason}. It ${isFenced ? 'is fenced' : 'could not be fenced yet'}`
+    const hint = `Start it from its present disks, or accept the loss with 'quorumlite fleet replace ${name}'.`
+    throw new QuorumliteError(isFenced ? 'WRONG_CLUSTER' : 'UNAVAILABLE', message, { hint })
+  }
+}
+
+/** A text that changes with everything that a cluster stores, except for its commits and marks. */
+function describeChanges({ timeline, termStarts, fleet, load }: Listing): string {
+  const { accessDigest, databases } = load!
+  return [timeline, termStarts.at(-1)?.index, fleet!.changedIndex, accessDigest, databases].join()
+}
+
+function isOf(listing: Listing, mark: HistoryMark): boolean {
+  const { cluster, timeline, admission } = markOf(listing)
+  return mark.cluster === cluster && mark.timeline === timeline && mark.admission === admission
+}
+
+/** Orders two copies of one database by their moves, and two databases by their last placement. */
+function byAge({ copy: { placement: a } }: Held, { copy: { placement: b } }: Held): number {
+  const moves = a.identity === b.identity ? a.generation - b.generation : 0
+  return moves || a.changedAtMs - b.changedAtMs
+}
+
+async function stillServes({ listing, copy }: Held, deadline: Deadline): Promise<boolean> {
+  const { copies, isConfirmed } = await listing.link.list({ name: copy.name }, deadline)
+  return isConfirmed && copies.some((it) => it.id === copy.id && isServing(it))
+}

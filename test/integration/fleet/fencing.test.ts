@@ -1,0 +1,212 @@
+// A cluster that comes back empty or on older disks is fenced, and changes nothing in its fleet.
+
+import { clusterOf } from '@quorumlite/cluster'
+import { describe, expect, test } from 'vitest'
+import { prepareOlderDisks, prepareRestore, replaceByEmptyNode, setAside } from './lose-cluster.ts'
+import { startFleet } from './start-fleet.ts'
+
+/** All agents have asked each other within this time. */
+const MEET_MS = 8_000
+const BRIEF = { timeoutMs: 1_000 }
+
+/** Two clusters, with the database `a` in `cluster`, and a grant for it. */
+async function setUp(cluster: string, options?: Parameters<typeof startFleet>[0]) {
+  const started = await startFleet(options)
+  const { world, fleet, run, create } = started
+  await create('a', cluster)
+  await run(fleet.access.grant('shop', 'write', 'a'))
+  const insert = (v: number, name = 'a') =>
+    fleet.database(name).execute('insert into t values (?)', [v], BRIEF)
+  await run(insert(1))
+  return {
+    ...started,
+    insert,
+    meet: () => world.clock.advance(MEET_MS),
+    problems: async () => (await run(fleet.overview())).problems,
+    valuesOf: async (name: string) =>
+      (await run(fleet.database(name).query('select v from t', [], { values: true }))).flat(),
+  }
+}
+
+test.each(['c1', 'c2'])(
+  '%s runs for a while without its volume, and nothing is lost',
+  async (name) => {
+    const { world, fleet, run, codeOf, insert, meet, problems, valuesOf } = await setUp('c2')
+    await run(fleet.execute('create table t (v)'))
+    const bringBack = setAside(world.cluster(name))
+    await replaceByEmptyNode(world.cluster(name))
+    // Even before anybody has noticed, no write of a client of the fleet goes to the empty nodes.
+    const owned = name === 'c1' ? 'main' : 'a'
+    expect(
+      await codeOf(fleet.database(owned).execute('create table other (v)', [], BRIEF)),
+    ).not.toBe('ok')
+    await meet()
+    world.skipAgentTime(120_000)
+    await meet()
+    expect(await problems()).toContainEqual(expect.stringContaining(`cluster ${name} is fenced`))
+    const direct = await world.cluster(name).connect()
+    expect(await run(clusterOf(direct).status())).toMatchObject({ healthy: false })
+    expect(await codeOf(direct.execute('create table other (v)', [], BRIEF))).not.toBe('ok')
+    await run(direct.close())
+    expect(await codeOf(fleet.createDatabase(owned, BRIEF))).not.toBe('ok')
+
+    await bringBack()
+    await meet()
+    await run(insert(2))
+    expect(await problems()).toEqual([])
+    expect([await valuesOf('a'), await valuesOf('main')]).toEqual([[1, 2], []])
+    expect(await run(fleet.access.principals())).toMatchObject([{ grants: [{ database: 'a' }] }])
+  },
+)
+
+describe.each(['c1', 'c2'])('%s on older disks', (name) => {
+  const other = name === 'c1' ? 'c2' : 'c1'
+
+  test('is fenced although it lacks only ordinary writes', async () => {
+    const { world, fleet, run, codeOf, insert, meet, problems, valuesOf } = await setUp(name)
+    await meet()
+    const rewind = await prepareOlderDisks(world.cluster(name))
+    await run(insert(2))
+    await meet()
+    await rewind()
+    await meet()
+    expect(await problems()).toEqual([expect.stringMatching(`${name} is fenced.*older`)])
+    expect(await codeOf(insert(3))).not.toBe('ok')
+    expect(await run(fleet.replace(name))).toMatchObject({ problems: [] })
+    await meet()
+    expect([await problems(), await valuesOf('a')]).toEqual([[], [1]])
+  })
+
+  test('does not serve a database that has just left it, and keeps its copy', async () => {
+    const { world, fleet, run, insert, meet, problems, valuesOf } = await setUp(name)
+    await meet()
+    const rewind = await prepareOlderDisks(world.cluster(name))
+    await run(fleet.move('a', other))
+    await run(insert(2))
+    // No mark has been stored since the copy of the disks, and no agent runs for a while.
+    world.startsAgents = false
+    for (const cluster of ['c1', 'c2']) world.killAgents(cluster)
+    await rewind()
+    const direct = await world.cluster(name).connect()
+    await run(
+      direct
+        .database('a')
+        .execute('insert into t values (9)')
+        .finally(() => direct.close()),
+    )
+    world.startsAgents = true
+    await meet()
+    expect(await problems()).toEqual([expect.stringMatching(`${name} is fenced.*serve 'a'`)])
+    const { problems: left } = await run(fleet.replace(name))
+    const kept = /'(a\.conflict-\w+)'/.exec(left.join())![1]!
+    expect([await valuesOf('a'), await valuesOf(kept)]).toEqual([
+      [1, 2],
+      [1, 9],
+    ])
+  })
+})
+
+test('a transaction that is open when its cluster is fenced does not commit', async () => {
+  const { world, run, codeOf, insert, meet } = await setUp('c2')
+  await meet()
+  const rewind = await prepareOlderDisks(world.cluster('c2'))
+  await run(insert(2))
+  await meet()
+  await rewind()
+  const direct = await world.cluster('c2').connect({ database: 'a' })
+  const transaction = await run(direct.begin())
+  await run(transaction.execute('insert into t values (9)'))
+  const { state } = world.cluster('c2').node(0).server.replica
+  await world.until(() => state.databases.isUnconfirmed, 'fence')
+  expect(await codeOf(transaction.commit().finally(() => direct.close()))).toBe('TRANSACTION_LOST')
+})
+
+test('a home on older disks brings back no right, however soon after the revocation it has stopped', async () => {
+  const { world, fleet, run, codeOf, meet, problems } = await setUp('c2')
+  const { id, token } = await run(fleet.access.createToken('shop'))
+  await meet()
+  const rewind = await prepareOlderDisks(world.home)
+  await run(fleet.access.revokeToken(id))
+  await rewind()
+  await meet()
+  expect(await problems()).toEqual([expect.stringContaining('c1 is fenced')])
+  expect(await codeOf(world.cluster('c2').connecting({ secret: undefined, token }))).toBe(
+    'AUTHENTICATION_FAILED',
+  )
+})
+
+test('the last copy of a database is kept if its target has forgotten the move unnoticed', async () => {
+  const { world, fleet, run, meet, problems, valuesOf } = await setUp('c1')
+  await meet()
+  const rewind = await prepareOlderDisks(world.cluster('c2'))
+  world.startsAgents = false
+  world.killAgents('c1')
+  await run(fleet.move('a', 'c2'))
+  await rewind()
+  world.startsAgents = true
+  await meet()
+  world.skipAgentTime(61_000)
+  await meet()
+  const [missing, keeping] = await problems()
+  expect(missing).toContain("no cluster has them: 'a'.")
+  const kept = /'(a\.conflict-\w+)'/.exec(keeping!)![1]!
+  await run(fleet.copyDatabase(kept, 'a', { replaceMissing: true }))
+  await run(fleet.dropDatabase(kept))
+  await meet()
+  expect([await problems(), await valuesOf('a')]).toEqual([[], [1]])
+  expect(await run(fleet.access.principals())).toMatchObject([{ grants: [{ database: 'a' }] }])
+})
+
+test.each(['c1', 'c2'])(
+  'a %s that was replaced at other addresses fences itself when it returns',
+  async (name) => {
+    const { world, fleet, run, codeOf, meet } = await setUp(name)
+    const former = world.cluster(name)
+    const restore = await prepareRestore(former)
+    const successor = world.addRival(name)
+    await restore({ into: successor })
+    const { addresses } = successor.node(0).info
+    await meet()
+    expect(await codeOf(fleet.replace(name, { addresses }))).toBe('INVALID_ARGUMENT')
+    const bringBack = setAside(former)
+    const { clusters } = await run(fleet.replace(name, { addresses }))
+    expect(clusters.find((it) => it.name === name)).toMatchObject({ state: 'serving', addresses })
+    await bringBack()
+    await meet()
+    const direct = await former.connect()
+    expect(
+      await codeOf(direct.database('a').execute('insert into t values (9)', [], BRIEF)),
+    ).not.toBe('ok')
+    await run(direct.close())
+  },
+)
+
+test('clusters of version 4 work as a fleet, and can be fenced after their version has risen', async () => {
+  const { world, fleet, run, create, insert, meet, problems } = await setUp('c2', {
+    node: { limits: { clusterVersionMax: 4 } },
+  })
+  const state = (name: string) => world.cluster(name).node(0).server.replica.state
+  await create('b', 'c2')
+  await run(fleet.dropDatabase('b'))
+  await create('b', 'c1')
+  await meet()
+  // Release 0.4 would drop these fields, and so have another state.
+  for (const name of ['c1', 'c2']) {
+    const { config, observations, drops } = state(name).fleet!
+    expect([config.foundedAtMs, observations, drops]).toEqual([undefined, undefined, []])
+  }
+  for (const name of ['c1', 'c2']) {
+    await world.cluster(name).stopNode(0)
+    await world.cluster(name).startNode(0, { limits: {} })
+    await world.until(() => state(name).clusterVersion === 5, 'cluster version 5')
+    await meet()
+    await run(insert(2))
+    expect(await problems()).toEqual([])
+  }
+  const rewind = await prepareOlderDisks(world.cluster('c2'))
+  await run(insert(3))
+  await meet()
+  await rewind()
+  await meet()
+  expect(await problems()).toEqual([expect.stringContaining('c2 is fenced')])
+})
