@@ -57,7 +57,7 @@ const NIGHTLY_TESTS = [
   'test/integration/checkpoint/page-memory.test.ts',
   'test/integration/databases/chinook.test.ts',
   'test/integration/cli/fleet.test.ts',
-  'test/integration/fleet/write-rate.test.ts',
+  'test/integration/fleet/{deployments,write-rate}.test.ts',
   'test/integration/http/fleet.test.ts',
   'test/integration/outbox/random.test.ts',
   'test/integration/sync/random-http.test.ts',

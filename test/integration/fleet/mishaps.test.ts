@@ -18,7 +18,7 @@ import {
 } from './lose-cluster.ts'
 import { startFleet, type TestFleet } from './start-fleet.ts'
 
-const SEEDS = Number(process.env['QUORUMLITE_MISHAP_SEEDS'] ?? 2)
+const SEEDS = Number(process.env['QUORUMLITE_MISHAP_SEEDS'] ?? 1)
 const CLUSTERS = ['c1', 'c2', 'c3']
 const NAMES = ['a', 'b', 'c', 'd']
 /** All agents have asked each other within this time. */

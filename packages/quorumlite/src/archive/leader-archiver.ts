@@ -46,6 +46,7 @@ export interface ArchiverStop {
 const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
 const CHECK_BACKOFF = { firstMs: 250, maxMs: RETRY_MS }
+const QUIET_FAILURES = 5
 /** A former leader has this long to upload its last commits. Its successor uploads them too. */
 const HANDOVER_MS = 3_000
 /**
@@ -122,9 +123,11 @@ async function checkStore(
       name: '',
       error: describeFailure(error),
     }))
-    if (!signal.aborted && (await report(check)) && !check.error) return undefined
+    // A cluster that starts together with its home may have to wait a moment for the home's archive.
+    const isEarly =
+      member && failures <= QUIET_FAILURES && check.error.includes('ARCHIVE_NOT_SHARED')
+    if (!signal.aborted && !isEarly && (await report(check)) && !check.error) return undefined
     if (signal.aborted || stop.aborted) return check.error || undefined
-    // A cluster that starts together with its home has to wait for that only a moment.
     await sleep(systemClock, backoffMs(failures, CHECK_BACKOFF), stop)
   }
 }
