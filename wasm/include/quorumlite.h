@@ -428,8 +428,9 @@ void QL_EXPORT(ql_conn_next_statement)(sqlite3 *conn);
 
 /* Reports the tables that recently compiled statements may write: those compiled since the last call, or since the
 ** last ql_prepare began. Sets *names to the names of the tables, each followed by a 0, and returns their length in
-** bytes. Returns -1 if the statements may write anything. Temporary tables are left out, and so are statements that
-** were compiled with QL_PROFILE_INTERNAL. The names are valid until the next call for this connection. */
+** bytes. Returns -1 if the statements may write anything, and always once a trigger or a foreign key action of a shadow
+** table was compiled. Temporary tables are left out, and so are statements that were compiled with QL_PROFILE_INTERNAL.
+** The names are valid until the next call for this connection. */
 int32_t QL_EXPORT(ql_conn_take_written)(sqlite3 *conn, const char **names);
 
 /* Returns the size limit that a write has exceeded since the last call, or 0. The host needs this because

@@ -159,7 +159,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
   ql_conn *conn = context;
   (void)trigger;
   if (conn->profile == QL_PROFILE_INTERNAL || conn->trust != QL_TRUST_NONE) return SQLITE_OK;
-  ql_written_note(&conn->written, action, a, schema);
+  ql_written_note(&conn->written, action, a, b, schema);
   switch (action) {
     case SQLITE_SELECT:
     case SQLITE_READ:

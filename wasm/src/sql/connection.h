@@ -8,6 +8,8 @@
 typedef struct {
   int is_noted; /* whether the statements write anything */
   int is_any;   /* whether they may change more than rows of the tables in `names` */
+  /* Whether a trigger or a foreign key action of a shadow table was compiled. It is never cleared. */
+  int has_shadow_actions;
   uint32_t used;
   char names[1024]; /* table names, each followed by a 0 */
 } ql_written;
@@ -75,7 +77,7 @@ int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t
                          uint32_t *tail_offset);
 
 /* written-tables.c. `ql_written_note` takes the arguments of the authorizer. */
-void ql_written_note(ql_written *written, int action, const char *table, const char *schema);
+void ql_written_note(ql_written *written, int action, const char *table, const char *function, const char *schema);
 void ql_written_note_any(ql_written *written);
 void ql_written_forget(ql_written *written);
 

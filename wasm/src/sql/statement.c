@@ -89,8 +89,14 @@ static int prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags
   ql_conn *conn = ql_conn_of(db);
   int code = compile(db, sql, length, flags, stmt, tail_offset);
   if (code == SQLITE_ERROR && (*tail_offset = sequence_table_length(sql)) > 0) return SQLITE_OK;
-  if (code != SQLITE_OK || !conn) return code;
   int changed = 0;
+  /* The error may come from an outdated schema. SQLite checks that itself only for unknown names,
+  ** and not for a wrong number of columns, for example. The check discards the error's message. */
+  if (code == SQLITE_ERROR && (code = refresh_schema(db, &changed)) == SQLITE_OK) {
+    code = compile(db, sql, length, flags, stmt, tail_offset);
+  }
+  if (code != SQLITE_OK || !conn) return code;
+  changed = 0;
   code = ql_conn_limit_temp(conn);
   if (code == SQLITE_OK && conn->statement_kind == QL_STATEMENT_DESCRIBES_SCHEMA) code = refresh_schema(db, &changed);
   if (code == SQLITE_OK && !changed) return SQLITE_OK;

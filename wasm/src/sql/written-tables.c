@@ -3,16 +3,26 @@
 ** nothing here. */
 #include <string.h>
 
+#include "sql/compile-hooks.h"
 #include "sql/connection.h"
 
 #define OWN_PREFIX "sqlite_quorumlite_"
 
 void ql_written_forget(ql_written *written) {
-  written->is_any = written->is_noted = 0;
+  written->is_any = written->is_noted = written->has_shadow_actions;
   written->used = 0;
 }
 
 void ql_written_note_any(ql_written *written) { written->is_any = written->is_noted = 1; }
+
+/* A virtual table compiles its statements once, and runs them within any later statement or COMMIT.
+** Their writes to shadow tables count under the name of the virtual table. If they also write other
+** tables, nothing tells which later statements do so, and so all of them count for any table. */
+void ql_written_note_shadow_action(sqlite3 *db) {
+  ql_written *written = &ql_conn_of(db)->written;
+  written->has_shadow_actions = 1;
+  ql_written_note_any(written);
+}
 
 static void note_table(ql_written *written, const char *name) {
   written->is_noted = 1;
@@ -28,12 +38,16 @@ static void note_table(ql_written *written, const char *name) {
   written->used += (uint32_t)bytes;
 }
 
-void ql_written_note(ql_written *written, int action, const char *table, const char *schema) {
+void ql_written_note(ql_written *written, int action, const char *table, const char *function, const char *schema) {
   switch (action) {
+    case SQLITE_FUNCTION:
+      /* optimize() of FTS3 and FTS4 rewrites an index from within a SELECT. */
+      if (sqlite3_stricmp(function, "optimize") == 0) break;
+      return;
+
     case SQLITE_SELECT:
     case SQLITE_READ:
     case SQLITE_RECURSIVE:
-    case SQLITE_FUNCTION:
     case SQLITE_TRANSACTION:
     case SQLITE_SAVEPOINT:
     case SQLITE_PRAGMA: /* authorizer.c notes the PRAGMAs that write */

@@ -193,11 +193,9 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     if (this.#isInSnapshot) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'a snapshot cannot begin within a snapshot')
     }
-    const pin = 'SELECT 1 FROM sqlite_schema LIMIT 1'
-    const connection = this.read(pin, (fresh) => {
+    const connection = this.read('BEGIN', (fresh) => {
       fresh.begin('deferred')
-      // A deferred transaction opens its snapshot at its first read.
-      fresh.cached(pin).get()
+      fresh.refresh()
       return fresh
     })
     this.#isInSnapshot = true

@@ -201,7 +201,7 @@ function connector(
 
 function isAlive(connection: Connection): boolean {
   try {
-    connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+    connection.refresh()
     return true
   } catch (error) {
     if (isGone(error)) return false

@@ -17,9 +17,8 @@ export function describeStatement(
   connection: Connection,
   { sql, describeTables }: StatementText,
 ): Uint8Array {
-  // This read refreshes the schema: SQLite notices a schema change of another connection only when
-  // a statement reads the database.
-  connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+  // SQLite notices a schema change of another connection only when a statement runs.
+  connection.refresh()
   let description: StatementDescription | undefined
   for (const statement of connection.statements(sql, { hostControl: true })) {
     if (description) throw notOneStatement()

@@ -25,8 +25,7 @@ export function beginSnapshot(
     const connection = pool.acquire(options)
     try {
       connection.begin('deferred')
-      // A deferred transaction opens its snapshot with its first read.
-      connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+      connection.refresh()
       const seen = pool.stores.map((store) => ({
         id: store.address.id,
         version: store.committedVersion,

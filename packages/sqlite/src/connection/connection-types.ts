@@ -97,6 +97,11 @@ export interface Connection extends Disposable {
 
   /** Begins a transaction, also if the profile refuses BEGIN in SQL text. Default: immediate. */
   begin(mode?: 'deferred' | 'immediate'): void
+  /**
+   * Reads the database, as every query does at its start. That loads the schema if it has changed,
+   * and begins the snapshot of a deferred transaction. Throws SqliteError.
+   */
+  refresh(): void
   commit(): void
   /** Does nothing outside a transaction, or if the connection is closed. */
   rollback(): void

@@ -189,6 +189,10 @@ export class WasmConnection implements Connection, StatementConnection {
     this.controlTransaction(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN DEFERRED')
   }
 
+  refresh(): void {
+    this.cached('SELECT 1').get()
+  }
+
   commit(): void {
     this.controlTransaction('COMMIT')
   }
