@@ -79,3 +79,4 @@ export {
   parseStatement,
   type SettingChange,
 } from './sql-text/parse-sql.ts'
+export type { HandleSettings } from './sql-text/handle-settings.ts'

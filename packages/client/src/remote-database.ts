@@ -166,9 +166,12 @@ export class RemoteDatabase implements Database {
     return database instanceof RemoteDatabase ? database.context : undefined
   }
 
-  /** Creates the PRAGMA settings of an adapter, which inherit those of its database. */
-  static deriveSettings(database: Database): HandleSettings {
-    return new HandleSettings(database instanceof RemoteDatabase ? database.#settings : undefined)
+  /**
+   * Returns the PRAGMA settings of a handle; undefined if `database` is only a wrapper around a
+   * handle of the driver.
+   */
+  static settingsOf(database: Database): HandleSettings | undefined {
+    return database instanceof RemoteDatabase ? database.#settings : undefined
   }
 
   /**

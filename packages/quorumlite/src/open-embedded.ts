@@ -20,6 +20,7 @@ import {
 import { createIdentity, type Dialer } from '@quorumlite/transport'
 import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
 import type { NodeArchiver } from './archive/start-node-archiver.ts'
+import { DatabaseHandles } from './database-handles.ts'
 import { createLocalDatabase } from './local/local-database.ts'
 import { InProcessTransport } from './in-process-transport.ts'
 import { knownAddresses } from './known-addresses.ts'
@@ -160,7 +161,7 @@ export class EmbeddedNode implements Quorumlite {
   readonly #node: MonitoredNode
   readonly localDatabases: LocalDatabases
   readonly #options: OpenOptions
-  readonly #databases = new Map<string, EmbeddedDatabase>()
+  readonly #databases = new DatabaseHandles((name) => this.#createDatabase(name))
   readonly #release: () => Promise<void>
   #closing: Promise<CloseResult> | undefined
 
@@ -203,12 +204,7 @@ export class EmbeddedNode implements Quorumlite {
   }
 
   database(name: string): EmbeddedDatabase {
-    let database = this.#databases.get(name)
-    if (!database) {
-      database = this.#createDatabase(name)
-      this.#databases.set(name, database)
-    }
-    return database
+    return this.#databases.get(name)
   }
 
   async close(options?: StopOptions): Promise<CloseResult> {

@@ -107,7 +107,8 @@ export interface Quorumlite extends AsyncDisposable {
   readonly metrics: ReadMetrics
   /**
    * Returns a handle for the database with this name. It sends no request, so it does not check
-   * that the database exists.
+   * that the database exists. A name always gives the same handle, which takes no memory while it is
+   * unused, unless it has changed a PRAGMA setting or has a connection of `local`.
    *
    * @throws QuorumliteError INVALID_NAME
    * @example

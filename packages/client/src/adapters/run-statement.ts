@@ -7,7 +7,7 @@ import type { BeginOptions, QueryOptions } from '../api/options.ts'
 import { RemoteDatabase } from '../remote-database.ts'
 import { TransactionLevel } from '../transactions/transaction-level.ts'
 import { NO_RESULT, type RunResult } from '../sql-session/session-options.ts'
-import { HANDLE_SETTINGS, keepingForeignKeys } from '../sql-text/handle-settings.ts'
+import { HANDLE_SETTINGS, HandleSettings, keepingForeignKeys } from '../sql-text/handle-settings.ts'
 import { parseSql } from '../sql-text/parse-sql.ts'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
 
@@ -78,7 +78,7 @@ export function toAdapterSettings(database: Database, given: AdapterOptions): Ad
   const options = {
     ...(given.consistency === 'stale' && { readFrom: 'any' as const }),
     ...given,
-    [HANDLE_SETTINGS]: RemoteDatabase.deriveSettings(database),
+    [HANDLE_SETTINGS]: new HandleSettings(RemoteDatabase.settingsOf(database)),
   }
   const roundsIntegers = !given.integers && RemoteDatabase.integersOf(database) === 'number'
   return { options: roundsIntegers ? { ...options, integers: 'mixed' } : options, roundsIntegers }

@@ -159,10 +159,10 @@ export interface LocalDatabases {
    */
   connect(database: string): Connection
   /**
-   * Has to be called before each use of connections that are kept open. They then count against
+   * Has to be called after each use of connections to this database that are kept open. They then count against
    * `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close them.
    */
-  touch?(owner: ConnectionOwner): void
+  touch?(database: string, owner: ConnectionOwner): void
   /**
    * The id of the copy that the node serves under this name now, if any. An open connection does
    * not notice that its database has moved.

@@ -1,15 +1,28 @@
 import { type Clock, Wakeup } from '@quorumlite/runtime'
-import { BudgetedReader, ConnectionBudget, type DatabaseAddress } from '@quorumlite/sql'
+import {
+  BudgetedReader,
+  ConnectionBudget,
+  type ConnectionOwner,
+  type DatabaseAddress,
+} from '@quorumlite/sql'
 import type { SqlSupervisor, StoreListener, StoreState } from '@quorumlite/sql/service'
-import type { Connection, ReaderEngine } from '@quorumlite/sqlite'
+import type { Connection, PageStore, ReaderEngine } from '@quorumlite/sqlite'
 import type { LocalDatabases } from '../api/node.ts'
 import { CALLING_THREAD_BYTES_MAX, type PublishedDatabases } from './calling-thread-reader.ts'
-import { absent, closed, notFound } from './local-databases.ts'
+import { closed } from './local-databases.ts'
+import { StoreDirectory } from './store-directory.ts'
+
+interface InlineStore {
+  readonly store: PageStore
+  readonly address: DatabaseAddress
+  /** The owners of connections are kept as long as the store, which closes those connections. */
+  readonly owners: Set<ConnectionOwner>
+}
 
 /** The databases of a node whose SQL worker runs in the calling thread. */
 export class InlineDatabases implements LocalDatabases, PublishedDatabases, StoreListener {
   publishedIndex = 0
-  readonly #stores = new Map<string, { store: StoreState; address: DatabaseAddress }>()
+  readonly #stores = new StoreDirectory<InlineStore>()
   readonly #publication: Wakeup
   readonly #openReader: SqlSupervisor['openLocalReader']
   readonly #connectionBytesMax: number
@@ -30,7 +43,7 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
   onStore(database: number, name: string, store: StoreState): void {
     this.#current?.reader.forget(database)
     const address = { kind: 'databaseAddress', database, name, store: store?.address } as const
-    this.#stores.set(name, { store, address })
+    this.#stores.update(name, store && { store, address, owners: new Set() })
   }
 
   onPublished(index: number): void {
@@ -44,19 +57,19 @@ export class InlineDatabases implements LocalDatabases, PublishedDatabases, Stor
 
   connect(database: string): Connection {
     if (this.#closed) throw closed()
-    const found = this.#stores.get(database)
-    if (!found?.store) throw found ? absent(database) : notFound(database)
-    return found.store.connect({ view: 'committed', profile: 'reader' })
+    return this.#stores.get(database).store.connect({ view: 'committed', profile: 'reader' })
+  }
+
+  touch(database: string, owner: ConnectionOwner): void {
+    this.#stores.find(database)?.owners.add(owner)
   }
 
   idOf(database: string): number | undefined {
-    const found = this.#stores.get(database)
-    return found?.store && found.address.database
+    return this.#stores.find(database)?.address.database
   }
 
   addressOf(name: string): DatabaseAddress | undefined {
-    const found = this.#closed ? undefined : this.#stores.get(name)
-    return found?.store && found.address
+    return this.#closed ? undefined : this.#stores.find(name)?.address
   }
 
   get reader(): BudgetedReader | undefined {

@@ -29,6 +29,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { DEFAULT_NODE_LIMITS } from '../api/resolve-limits.ts'
 import type { LocalDatabases } from '../api/node.ts'
 import { CALLING_THREAD_BYTES_MAX, type PublishedDatabases } from './calling-thread-reader.ts'
+import { absent, StoreDirectory } from './store-directory.ts'
 
 const TIME_LIMIT_MS = 1_000
 /**
@@ -78,12 +79,14 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   readonly #publications: Publications
   readonly #limits: LocalLimits
   readonly #functions: readonly FunctionDefinition[]
-  readonly #directory = new StoreDirectory()
+  readonly #directory = new StoreDirectory<OpenAddress>()
   readonly #publication = new Wakeup(systemClock)
   readonly #pageSource: PageSource | undefined
   #current: SharedMemoryDatabases | undefined
   /** The request id of the last `attach`, which supersedes earlier ones. */
   #attempt = 0
+  /** The number of addresses that the SQL worker has reported. */
+  #addressCount = 0
   #onAnswer: (answer: AddressReport | undefined) => void = () => undefined
   #closed = false
 
@@ -142,12 +145,12 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
     throw new QuorumliteError('UNAVAILABLE', 'SQLite is being restarted after a failure')
   }
 
-  touch(owner: ConnectionOwner): void {
-    this.#current?.connections.touch(owner)
+  touch(database: string, owner: ConnectionOwner): void {
+    this.#current?.touch(database, owner)
   }
 
   idOf(database: string): number | undefined {
-    if (!this.#publications.areAllAnnouncements(this.#directory.updates)) this.receivePending()
+    if (!this.#publications.areAllAnnouncements(this.#addressCount)) this.receivePending()
     return this.#directory.find(database)?.database
   }
 
@@ -166,7 +169,7 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   }
 
   addressOf(name: string): DatabaseAddress | undefined {
-    if (this.#closed || !this.#publications.areAllAnnouncements(this.#directory.updates))
+    if (this.#closed || !this.#publications.areAllAnnouncements(this.#addressCount))
       return undefined
     return this.#directory.find(name)
   }
@@ -200,8 +203,11 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   }
 
   #onAddress(address: DatabaseAddress): void {
-    this.#directory.update(address)
-    this.#current?.budgeted.forget(address.database)
+    const { database, name, store } = address
+    this.#addressCount++
+    this.#directory.update(name, store && { ...address, store })
+    this.#current?.budgeted.forget(database)
+    this.#current?.closeIfOutdated(name)
   }
 
   #reattach(): void {
@@ -216,34 +222,14 @@ class AttachedDatabases implements LocalDatabases, PublishedDatabases, SqlWorker
   }
 }
 
-/** The addresses of the databases in the memory of the SQL worker, by name. */
-class StoreDirectory {
-  readonly #stores = new Map<string, DatabaseAddress>()
-  /** The number of reports of the SQL worker that the directory has got. */
-  updates = 0
+/** The address of a database that has a store. */
+type OpenAddress = DatabaseAddress & { readonly store: StoreAddress }
 
-  update(address: DatabaseAddress): void {
-    this.updates++
-    this.#stores.set(address.name, address)
-  }
-
-  /**
-   * Returns the address of the database with this name.
-   *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, UNAVAILABLE
-   */
-  get(name: string): DatabaseAddress & { readonly store: StoreAddress } {
-    const found = this.#stores.get(name)
-    if (!found) throw notFound(name)
-    const { store } = found
-    if (!store) throw absent(name)
-    return { ...found, store }
-  }
-
-  find(name: string): DatabaseAddress | undefined {
-    const found = this.#stores.get(name)
-    return found?.store && found
-  }
+/** A store that `db.local` has opened, with the owners of its connections. */
+interface OpenedStore {
+  readonly id: number
+  readonly store: ReaderStore
+  readonly owners: Set<ConnectionOwner>
 }
 
 /** The connection to the SQL worker. */
@@ -260,19 +246,19 @@ interface SqlWorkerPort {
 class SharedMemoryDatabases {
   readonly budgeted: BudgetedReader
   /** Covers the connections of `budgeted` and of `db.local`. */
-  readonly connections: ConnectionBudget
+  readonly #connections: ConnectionBudget
   readonly #engine: ReaderEngine
   readonly #reader: number
-  readonly #directory: StoreDirectory
+  readonly #directory: StoreDirectory<OpenAddress>
   readonly #worker: SqlWorkerPort
   readonly #timeLimitMs: number
-  readonly #opened = new Map<string, { id: number; store: ReaderStore }>()
+  readonly #opened = new Map<string, OpenedStore>()
 
   constructor(
     engine: ReaderEngine,
     reader: number,
     versions: VersionHistory,
-    directory: StoreDirectory,
+    directory: StoreDirectory<OpenAddress>,
     worker: SqlWorkerPort,
     { timeLimitMs, connectionMemoryBytes }: LocalLimits,
   ) {
@@ -281,8 +267,13 @@ class SharedMemoryDatabases {
     this.#directory = directory
     this.#worker = worker
     this.#timeLimitMs = timeLimitMs
-    this.connections = new ConnectionBudget(engine, connectionMemoryBytes)
-    this.budgeted = new BudgetedReader(engine, versions, this.connections, CALLING_THREAD_BYTES_MAX)
+    this.#connections = new ConnectionBudget(engine, connectionMemoryBytes)
+    this.budgeted = new BudgetedReader(
+      engine,
+      versions,
+      this.#connections,
+      CALLING_THREAD_BYTES_MAX,
+    )
   }
 
   get isClosed(): boolean {
@@ -309,13 +300,28 @@ class SharedMemoryDatabases {
     }
   }
 
+  touch(database: string, owner: ConnectionOwner): void {
+    if (this.#opened.get(database)?.owners.add(owner)) this.#connections.touch(owner)
+  }
+
+  /** Frees the connections of `db.local` to a database that was dropped or replaced. */
+  closeIfOutdated(database: string): void {
+    if (this.#opened.get(database)?.id === this.#directory.find(database)?.store.id) return
+    // An SQL function may have caused this call, and its connection must stay open until it returns.
+    if (this.#engine.isInFunction) queueMicrotask(() => this.closeIfOutdated(database))
+    else this.#close(database)
+  }
+
   close(): void {
     this.#engine[Symbol.dispose]()
     this.#worker.send({ kind: 'detachReader', reader: this.#reader })
   }
 
   #close(database: string): void {
-    if (!this.#engine.closed) this.#opened.get(database)?.store[Symbol.dispose]()
+    const opened = this.#opened.get(database)
+    if (!opened) return
+    if (!this.#engine.closed) opened.store[Symbol.dispose]()
+    for (const owner of opened.owners) this.#connections.forget(owner)
     this.#opened.delete(database)
   }
 
@@ -333,22 +339,13 @@ class SharedMemoryDatabases {
       }
       this.#close(database)
       const store = this.#engine.open(address)
-      this.#opened.set(database, { id: address.id, store })
+      this.#opened.set(database, { id: address.id, store, owners: new Set() })
       return store
     } catch (cause) {
       if (cause instanceof ClosedError) return undefined
       throw absent(database, cause)
     }
   }
-}
-
-export function notFound(database: string): QuorumliteError {
-  return new QuorumliteError('DATABASE_NOT_FOUND', `this node has no database ${database}`)
-}
-
-export function absent(database: string, cause?: unknown): QuorumliteError {
-  const message = `this node has no database ${database} at the moment: it was dropped, or is being replaced by a snapshot`
-  return new QuorumliteError('UNAVAILABLE', message, { cause })
 }
 
 export function closed(): QuorumliteError {

@@ -41,7 +41,7 @@ export function createLocalCopy(
         connections.push(new WeakRef(connection))
         return connection
       },
-      touch: (owner) => started().localDatabases.touch?.(owner),
+      touch: (database, owner) => started().localDatabases.touch?.(database, owner),
       close: () => undefined,
     },
     integers,

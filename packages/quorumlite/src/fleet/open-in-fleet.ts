@@ -19,6 +19,7 @@ import {
 } from '@quorumlite/node'
 import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import { DatabaseHandles } from '../database-handles.ts'
 import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
 import type { FleetOptions } from './fleet-layout.ts'
@@ -125,7 +126,7 @@ class FleetMember implements Quorumlite {
   readonly db: EmbeddedDatabase
   readonly failed: Promise<Error>
   readonly #parts: MemberParts
-  readonly #databases = new Map<string, EmbeddedDatabase>()
+  readonly #databases = new DatabaseHandles((name) => this.#createDatabase(name))
   readonly #stop = new AbortScope()
   #node: EmbeddedNode | undefined
   #failure: Error | undefined
@@ -169,9 +170,7 @@ class FleetMember implements Quorumlite {
   }
 
   database(name: string): EmbeddedDatabase {
-    const database = this.#databases.get(name) ?? this.#createDatabase(name)
-    this.#databases.set(name, database)
-    return database
+    return this.#databases.get(name)
   }
 
   async close(options?: StopOptions): Promise<CloseResult> {

@@ -250,9 +250,9 @@ class NodeLocalDatabase implements ConnectedLocalDatabase {
     this.#assertReadable()
     this.#reads++
     try {
-      this.#databases.touch?.(this)
       return this.#retryReplaced(sql, attempt)
     } finally {
+      this.#databases.touch?.(this.#name, this)
       this.#reads--
     }
   }

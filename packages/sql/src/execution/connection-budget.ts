@@ -35,7 +35,7 @@ export class ConnectionBudget {
     this.#isMemoryLow = isMemoryLow
   }
 
-  /** Has to be called before `owner` opens or uses a connection. It may close those of others. */
+  /** Has to be called whenever `owner` uses its connections. It may close those of others. */
   touch(owner: ConnectionOwner): void {
     if (this.#last !== owner) {
       this.#last = owner
