@@ -2,14 +2,15 @@ import type { Result, Suite } from '../suite.ts'
 import { capture } from './feed/capture.ts'
 import { duckDB } from './feed/duckdb.ts'
 import { liveQueries } from './feed/live-queries.ts'
+import { outbox } from './feed/outbox.ts'
 import { readReplicas } from './feed/read-replicas.ts'
 
 /** Each part is a file in feed/. It starts no cluster unless `--only` selects one of its rows. */
-const PARTS: readonly Suite['run'][] = [capture, liveQueries, readReplicas, duckDB]
+const PARTS: readonly Suite['run'][] = [capture, liveQueries, readReplicas, duckDB, outbox]
 
 export const feed: Suite = {
   name: 'feed',
-  summary: 'the cost of the change feed and of live queries, and reads on a read replica',
+  summary: 'the cost of the change feed and of live queries, reads on a read replica, the outbox',
   async run(options) {
     const results: Result[] = []
     for (const part of PARTS) results.push(...(await part(options)))

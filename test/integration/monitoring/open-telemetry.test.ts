@@ -8,6 +8,7 @@ import {
   type ReadableSpan,
 } from '@opentelemetry/sdk-trace-base'
 import { RawNode } from '@quorumlite/raft'
+import { deliverMessages, message, OUTBOX_SCHEMA } from 'quorumlite/changes'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, expect, test, vi } from 'vitest'
 
@@ -122,6 +123,17 @@ test('the SDK collects the current metrics of the node', async () => {
   expect(await read('quorumlite_is_leader')).toBe(1)
 })
 
+test('the backlog of the outbox is a gauge', async () => {
+  await db.execute(OUTBOX_SCHEMA)
+  await db.batch([1, 2].map((n) => message(db, 'withoutHandler', n)))
+  await using _delivery = await deliverMessages(db.client, {}, { onError: () => undefined })
+  const { resourceMetrics } = await reader.collect()
+  const gauge = resourceMetrics.scopeMetrics
+    .flatMap((scope) => scope.metrics)
+    .find(({ descriptor }) => descriptor.name === 'quorumlite_outbox_backlog_messages')
+  expect(gauge?.dataPoints).toMatchObject([{ value: 2 }])
+})
+
 test('`tracing: false` creates no spans', async () => {
   await using quiet = await createTestDatabase({ client: { tracing: false } })
   expect(await spansOf(() => quiet.transaction((tx) => tx.query('select 1')))).toEqual([])
@@ -134,8 +146,9 @@ test('a node that has failed is reported as neither ready nor leading', async ()
   })
   db.execute('insert into t values (2, 2)').catch(() => undefined)
   const values = async (): Promise<unknown[]> =>
-    (await reader.collect()).resourceMetrics.scopeMetrics[0]!.metrics.filter(({ descriptor }) =>
-      /^quorumlite_(ready|is_leader)$/.test(descriptor.name),
-    ).map(({ dataPoints }) => dataPoints[0]!.value)
+    (await reader.collect()).resourceMetrics.scopeMetrics
+      .flatMap((scope) => scope.metrics)
+      .filter(({ descriptor }) => /^quorumlite_(ready|is_leader)$/.test(descriptor.name))
+      .map(({ dataPoints }) => dataPoints[0]!.value)
   await expect.poll(values).toEqual([0, 0])
 })

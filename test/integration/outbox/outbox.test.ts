@@ -6,7 +6,7 @@ import {
   type MessageHandlers,
   OUTBOX_SCHEMA,
 } from '@quorumlite/feed'
-import type { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { RemoteDatabase } from '../../../packages/client/src/remote-database.ts'
 import { startTenants } from '../access/tenants.ts'
@@ -66,6 +66,75 @@ test('a failing message is parked and reported once, and arrives when its error 
   await run(shop.execute('update quorumlite_outbox set error = null'))
   expect(await log()).toEqual([2, 1])
   expect(await outbox(shop)).toEqual([])
+})
+
+test('a backlog is delivered in few transactions, around messages that fail or have arrived', async () => {
+  const { root, run, shop, errors, start, send, log, outbox } = await setUp()
+  const values = Array.from({ length: 1000 }, (_, v) => v)
+  await send(shop, ...values.slice(0, 700), 5, { is: 'no parameter' }, ...values.slice(700))
+  const [arrived] = await run(shop.query(`select id from quorumlite_outbox where payload = '300'`))
+  await run(
+    root.execute(
+      sql`insert into quorumlite_inbox (source, id) values ('shop', ${arrived!['id']!})`,
+    ),
+  )
+  const sequence = async () =>
+    (await run(root.databases())).find(({ name }) => name === 'main')!.sequence
+  const before = await sequence()
+  await start()
+  expect(await log()).toEqual(values.filter((v) => v !== 300))
+  expect(await outbox(shop)).toEqual(['CONSTRAINT_PRIMARYKEY', 'PARAMETER_TYPE'])
+  expect(errors).toHaveLength(2)
+  expect((await sequence()) - before).toBeLessThan(40)
+})
+
+test('messages keep their order across targets, and large ones are read a few at a time', async () => {
+  const { run, shop, bank, errors, start, send, settled } = await setUp()
+  await run(bank.execute('create table log (source, v primary key)'))
+  const values = Array.from({ length: 40 }, (_, v) => v)
+  await send(shop, ...values.map((v) => [v, 'x'.repeat(v < 30 ? 0 : 400_000)]))
+  const batch = vi.spyOn(RemoteDatabase.prototype, 'batch')
+  onTestFinished(() => batch.mockRestore())
+  const add = ([v]: [number]) => ({
+    database: v % 5 < 3 ? 'main' : 'bank',
+    statements: [{ sql: 'insert into log values (0, ?)', params: [v] }],
+  })
+  await start({ add } as MessageHandlers)
+  expect(await settled(bank, 'select count(*) from log')).toEqual([16])
+  const statements = batch.mock.calls.flatMap(([all]) => all.slice(2) as { params: number[] }[])
+  expect(statements.flatMap(({ params }) => params)).toEqual(values)
+  expect(errors).toEqual([])
+})
+
+test('a batch that exceeds the time limit is repeated in smaller ones', async () => {
+  const { cluster, shop, start, send, log } = await setUp()
+  const values = Array.from({ length: 20 }, (_, v) => v)
+  await send(shop, ...values)
+  const { batch } = RemoteDatabase.prototype
+  const spy = vi.spyOn(RemoteDatabase.prototype, 'batch')
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementation(function (this: RemoteDatabase, statements) {
+    if (statements.length > 5) return Promise.reject(new QuorumliteError('TIMEOUT', 'too slow'))
+    return batch.call(this, statements)
+  })
+  await start()
+  await cluster.clock.advance(10_000)
+  expect(await log()).toEqual(values)
+})
+
+test('the backlog counts the waiting messages of all databases, and no parked ones', async () => {
+  const { run, shop, bank, add, start, send, log } = await setUp()
+  const delivery = await start()
+  await run(shop.batch([1, 1].map((v) => message(shop, 'add', v))))
+  for (const db of [shop, bank]) await run(db.execute(message(db, 'unknown', db.name)))
+  await send(shop, 2)
+  await log()
+  expect(await run(delivery.backlog())).toBe(3)
+  await start({ add, unknown: add })
+  await log()
+  expect(await run(delivery.backlog())).toBe(0)
+  await run(delivery.close())
+  await expect(delivery.backlog()).rejects.toMatchObject({ code: 'CLOSED' })
 })
 
 test('a kind without a handler holds up only its source, until a newer process has one', async () => {

@@ -55,7 +55,7 @@ test.each(seeds(RUNS))('each message takes effect once and in order, seed %i', a
         {
           numbered: ({ n, to }, from) => {
             // The process ends before, during or after the writes of this message.
-            if (isSending && !isDoomed && random.next() < 0.15) {
+            if (isSending && !isDoomed && random.next() < 0.05) {
               isDoomed = true
               abandoned++
               clock.setTimer(random.next() * 4, () => void kill())
@@ -75,8 +75,10 @@ test.each(seeds(RUNS))('each message takes effect once and in order, seed %i', a
   const send = async (name: string): Promise<void> => {
     const db = database(name)
     for (let n = 0; isSending;) {
-      const statements = Array.from({ length: randomInteger(random, 1, 4) }).flatMap(() => {
-        const to = pick(NAMES)
+      let to = pick(NAMES)
+      const statements = Array.from({ length: randomInteger(random, 1, 12) }).flatMap(() => {
+        // Consecutive messages to one target share a transaction.
+        if (random.next() < 0.3) to = pick(NAMES)
         const numbered = message<Messages>(db, 'numbered', { n: ++n, to })
         return [sql`insert into sent values (${n}, ${to})`, numbered]
       })

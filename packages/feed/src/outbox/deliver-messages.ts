@@ -4,9 +4,16 @@
 // Processes need no lease, because a race is harmless (see deliver-oldest.ts). To save the work of
 // racing, a process that has lost its last race gives the others a head start.
 
+import type { MeterProvider, ObservableCallback } from '@opentelemetry/api'
 import type { Client, Database } from '@quorumlite/client'
-import { Deadline, originOf, Semaphore, requireAllDatabases } from '@quorumlite/client/internal'
-import { backoffMs } from '@quorumlite/runtime'
+import {
+  Deadline,
+  findOpenTelemetryProvider,
+  originOf,
+  Semaphore,
+  requireAllDatabases,
+} from '@quorumlite/client/internal'
+import { backoffMs, type Clock } from '@quorumlite/runtime'
 import {
   checkOption,
   checkOptions,
@@ -16,7 +23,12 @@ import {
   rule,
 } from '@quorumlite/wire'
 import { watchAllCommits } from '../commit-watch.ts'
-import { deliverOldest, type DeliveryParts, type MessageHandlers } from './deliver-oldest.ts'
+import {
+  countWaiting,
+  deliverOldest,
+  type DeliveryParts,
+  type MessageHandlers,
+} from './deliver-oldest.ts'
 
 export interface MessageDeliveryOptions {
   /**
@@ -40,6 +52,18 @@ export interface MessageDelivery extends AsyncDisposable {
    */
   readonly failed: Promise<QuorumliteError>
   /**
+   * Counts the messages that wait for their delivery, by any process, in all databases. Parked ones
+   * do not count. It takes one query for each database with messages. With OpenTelemetry, the gauge
+   * `quorumlite_outbox_backlog_messages` has the same number.
+   *
+   * @throws QuorumliteError the errors of a query, such as NO_LEADER and TIMEOUT; the error that has
+   * ended the delivery
+   * @example
+   * const delivery = await deliverMessages(client, {})
+   * console.log(`${await delivery.backlog()} messages are waiting`)
+   */
+  backlog(): Promise<number>
+  /**
    * Waits for the messages that are being delivered, and leaves the rest to other processes.
    * Closing again has no further effect.
    *
@@ -58,6 +82,12 @@ const OPTIONS_RULE = rule.object<MessageDeliveryOptions>({
 })
 /** How many databases a process serves at once. As many again may be repeating a failed attempt. */
 const CONCURRENCY = 16
+/**
+ * The batches of a database begin with one message, and double up to this number while they take
+ * less than `BATCH_MS`. So slow messages neither exceed a time limit nor hold up other sources.
+ */
+const BATCH_MESSAGES_MAX = 1024
+const BATCH_MS = 1000
 const HEAD_START_MS = 500
 const BACKOFF = { firstMs: 250, maxMs: 30_000 }
 /** The name of the task that lists the databases. No database can have this name. */
@@ -103,6 +133,7 @@ class Delivery implements MessageDelivery {
   readonly #client: Databases
   readonly #parts: DeliveryParts
   readonly #onError: MessageDeliveryOptions['onError']
+  readonly #clock: Clock
   readonly #lifetime: Deadline
   readonly #turns = new Semaphore(CONCURRENCY)
   /** Repeated attempts have their own turns, because each may last until its time limit. */
@@ -123,7 +154,8 @@ class Delivery implements MessageDelivery {
       keepMs: Math.min(durationMsOf(options.keep ?? '45 days'), Number.MAX_SAFE_INTEGER),
       onParked: (error) => this.#report(error, true),
     }
-    this.#lifetime = new Deadline({ clock: originOf(client.database('main')).clock })
+    this.#clock = originOf(client.database('main')).clock
+    this.#lifetime = new Deadline({ clock: this.#clock })
     let fail!: (error: QuorumliteError) => void
     this.failed = new Promise((resolve) => (fail = resolve))
     const notices = watchAllCommits(client as Client, {
@@ -141,6 +173,16 @@ class Delivery implements MessageDelivery {
       },
     })
     this.#lifetime.onEnd(() => notices[Symbol.dispose]())
+    this.#lifetime.onEnd(observeBacklog(this))
+  }
+
+  async backlog(): Promise<number> {
+    this.#lifetime.throwIfEnded()
+    const turns = new Semaphore(CONCURRENCY)
+    const count = (name: string): Promise<number> =>
+      turns.run(() => countWaiting(this.#parts.database(name)), this.#lifetime)
+    const counts = await Promise.all([...this.#tasks.keys()].filter((it) => it !== SCAN).map(count))
+    return counts.reduce((sum, each) => sum + each, 0)
   }
 
   async close(): Promise<void> {
@@ -170,17 +212,19 @@ class Delivery implements MessageDelivery {
   /** Works on a database until its outbox is empty. It never rejects. */
   async #runTask(name: string): Promise<void> {
     let failures = 0
+    const batch = { limit: 1 }
     let shouldWait = this.#hasLostLastRace
     do {
       try {
         if (failures > 0) await this.#lifetime.sleep(backoffMs(failures, BACKOFF))
         else if (shouldWait) await this.#lifetime.sleep(HEAD_START_MS)
         const turns = failures > 0 ? this.#retryTurns : this.#turns
-        shouldWait = await turns.run(() => this.#takeTurn(name), this.#lifetime)
+        shouldWait = await turns.run(() => this.#takeTurn(name, batch), this.#lifetime)
         failures = 0
       } catch (cause) {
         if (this.#lifetime.reason) break
         this.#due.add(name)
+        batch.limit = 1
         const subject = name === SCAN ? 'all databases' : `database '${name}'`
         const text = `the messages of ${subject} are delayed: ${(cause as Error).message}`
         this.#report(new QuorumliteError('MESSAGES_DELAYED', text, { cause }), ++failures === 1)
@@ -189,12 +233,18 @@ class Delivery implements MessageDelivery {
     this.#tasks.delete(name)
   }
 
-  /** Delivers at most one message, and resolves with whether another process was faster. */
-  async #takeTurn(name: string): Promise<boolean> {
+  /**
+   * Delivers one batch, and sets the limit of the next one. Resolves with whether another process
+   * was faster.
+   */
+  async #takeTurn(name: string, batch: { limit: number }): Promise<boolean> {
     this.#due.delete(name)
     if (name === SCAN) return this.scan().then(() => false)
-    const outcome = await deliverOldest(name, this.#parts)
+    const endMs = this.#clock.nowMs() + BATCH_MS
+    const isLate = (): boolean => this.#clock.nowMs() >= endMs
+    const outcome = await deliverOldest(name, batch.limit, isLate, this.#parts)
     if (outcome === 'empty') return false
+    batch.limit = Math.min(Math.ceil(batch.limit * (isLate() ? 0.5 : 2)), BATCH_MESSAGES_MAX)
     this.#due.add(name)
     // A restore could bring the listed checksum back, together with this message.
     this.#checksums.delete(name)
@@ -210,6 +260,26 @@ class Delivery implements MessageDelivery {
       process.emitWarning(`onError of deliverMessages has thrown ${String(thrown)}`)
     }
   }
+}
+
+/**
+ * Offers the backlog to the global MeterProvider, if there is one. Returns a function that ends
+ * this.
+ */
+function observeBacklog(delivery: MessageDelivery): () => void {
+  const provider = findOpenTelemetryProvider('metrics') as MeterProvider | undefined
+  const description = 'Messages that wait for their delivery.'
+  const gauge = provider
+    ?.getMeter('quorumlite')
+    .createObservableGauge('quorumlite_outbox_backlog_messages', { description })
+  // During an outage the gauge gets no value, and `onError` gets the cause.
+  const observe: ObservableCallback = (result) =>
+    delivery.backlog().then(
+      (count) => result.observe(count),
+      () => undefined,
+    )
+  gauge?.addCallback(observe)
+  return () => gauge?.removeCallback(observe)
 }
 
 /** A handle whose reads leave the report of a recovery to the application's own next call. */

@@ -1,6 +1,7 @@
-// Delivers one message. Any number of processes may do so at once, and may stop at any point: the
-// target records the message in its inbox in the same commit as the effect, and refuses a second
-// record. A message leaves the outbox only after that, and so before the next one is read.
+// Delivers the oldest messages of a database. Any number of processes may do so at once, and may stop
+// at any point: the target records a message in its inbox in the same commit as the effect, and
+// refuses a second record. A message leaves the outbox only after that, and takes effect only with or
+// after the messages before it.
 //
 // A tenant may have written anything into its outbox, so nothing in a row is trusted.
 
@@ -10,7 +11,10 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { mayPass } from '../reading/retrying-source.ts'
 import { PAYLOAD_BYTES_MAX } from './message.ts'
 
-/** What a message does: statements that run as one transaction in one database. */
+/**
+ * What a message does: statements that run atomically in one database. They may share their
+ * transaction with those of neighbouring messages.
+ */
 export interface MessageEffect {
   readonly database: string
   readonly statements: readonly StatementInput[]
@@ -33,83 +37,189 @@ export interface DeliveryParts {
   readonly onParked: (error: QuorumliteError) => void
 }
 
-/** `won` if this process has deleted or parked the message, `lost` if another one was faster. */
+/** `won` if this process has deleted or parked a message, `lost` if another one was faster. */
 export type DeliveryOutcome = 'empty' | 'won' | 'lost'
 
 type OutboxRow = Record<'id' | 'source' | 'kind' | 'payload', string>
+type Message = OutboxRow & MessageEffect
 
-const READ_OLDEST = `select id, source, kind, payload from quorumlite_outbox
-  where error is null order by rowid limit 1`
-/** Each delivery deletes up to eight expired records, so an inbox shrinks without a timer. */
+/** Reads at most ?1 messages. All but the first have to fit into ?2 bytes. */
+const READ_OLDEST = `with oldest as (
+    select rowid as n, 256 + ifnull(octet_length(payload), 0) as bytes from quorumlite_outbox
+    where error is null order by rowid limit ?1),
+  summed as (select n, bytes, sum(bytes) over (order by n) as total from oldest)
+  select id, source, kind, payload from quorumlite_outbox
+  where rowid in (select n from summed where total <= ?2 or total = bytes) order by rowid`
+const COUNT_WAITING = 'select count(*) as count from quorumlite_outbox where error is null'
+const PARK = 'update quorumlite_outbox set error = ? where id is ? and error is null'
+const DELETE = 'delete from quorumlite_outbox where id in (select value from json_each(?))'
+/** The key includes the source, so that no tenant can suppress a message of another one. */
+const RECORD = 'insert into quorumlite_inbox (source, id) select ?, value from json_each(?)'
+const FIND_RECORDED = `select id from quorumlite_inbox
+  where source = ? and id in (select value from json_each(?))`
+/** Each message deletes up to eight expired records, so an inbox shrinks without a timer. */
 const EXPIRE = `delete from quorumlite_inbox where received_at < unixepoch() - ? / 1000.0
-  and rowid in (select rowid from quorumlite_inbox order by rowid limit 8)`
+  and rowid in (select rowid from quorumlite_inbox order by rowid limit 8 * ?)`
 const ID_LENGTH_MAX = 64
 
-/** Delivers or parks the oldest message of a database. If it throws, a later call may succeed. */
-export async function deliverOldest(from: string, parts: DeliveryParts): Promise<DeliveryOutcome> {
-  const source = parts.database(from)
-  const row = await readOldest(source)
-  if (!row) return 'empty'
-  const subject = `message ${quote(row.id)} of kind ${quote(row.kind)}`
+/**
+ * Delivers or parks up to `limit` of the oldest messages of a database. If it throws, a later call
+ * may succeed.
+ *
+ * @param isLate returns true from the moment at which further messages should be left to a later call
+ */
+export async function deliverOldest(
+  from: string,
+  limit: number,
+  isLate: () => boolean,
+  parts: DeliveryParts,
+): Promise<DeliveryOutcome> {
+  const rows = await readOutbox<OutboxRow>(parts.database(from), READ_OLDEST, [
+    limit,
+    PAYLOAD_BYTES_MAX,
+  ])
+  if (rows.length === 0) return 'empty'
   // During a rollout, a process of the next release may have the handler.
-  if (!Object.hasOwn(parts.handlers, row.kind)) throw new Error(`${subject} has no handler`)
-  try {
-    await apply(row, from, parts)
-  } catch (cause) {
-    if (isTemporary(cause)) throw cause
-    // Only the code is stored, because the sender must not learn about the target from the text.
-    const code = cause instanceof QuorumliteError ? cause.code : 'HANDLER_FAILED'
-    const park = 'update quorumlite_outbox set error = ? where id is ? and error is null'
-    if ((await source.execute(park, [code, row.id])).changes === 0) return 'lost'
-    const text = `${subject} in database '${from}' is parked: ${String(cause)}`
-    parts.onParked(new QuorumliteError('MESSAGE_PARKED', text, { cause }))
-    return 'won'
-  }
-  const { changes } = await source.execute('delete from quorumlite_outbox where id is ?', [row.id])
-  return changes === 0 ? 'lost' : 'won'
+  const unknownAt = rows.findIndex(({ kind }) => !Object.hasOwn(parts.handlers, kind))
+  if (unknownAt === 0) throw new Error(`${describe(rows[0]!)} has no handler`)
+  const batch = new MessageBatch(from, isLate, parts)
+  return (await batch.deliver(unknownAt < 0 ? rows : rows.slice(0, unknownAt))) ? 'won' : 'lost'
 }
 
-async function readOldest(source: Database): Promise<OutboxRow | undefined> {
+/** Counts the messages of a database that are neither delivered nor parked. */
+export async function countWaiting(source: Database): Promise<number> {
+  const [row] = await readOutbox<{ count: number | bigint }>(source, COUNT_WAITING, [])
+  return Number(row?.count ?? 0)
+}
+
+async function readOutbox<T>(source: Database, sql: string, params: number[]): Promise<T[]> {
   try {
-    const options = { rowsBytesMax: PAYLOAD_BYTES_MAX + 1024 }
-    return (await source.query<OutboxRow>(READ_OLDEST, [], options))[0]
+    return await source.query<T>(sql, params, { rowsBytesMax: PAYLOAD_BYTES_MAX + 1024 })
   } catch (error) {
     if (!(error instanceof QuorumliteError)) throw error
-    if (error.code === 'DATABASE_NOT_FOUND') return undefined
-    if (error.message.includes('no such table: quorumlite_outbox')) return undefined
+    if (error.code === 'DATABASE_NOT_FOUND') return []
+    if (error.message.includes('no such table: quorumlite_outbox')) return []
     throw error
   }
 }
 
-/** Resolves when the message has taken effect, by this call or by an earlier one. */
-async function apply(row: OutboxRow, from: string, parts: DeliveryParts): Promise<void> {
-  const { id, source, kind, payload } = row
-  if (source !== from) {
-    const text = `it was sent by the database ${quote(source)}, of which this may be a copy`
-    throw new QuorumliteError('INVALID_NAME', text)
+/** Delivers messages of one source. Consecutive ones with the same target share a transaction. */
+class MessageBatch {
+  readonly #from: string
+  readonly #isLate: () => boolean
+  readonly #parts: DeliveryParts
+  /** The messages that have taken effect, by this process or by another one. */
+  readonly #delivered: Message[] = []
+  #hasParked = false
+
+  constructor(from: string, isLate: () => boolean, parts: DeliveryParts) {
+    this.#from = from
+    this.#isLate = isLate
+    this.#parts = parts
   }
-  if (typeof id !== 'string' || id.length > ID_LENGTH_MAX)
-    throw new QuorumliteError('MALFORMED', `its id is no text of up to ${ID_LENGTH_MAX} characters`)
-  const effect = parts.handlers[kind]!(JSON.parse(payload), from)
-  if (typeof effect?.database !== 'string' || !Array.isArray(effect.statements)) {
-    // The rejection of an async handler must not end the process.
-    Promise.resolve(effect).catch(() => undefined)
-    throw new TypeError('a handler has to return { database, statements }, and cannot be async')
+
+  /** Resolves with whether this process has deleted or parked any of the messages. */
+  async deliver(rows: readonly OutboxRow[]): Promise<boolean> {
+    const run: Message[] = []
+    for (const row of rows) {
+      let message: Message
+      try {
+        message = this.#toMessage(row)
+      } catch (cause) {
+        await this.#apply(run.splice(0))
+        await this.#park(row, cause)
+        continue
+      }
+      if (message.database !== run[0]?.database) await this.#apply(run.splice(0))
+      run.push(message)
+    }
+    await this.#apply(run)
+    if (this.#delivered.length === 0) return this.#hasParked
+    const source = this.#parts.database(this.#from)
+    const { changes } = await source.execute(DELETE, [idsOf(this.#delivered)])
+    return changes > 0 || this.#hasParked
   }
-  try {
-    await parts.database(effect.database).batch([
-      // The key includes the source, so that no tenant can suppress a message of another one.
-      { sql: 'insert into quorumlite_inbox (source, id) values (?, ?)', params: [from, id] },
-      { sql: EXPIRE, params: [parts.keepMs] },
-      ...effect.statements,
-    ])
-  } catch (error) {
-    const isDuplicate =
-      error instanceof QuorumliteError &&
-      error.code === 'CONSTRAINT_PRIMARYKEY' &&
-      error.details.statementIndex === 0
-    if (!isDuplicate) throw error
+
+  /** Once this is true it stays true, so no message passes one that was left out. */
+  get #hasEnded(): boolean {
+    return (this.#delivered.length > 0 || this.#hasParked) && this.#isLate()
   }
+
+  #toMessage(row: OutboxRow): Message {
+    const { id, source, kind, payload } = row
+    if (source !== this.#from) {
+      const text = `it was sent by the database ${quote(source)}, of which this may be a copy`
+      throw new QuorumliteError('INVALID_NAME', text)
+    }
+    if (typeof id !== 'string' || id.length > ID_LENGTH_MAX)
+      throw new QuorumliteError(
+        'MALFORMED',
+        `its id is no text of up to ${ID_LENGTH_MAX} characters`,
+      )
+    const effect = this.#parts.handlers[kind]!(JSON.parse(payload), source)
+    if (typeof effect?.database !== 'string' || !Array.isArray(effect.statements)) {
+      // The rejection of an async handler must not end the process.
+      Promise.resolve(effect).catch(() => undefined)
+      throw new TypeError('a handler has to return { database, statements }, and cannot be async')
+    }
+    return { ...row, database: effect.database, statements: effect.statements }
+  }
+
+  /**
+   * Applies messages that have one target. If their transaction fails, it applies each half by
+   * itself, so a message is parked only if it fails alone.
+   */
+  async #apply(run: readonly Message[]): Promise<void> {
+    if (run.length === 0 || this.#hasEnded) return
+    try {
+      await this.#parts
+        .database(run[0]!.database)
+        .batch([
+          { sql: RECORD, params: [this.#from, idsOf(run)] },
+          { sql: EXPIRE, params: [this.#parts.keepMs, run.length] },
+          ...run.flatMap(({ statements }) => statements),
+        ])
+      this.#delivered.push(...run)
+    } catch (cause) {
+      if (isTemporary(cause)) throw cause
+      if (run.length === 1 && !isDuplicate(cause)) return this.#park(run[0]!, cause)
+      if (run.length === 1) return void this.#delivered.push(...run)
+      const rest = isDuplicate(cause) ? await this.#skipRecorded(run) : run
+      const half = rest.length < run.length ? 0 : run.length >> 1
+      await this.#apply(rest.slice(0, half))
+      await this.#apply(rest.slice(half))
+    }
+  }
+
+  /** Notes the messages that their target has received before, and returns the others. */
+  async #skipRecorded(run: readonly Message[]): Promise<Message[]> {
+    const target = this.#parts.database(run[0]!.database)
+    const rows = await target.query<{ id: string }>(FIND_RECORDED, [this.#from, idsOf(run)])
+    const recorded = new Set(rows.map(({ id }) => id))
+    this.#delivered.push(...run.filter(({ id }) => recorded.has(id)))
+    return run.filter(({ id }) => !recorded.has(id))
+  }
+
+  async #park(row: OutboxRow, cause: unknown): Promise<void> {
+    if (isTemporary(cause)) throw cause
+    if (this.#hasEnded) return
+    // Only the code is stored, because the sender must not learn about the target from the text.
+    const code = cause instanceof QuorumliteError ? cause.code : 'HANDLER_FAILED'
+    const { changes } = await this.#parts.database(this.#from).execute(PARK, [code, row.id])
+    if (changes === 0) return
+    this.#hasParked = true
+    const text = `${describe(row)} in database '${this.#from}' is parked: ${String(cause)}`
+    this.#parts.onParked(new QuorumliteError('MESSAGE_PARKED', text, { cause }))
+  }
+}
+
+/** Whether `RECORD`, the first statement of a delivery, has found one of its messages in the inbox. */
+function isDuplicate(error: unknown): boolean {
+  return (
+    error instanceof QuorumliteError &&
+    error.code === 'CONSTRAINT_PRIMARYKEY' &&
+    error.details.statementIndex === 0
+  )
 }
 
 /** Whether the error concerns the cluster or the client, and not this message or its target. */
@@ -120,6 +230,14 @@ function isTemporary(error: unknown): boolean {
   if (code === 'DATABASE_FULL') return false
   const isOfClient = code === 'CLOSED' || code === 'AUTHENTICATION_FAILED'
   return isOfClient || mayBeCommitted(error) || mayPass(error)
+}
+
+function idsOf(messages: readonly Message[]): string {
+  return JSON.stringify(messages.map(({ id }) => id))
+}
+
+function describe({ id, kind }: OutboxRow): string {
+  return `message ${quote(id)} of kind ${quote(kind)}`
 }
 
 function quote(value: unknown): string {
