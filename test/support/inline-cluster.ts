@@ -64,6 +64,8 @@ export interface InlineClusterOptions {
   readonly engineNowMs?: () => number
   /** Defines the SQL function `spend(ms)`, which keeps the SQL worker busy for that virtual time. */
   readonly hasSqlTime?: boolean
+  /** The total time in which the replica worker of a machine has been active. By default none. */
+  readonly activeMs?: (machine: number) => number
   /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
   /** Entries in a block of a page map, on new disks. */
@@ -261,6 +263,7 @@ export class InlineCluster {
     machine.scratch = new SimulatedScratchDisk(() => machine.disk.freeBytes)
     const platform = {
       scratchDisk: machine.scratch,
+      readActiveMs: () => this.#options.activeMs?.(i) ?? 0,
       clock,
       engine,
       random: life,

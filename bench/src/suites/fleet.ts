@@ -1,4 +1,5 @@
 import type { Suite } from '../suite.ts'
+import { measureBusy } from './fleet/busy.ts'
 import { measureCallOverhead } from './fleet/call-overhead.ts'
 import { measureMovePauses, measureNeighbours } from './fleet/moves.ts'
 import { measurePlanner } from './fleet/planner.ts'
@@ -13,6 +14,7 @@ export const fleet: Suite = {
       ...(await measureMovePauses(options)),
       ...(await measureNeighbours(options)),
       ...(await measureShares(options)),
+      ...(await measureBusy(options)),
       ...(await measureVirtualRate(options)),
       ...(await measureCallOverhead(options)),
       ...(await measurePlanner(options)),

@@ -1646,7 +1646,7 @@ export interface ClusterLoad {
   readonly pages: number
   /** The free disk space above the reserve; absent if it is not known. */
   readonly roomPages?: number | undefined
-  /** The share of the time in which this node has run SQL, over about 15 minutes. */
+  /** The share of the time in which the databases have kept this node busy, over about 15 minutes. */
   readonly busy: number
   /** The same for each listed database. */
   readonly busyByDatabase: readonly number[]
@@ -1654,7 +1654,7 @@ export interface ClusterLoad {
   readonly accessDigest: string
   /** With the filter `name`: the principals that have a grant for that database. */
   readonly grantees: readonly string[]
-  /** The sum of the sequence numbers of all copies, which changes with each commit. */
+  /** The sum of the sequence numbers of the databases, which changes with each commit. */
   readonly commits?: number | undefined
 }
 

@@ -8,7 +8,10 @@ export interface Fill {
   readonly disk: number
   /** The number of databases, against the 10,000 that a cluster can have. */
   readonly count: number
-  /** The share of the last 15 minutes in which the leader has run SQL. */
+  /**
+   * The share of the last 15 minutes in which the leader has run SQL or has handled requests,
+   * whichever is more.
+   */
   readonly busy: number
 }
 

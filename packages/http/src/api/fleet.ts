@@ -11,7 +11,7 @@ const Usage = v.object({
   fill: Share('the highest of the next three'),
   disk: Share('the size of the databases, against that and the free disk space together'),
   count: Share('their number, against the 10,000 that a cluster can have'),
-  busy: Share('the share of the last 15 minutes in which the leader has run SQL'),
+  busy: Share('the share of the last 15 minutes in which the leader was busy'),
 })
 
 export const FleetState = v.object({

@@ -159,8 +159,9 @@ export interface LocalDatabases {
    */
   connect(database: string): Connection
   /**
-   * Has to be called after each use of connections to this database that are kept open. They then count against
-   * `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close them.
+   * Has to be called after each use of connections to this database that are kept open. They then
+   * count against `limits.experimental.connectionMemoryBytes`, and their owner may be asked to close
+   * them.
    */
   touch?(database: string, owner: ConnectionOwner): void
   /**

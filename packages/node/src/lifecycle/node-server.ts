@@ -222,6 +222,7 @@ export class NodeServer {
         audit,
         files,
         onEvent,
+        readActiveMs: platform.readActiveMs,
       })
       replica.beforeClose((reason) => listener.close(reason))
       if (wasRemoved(identity)) listener.refuseNewWork()

@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import {
   systemClock,
   systemRandom,
@@ -83,6 +84,11 @@ export interface Platform {
    */
   readonly scratchDisk?: ScratchDisk
   readonly readProcessMemory?: () => ProcessMemory
+  /**
+   * Returns the total time in which the event loop of this thread has not been idle. If absent, only
+   * SQL counts as the load of a database.
+   */
+  readonly readActiveMs?: () => number
 }
 
 /** What a node has opened on its platform. */
@@ -123,6 +129,7 @@ export const systemPlatform: Platform = {
     const { bavail, bsize } = await statfs(dataDir)
     return Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER)
   },
+  readActiveMs: () => performance.eventLoopUtilization().active,
   readProcessMemory: () => {
     const { rss, heapUsed } = process.memoryUsage()
     return { residentBytes: rss, heapBytes: heapUsed }

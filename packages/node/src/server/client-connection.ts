@@ -19,6 +19,7 @@ import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
+import type { DatabaseLoad } from './database-load.ts'
 import type { FleetHandler } from './fleet-handler.ts'
 import { handlePurgeRequest, isPurgeComplete } from './purge-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -54,6 +55,7 @@ export interface ClientConnectionOptions {
   readonly turns: ClientTurns
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
+  readonly load: DatabaseLoad
   readonly activity: ActivityHandler
   readonly archive: ArchiveMonitor
   readonly fleet: FleetHandler
@@ -98,6 +100,7 @@ export class ClientConnection implements ActiveClient {
     turns,
     metrics,
     usage,
+    load,
     activity,
     archive,
     fleet,
@@ -121,7 +124,8 @@ export class ClientConnection implements ActiveClient {
       turns,
       metrics,
       usage,
-      hasDatabase: (name) => replica.state.databases.find(name) !== undefined,
+      load,
+      findDatabase: (name) => replica.state.databases.find(name),
       requests: quotas.requests,
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,

@@ -22,33 +22,22 @@ import {
   isJoinToken,
 } from '../replica/state-machine/access-table.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
-
-/** The time that SQL has taken counts half as much after about ten minutes. */
-const DECAY_MS = 15 * 60_000
+import type { DatabaseLoad } from './database-load.ts'
 
 export class FleetHandler {
   readonly #replica: Replica
-  /** For each database that has run SQL on this node: the share of the time, as of `atMs`. */
-  readonly #busy = new WeakMap<Database, { share: number; atMs: number }>()
+  readonly #load: DatabaseLoad
   #digests: { revision: object; byName: Map<string, string>; all: string } | undefined
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, load: DatabaseLoad) {
     this.#replica = replica
-    replica.sql.on('sqlTime', ({ times }) => {
-      if (!replica.state.fleet) return
-      const atMs = replica.clock.nowMs()
-      for (const { database: id, ms } of times) {
-        const database = replica.state.databases.get(id)
-        if (database)
-          this.#busy.set(database, { share: this.#busyOf(database, atMs) + ms / DECAY_MS, atMs })
-      }
-    })
+    this.#load = load
   }
 
   /** Returns the parts of the answer to a `listDatabases` that has the field `copies`. */
   listCopies(request: ListDatabasesRequest): Omit<DatabaseList, 'position' | 'databasePagesMax'> {
     const { copies, name } = request
-    const { state, clock } = this.#replica
+    const { state } = this.#replica
     const { databases, access, fleet, clusterVersion, termStarts } = state
     const candidates = name
       ? databases.copiesOf(name)
@@ -58,12 +47,12 @@ export class FleetHandler {
           ? [...databases.unsettled]
           : []
     const listed = candidates.filter((it) => !it.provisional && it.name !== DIRECTORY_DATABASE)
-    const nowMs = clock.nowMs()
     const { diskFreeBytes, diskReserveBytes } = this.#replica.status({
       withoutDatabases: true,
     }).storage
     // A request for one name precedes each read that attaches a mirror, so it skips the sums.
-    const all = name ? [] : [...databases.all()]
+    const serving = name ? [] : [...databases.all()].filter((it) => !databases.isHidden(it))
+    const { busy, busyOf } = this.#load.measure(serving)
     const load = {
       databases: databases.size,
       pages: databases.pageCount,
@@ -71,14 +60,11 @@ export class FleetHandler {
         diskFreeBytes === undefined
           ? undefined
           : Math.max(0, Math.floor((diskFreeBytes - diskReserveBytes) / PAGE_BYTES)),
-      busy: all.reduce(
-        (sum, it) => sum + (databases.isHidden(it) ? 0 : this.#busyOf(it, nowMs)),
-        0,
-      ),
-      busyByDatabase: listed.map((it) => this.#busyOf(it, nowMs)),
+      busy,
+      busyByDatabase: listed.map(busyOf),
       accessDigest: name ? '' : this.#digestsOf(access).all,
       grantees: name ? access.granteesOf(name) : [],
-      commits: all.reduce((sum, { sequence }) => sum + sequence, 0),
+      commits: serving.reduce((sum, { sequence }) => sum + sequence, 0),
     }
     return {
       databases: listed.map((it) => this.#withPlacement(it)),
@@ -110,11 +96,6 @@ export class FleetHandler {
     const { placement = { state: 'active', generation: 0, revision: 0, changedAtMs: 0 } } = database
     const identity = identityOf(this.#replica.state.clusterId, database)
     return { ...database, placement: { ...placement, identity } }
-  }
-
-  #busyOf(database: Database, nowMs: number): number {
-    const busy = this.#busy.get(database)
-    return busy ? busy.share * Math.exp((busy.atMs - nowMs) / DECAY_MS) : 0
   }
 
   /** The digests of the principals and of all together. They do not depend on any order. */

@@ -18,10 +18,12 @@ import {
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Usage, UsageAccount } from '../monitoring/principal-usage.ts'
+import type { Database } from '../replica/state-machine/database-catalog.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation-types.ts'
 import type { Login } from './access/login-identity.ts'
 import { redact } from './access/redact-response.ts'
 import { type ClientTurns, StreamTasks } from './client-turns.ts'
+import type { DatabaseLoad } from './database-load.ts'
 import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
@@ -169,8 +171,9 @@ export interface ResponseStreamOptions {
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
   readonly usage: Usage | undefined
-  /** Whether a database exists. Only existing databases get a usage account. */
-  readonly hasDatabase: (name: string) => boolean
+  readonly load: DatabaseLoad
+  /** Finds a database by its name. Only existing databases get a usage account. */
+  readonly findDatabase: (name: string) => Database | undefined
   readonly requests: Quota
   readonly unreadBytes: Quota
   readonly unreadTimeoutMs: number
@@ -250,10 +253,12 @@ export class ResponseStream implements WriteOrigin {
     countsAs: Responder['countsAs'],
     receivedBytes: number,
   ): void {
-    const { usage, hasDatabase, login } = this.#options
+    const { usage, load, findDatabase, login } = this.#options
     responder.database = database
     responder.countsAs = countsAs
-    if (!usage || !hasDatabase(database)) return
+    const found = findDatabase(database)
+    if (found) load.addRequest(found, responder.count, responder.startedMs)
+    if (!usage || !found) return
     responder.account = usage.accountOf(database, login.principal, responder.startedMs)
     responder.account.receivedBytes += receivedBytes
   }

@@ -22,6 +22,7 @@ import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientTurns } from './client-turns.ts'
+import { DatabaseLoad } from './database-load.ts'
 import { FleetHandler } from './fleet-handler.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
 import type { UploadDisk } from './quotas/upload-disk.ts'
@@ -35,6 +36,8 @@ export interface StreamListenerOptions {
   readonly audit: AuditLog
   readonly files: UploadDisk
   readonly onEvent: NodeEventListener
+  /** See `Platform.readActiveMs`. */
+  readonly readActiveMs: (() => number) | undefined
 }
 
 /** Accepts the streams that clients and other nodes open to this node. */
@@ -50,6 +53,7 @@ export class StreamListener {
   readonly #usage: Usage | undefined
   readonly #activity: ActivityHandler
   readonly #archive: ArchiveMonitor
+  readonly #load: DatabaseLoad
   readonly #fleet: FleetHandler
   #nextStreamId: number
   #callingThreadQueries = 0
@@ -76,13 +80,17 @@ export class StreamListener {
     this.#activity = new ActivityHandler(replica, logins, this.#connections)
     const isLeader = (): boolean => replica.raft.role === 'leader'
     this.#archive = new ArchiveMonitor({ clock, metrics, isLeader, onEvent: options.onEvent })
-    this.#fleet = new FleetHandler(replica)
+    this.#load = new DatabaseLoad(clock, options.readActiveMs ?? (() => 0))
+    this.#fleet = new FleetHandler(replica, this.#load)
     // Stream ids begin at a number that depends on the time. They are part of the activity ids that
     // `cancel` takes, and such an id must not name another client after a restart.
     this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
     sql.on('sqlTime', ({ times }) => {
-      for (const { database, principal, ms } of times)
-        usage?.addSqlTime(replica.state.databases.get(database)?.name ?? '', principal, ms)
+      for (const { database: id, principal, ms } of times) {
+        const database = replica.state.databases.get(id)
+        usage?.addSqlTime(database?.name ?? '', principal, ms)
+        if (database) this.#load.addSqlTime(database, ms)
+      }
     })
     metrics.gauge(
       'client_streams',
@@ -161,6 +169,7 @@ export class StreamListener {
       turns: this.#turns,
       metrics: this.#metrics,
       usage: this.#usage,
+      load: this.#load,
       activity: this.#activity,
       archive: this.#archive,
       fleet: this.#fleet,
