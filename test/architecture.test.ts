@@ -189,7 +189,12 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/node/src/server/access/login-identity.ts': ['node:net'],
     'packages/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/node/src/monitoring/health-server.ts': ['node:http'],
-    'packages/node/src/lifecycle/platform.ts': ['node:fs/promises', 'systemClock', 'systemRandom'],
+    'packages/node/src/lifecycle/platform.ts': [
+      'node:fs/promises',
+      'node:perf_hooks',
+      'systemClock',
+      'systemRandom',
+    ],
     'packages/node/src/host/worker-node.ts': ['node:worker_threads', 'systemClock'],
   },
   '@quorumlite/sql': {
