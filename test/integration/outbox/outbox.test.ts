@@ -101,7 +101,9 @@ test('messages keep their order across targets, and large ones are read a few at
   })
   await start({ add } as MessageHandlers)
   expect(await settled(bank, 'select count(*) from log')).toEqual([16])
-  const statements = batch.mock.calls.flatMap(([all]) => all.slice(2) as { params: number[] }[])
+  const statements = batch.mock.calls.flatMap(
+    ([all]) => all.slice(2) as { params: readonly number[] }[],
+  )
   expect(statements.flatMap(({ params }) => params)).toEqual(values)
   expect(errors).toEqual([])
 })
@@ -110,7 +112,7 @@ test('a batch that exceeds the time limit is repeated in smaller ones', async ()
   const { cluster, shop, start, send, log } = await setUp()
   const values = Array.from({ length: 20 }, (_, v) => v)
   await send(shop, ...values)
-  const { batch } = RemoteDatabase.prototype
+  const batch = Reflect.get(RemoteDatabase.prototype, 'batch')
   const spy = vi.spyOn(RemoteDatabase.prototype, 'batch')
   onTestFinished(() => spy.mockRestore())
   spy.mockImplementation(function (this: RemoteDatabase, statements) {
@@ -120,6 +122,19 @@ test('a batch that exceeds the time limit is repeated in smaller ones', async ()
   await start()
   await cluster.clock.advance(10_000)
   expect(await log()).toEqual(values)
+})
+
+test('a long batch of failing messages ends early, so that it does not delay close', async () => {
+  const { cluster, run, shop, errors, start, send, log, outbox } = await setUp()
+  const values = Array.from({ length: 127 }, (_, v) => v)
+  await send(shop, ...values, ...values, 'last')
+  const delivery = await start()
+  await cluster.until(() => errors.length > 0, 'a parked message')
+  cluster.network.setDelay({ minMs: 50, maxMs: 50 })
+  await run(delivery.close())
+  expect(errors.length).toBeLessThan(20)
+  expect(await log()).toEqual(values)
+  expect(await outbox(shop)).toHaveLength(128)
 })
 
 test('the backlog counts the waiting messages of all databases, and no parked ones', async () => {
