@@ -11,6 +11,8 @@ export interface ListingQuirks {
   /** It answers these parameters with 501. */
   readonly rejects: readonly ('start-after' | 'list-type')[]
   readonly order: 'sorted' | 'reversed' | 'hashed' | 'shuffledPages'
+  /** With a number, the order is a hash of it and the key, and `start-after` follows that order. */
+  readonly ownOrder: number | undefined
   readonly encoding: 'none' | 'declared' | 'undeclared' | 'cdata'
   /** A listing after a folder has that folder again. */
   readonly repeatsFolders: boolean
@@ -22,6 +24,7 @@ const NO_QUIRKS: ListingQuirks = {
   ignores: [],
   rejects: [],
   order: 'sorted',
+  ownOrder: undefined,
   encoding: 'none',
   repeatsFolders: false,
 }
@@ -37,7 +40,7 @@ export function withQuirks(s3: FakeS3, quirks: Partial<ListingQuirks>): FakeS3['
 }
 
 function list(keys: readonly string[], query: URLSearchParams, quirks: ListingQuirks): Response {
-  const { pageKeys, ignores, order, encoding } = quirks
+  const { pageKeys, ignores, order, ownOrder, encoding } = quirks
   // The first version of the API has no tokens.
   const hasToken = /token/i.test(quirks.truncation)
   const truncation = hasToken && !query.has('list-type') ? 'marker' : quirks.truncation
@@ -48,12 +51,16 @@ function list(keys: readonly string[], query: URLSearchParams, quirks: ListingQu
   const after = given('start-after') || given('marker')
   const entryOf = (key: string): string =>
     (given('delimiter') && key.slice(0, key.indexOf('/', prefix.length) + 1)) || key
+  const compare = (a: string, b: string): number => byHash(`${ownOrder}${a}`, `${ownOrder}${b}`)
+  const isAfter = (key: string): boolean =>
+    ownOrder === undefined ? key > after : !after || compare(key, after) > 0
   const entries = keys
-    .filter((key) => key.startsWith(prefix) && (quirks.repeatsFolders ? key : entryOf(key)) > after)
+    .filter((key) => key.startsWith(prefix) && isAfter(quirks.repeatsFolders ? key : entryOf(key)))
     .map(entryOf)
   const all = [...new Set(entries)].toSorted()
   if (order === 'reversed') all.reverse()
   if (order === 'hashed') all.sort(byHash)
+  if (ownOrder !== undefined) all.sort(compare)
   const from = all.indexOf(Buffer.from(given('token'), 'hex').toString()) + 1
   const page = all.slice(from, from + pageKeys)
   const isCut = from + pageKeys < all.length

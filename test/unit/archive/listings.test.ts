@@ -31,7 +31,7 @@ const page = (xml: string, init?: ResponseInit): Response =>
   new Response(`<ListBucketResult>${xml}</ListBucketResult>`, init)
 
 test('a reader gets a complete listing or an error, whatever the store does', async () => {
-  const quirks = fc.record<ListingQuirks>({
+  const quirks = fc.record<Partial<ListingQuirks> & Pick<ListingQuirks, 'pageKeys' | 'ignores'>>({
     pageKeys: fc.integer({ min: 1, max: 40 }),
     truncation: fc.constantFrom('token', 'marker', 'flag', 'silent', 'noFlag', 'sameToken'),
     ignores: fc.subarray(['start-after', 'marker', 'delimiter', 'token']),
@@ -63,6 +63,23 @@ test('a reader gets a complete listing or an error, whatever the store does', as
   await fc.assert(property, { numRuns: Number(process.env['QUORUMLITE_LISTING_RUNS'] ?? 300) })
 })
 
+test('a store with an order of its own skips no key, also if a short listing looks sorted', async () => {
+  for (let ownOrder = 0; ownOrder < 100; ownOrder++) {
+    const count = 2 + (ownOrder % 5)
+    const store = openStore(URL_WITH_PATH, withQuirks(storeWith(count), { ownOrder }), signal)
+    const names = await collect(store.list('log/', '10000')).catch((error: unknown) => error)
+    if (Array.isArray(names)) expect(names).toEqual(numbered(count).slice(1))
+    else expect(names).toMatchObject(REFUSED)
+  }
+})
+
+test('a sorted store is asked for the keys after a given one, once it has shown its order', async () => {
+  const s3 = storeWith(500)
+  const store = openStore(URL_WITH_PATH, s3.options, signal)
+  expect(await collect(store.list('log/', '10490'))).toEqual(numbered(500).slice(491))
+  expect(s3.requests).toHaveLength(4)
+})
+
 const DEAF = ['start-after', 'marker'] as const
 
 test.each<Partial<ListingQuirks>>([
@@ -70,6 +87,7 @@ test.each<Partial<ListingQuirks>>([
   { pageKeys: 10, truncation: 'silent' },
   { pageKeys: 100, ignores: DEAF },
   { pageKeys: 100, order: 'hashed', rejects: ['start-after'] },
+  { ownOrder: 1 },
   { pageKeys: Infinity, truncation: 'noFlag', ignores: DEAF },
 ])('a store with %o works', async (quirks) => {
   const options = withQuirks(storeWith(250), quirks)

@@ -8,6 +8,10 @@
 // - Some stores cannot be asked that, because they ignore both `start-after` and `marker`, or do
 //   not sort. The last page of such a store is accepted only if the store has been seen to send a
 //   longer one, or to mark one of that length as truncated.
+//
+// A store that does not sort would skip wanted keys if a listing began after a given key, and the
+// few keys that remain can be in order by chance. So listings begin at the start of their folder
+// until the store has shown that it sorts.
 
 import { unescape } from 'node:querystring'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -52,6 +56,8 @@ const HELD_NAMES_MAX = 5_000
  * send empty pages while it skips deleted objects.
  */
 const IDLE_PAGES_MAX = 1_000
+/** This many keys are in order by chance once in 20 trillion listings. */
+export const ORDER_KEYS_MIN = 16
 /** The header `Date` has whole seconds. */
 const DATE_PRECISION_MS = 1_000
 
@@ -60,6 +66,7 @@ export class S3Listing {
   readonly #longListings: readonly Query[]
   #version = VERSION_2
   #cursor: Cursor = 'start-after'
+  #hasShownOrder = false
   /** The store is known not to cut a listing off silently at this many keys, or fewer. */
   #trustedLength = 0
 
@@ -82,7 +89,8 @@ export class S3Listing {
    * expect, so the listing need not prove that its last page is complete.
    */
   async *names(prefix: string, after: string, isProbe = false): AsyncGenerator<string> {
-    const start = after && prefix + after
+    if (after && this.canSeek && !this.#hasShownOrder) await this.#checkOrder(prefix)
+    const start = after && this.#hasShownOrder ? prefix + after : ''
     const held = new Set<string>()
     let last = after
     let hasYielded = false
@@ -153,6 +161,19 @@ export class S3Listing {
       else if (isTruncated) throw this.#refusal(prefix, 'cuts a listing off and cannot continue it')
       else return isProbe ? undefined : await this.#checkLength(prefix, keys.length)
     }
+  }
+
+  /**
+   * Checks whether the first page of a folder is long and sorted, and whether the store can then
+   * continue after a key that no object has. A store that lists in the order of creation may pass
+   * the first test, because most names of an archive are created in ascending order.
+   */
+  async #checkOrder(prefix: string): Promise<void> {
+    const folder = { prefix, delimiter: '/' }
+    const { keys, isSorted } = await this.#firstPage(folder)
+    if (!isSorted || keys.length < ORDER_KEYS_MIN) return
+    const page = await this.#pageAfter(folder, `${keys.at(-2)!}!`)
+    if (page?.keys[0] === keys.at(-1)) this.#hasShownOrder = true
   }
 
   async #firstPage(folder: Query): Promise<Page> {

@@ -11,7 +11,7 @@ import {
   type ObjectBody,
   type ObjectStore,
 } from './object-store.ts'
-import { S3Listing } from './s3-listing.ts'
+import { ORDER_KEYS_MIN, S3Listing } from './s3-listing.ts'
 import { UNSUPPORTED_CODES, type S3Request, type S3Requests } from './s3-requests.ts'
 import { textsOf } from './s3-xml.ts'
 import type { BucketLocation } from './store-location.ts'
@@ -32,7 +32,6 @@ const EXISTS = 'PreconditionFailed'
  * of character that the archive's keys use.
  */
 const PROBE_FOLDER = 'nodes/Check_1.0-a~1/'
-const PROBES = 3
 /** The number of test objects that exceeds the usual listing page of 1,000 keys. */
 const PAGE_PROBES = 1_001
 /**
@@ -149,7 +148,7 @@ export class S3Store implements ObjectStore {
       throw needsSingleArchiver(`${this.urlOf('')} has no conditional writes: it ${how}`)
     }
     const condition = isConditional ? ONLY_IF_NEW : {}
-    await this.#probeListing(PROBES, condition)
+    await this.#probeListing(ORDER_KEYS_MIN, condition)
     // A store that cannot list from a given key has to prove now that it can list more than one
     // page. Otherwise it would fail only when the log has grown that long.
     if (!this.#listing.canSeek) await this.#probeListing(PAGE_PROBES, condition)
