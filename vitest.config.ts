@@ -80,6 +80,7 @@ const NIGHTLY_TESTS = [
   'test/integration/sync/random.test.ts',
   'test/unit/sql/databases/little-memory.test.ts',
   'test/unit/wire/malformed.test.ts',
+  'test/upgrades/archive.test.ts',
 ]
 
 /** Every other test file is in the project `slow`, or in `slow-isolated` if it cannot share a process. */

@@ -9,7 +9,10 @@ import { ObjectCopier } from './encryption/object-copier.ts'
 import { README, README_KEY } from './encryption/readme-object.ts'
 import { listEncryptedKeys } from './encryption/stored-headers.ts'
 import { keyInDirectory, NODES_FOLDER } from './objects/object-layout.ts'
+import { folderOf, positionOf } from './objects/pack.ts'
+import { TimelineObjects } from './objects/timeline-objects.ts'
 import { DirectoryStore } from './stores/directory-store.ts'
+import type { ObjectStore } from './stores/object-store.ts'
 import { openStores } from './fleet-stores.ts'
 import { mapAhead } from './waiting.ts'
 
@@ -46,12 +49,7 @@ export async function decryptArchive(
     await target.create(README_KEY, README)
     const copier = new ObjectCopier(source, target, totals, options.onProgress)
     copiers.push(copier)
-    const copy = async (key: string): Promise<void> => {
-      if (!key.startsWith(NODES_FOLDER)) await copier.copy(key, keyInDirectory(key))
-    }
-    // Catalogs are listed before the other objects, so the copy has every object that a copied
-    // catalog refers to.
-    for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
+    await copyAll(source, copier)
   }
   for (const copier of copiers)
     copier.checkDamage(
@@ -59,4 +57,25 @@ export async function decryptArchive(
       "It has all other objects. 'quorumlite archive verify' on the copy shows what can be restored.",
     )
   return totals
+}
+
+async function copyAll(source: ObjectStore, copier: ObjectCopier): Promise<void> {
+  const packs = new Set<string>()
+  /** By folder, the highest position of an object that was gone when its turn came. */
+  const gone = new Map<string, number>()
+  const copy = async (key: string): Promise<void> => {
+    if (key.startsWith(NODES_FOLDER) || packs.has(key)) return
+    if (key.endsWith('.pack')) packs.add(key)
+    if (await copier.copy(key, keyInDirectory(key))) return
+    gone.set(folderOf(key), Math.max(gone.get(folderOf(key)) ?? 0, positionOf(key)))
+  }
+  // Catalogs are listed before the other objects, so the copy has every object that a copied
+  // catalog refers to.
+  for await (const _ of mapAhead(listEncryptedKeys(source), source.concurrency, copy));
+  // Unless those objects have expired, they are now in packs that the listing may not have shown.
+  for (const [folder, position] of gone) {
+    gone.delete(folder)
+    for (const { key, low } of await new TimelineObjects(source).listPacks(folder))
+      if (low <= position) await copy(key)
+  }
 }

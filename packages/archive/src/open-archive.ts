@@ -6,6 +6,7 @@ import type { ArchivedState, ArchivedTimeline, VerifyResult } from './api/result
 import { RULES } from './check-options.ts'
 import { checkKeys } from './encryption/check-keys.ts'
 import { type ClusterStore, findOrigin, openStores, withTimeline } from './fleet-stores.ts'
+import { packTimeline } from './packing.ts'
 import { readCluster } from './read/read-cluster.ts'
 import { restoreFile } from './read/restore-file.ts'
 import { restoreInto } from './read/restore-into.ts'
@@ -120,6 +121,7 @@ export async function openArchive(url: string, options: StoreOptions = {}): Prom
         )
         for (const { layout } of (await Promise.all(readers)).flat()) {
           const pruned = await pruneTimeline(layout, period, dryRun)
+          if (!dryRun) await packTimeline(layout)
           objects += pruned.objects
           if (pruned.oldest) oldest.push(layout.stateAt(pruned.oldest))
         }

@@ -1,10 +1,14 @@
 // Retention: deletes the objects that no state after a given time needs. Catalogs are deleted
 // first, so that an interruption leaves only objects that no catalog refers to. The next run
-// deletes those.
+// deletes those. The same objects are deleted whether they are loose or in packs.
 
+import { unlessDamaged } from './api/archive-error.ts'
 import type { Moment } from './api/results.ts'
 import { readCatalog, type ArchiveCatalog } from './objects/catalog.ts'
-import type { Layout } from './objects/object-layout.ts'
+import { Layout, ltxFileOf, type CatalogName } from './objects/object-layout.ts'
+import { positionOf } from './objects/pack.ts'
+import { prunePacks, type Expiry } from './objects/pack-writer.ts'
+import { readBytes } from './stores/object-store.ts'
 import { collect, mapAhead } from './waiting.ts'
 
 export interface Period {
@@ -21,39 +25,133 @@ export interface Period {
 export const MANUAL_JUMP_MS_MIN: number = 365 * 86_400_000
 const KEYS_PER_CALL = 1_000
 
+/** What a catalog and all later ones need. */
+export interface Needs {
+  /** The lowest generation of these catalogs. */
+  readonly generation: number
+  /** The name of the first segment. */
+  readonly segment: number
+  /** Returns the TXID of the first snapshot of a database, or Infinity if it was dropped. */
+  readonly snapshotTxidOf: (databaseId: number) => number
+}
+
 export async function pruneTimeline(
-  layout: Layout,
+  { store, id }: Layout,
   period: Period,
   isDryRun: boolean,
 ): Promise<{ readonly objects: number; readonly oldest: Moment | undefined }> {
-  const { catalogs, idleMarks } = await layout.listAuthenticCatalogs()
-  if (catalogs.length === 0) return { objects: 0, oldest: undefined }
+  // A layout of its own keeps the tables of all packs out of the memory of a running archiver.
+  const layout = new Layout(store, id)
+  const listing = await layout.listAuthenticCatalogs()
+  const { catalogs, idleMarks } = listing
+  const loose = new Set(catalogs.map((name) => layout.catalog(name)))
+  for (const mark of idleMarks) loose.add(layout.idleMark(mark))
+  await layout.addPackedCatalogs(listing)
   const floor = lastOlderThan(catalogs, idleMarks, period)
-  // A catalog needs nothing older than its parent does. Two writers may have written two of one
-  // generation, so all of the oldest generation are consulted.
-  const generation = catalogs
-    .slice(Math.max(floor, 0))
-    .reduce((least, each) => Math.min(least, each.generation), Infinity)
-  const kept = catalogs.filter((each) => each.generation >= generation)
-  const oldest = kept[0]!
+  if (floor < 0) return { objects: 0, oldest: catalogs[0] }
+  const needs = await readNeeds(layout, catalogs.slice(floor), catalogs)
+  const oldest = catalogs.find(({ generation }) => generation >= needs.generation)!
   let objects = 0
   const remove = async (keys: readonly string[]): Promise<void> => {
     for (let at = 0; at < keys.length && !isDryRun; at += KEYS_PER_CALL)
-      await layout.store.delete(keys.slice(at, at + KEYS_PER_CALL))
+      await store.delete(keys.slice(at, at + KEYS_PER_CALL))
     objects += keys.length
   }
-  if (floor < 0) return { objects, oldest }
-  const roots: ArchiveCatalog[] = []
-  for (const name of kept)
-    if (name.generation === generation) roots.push(await readCatalog(layout, name))
+  const removePacked = async (expiry: Expiry): Promise<void> => {
+    const count = await prunePacks(layout, expiry, isDryRun)
+    objects += count
+  }
+  const names = catalogs
+    .filter(({ generation }) => generation < needs.generation)
+    .map((name) => layout.catalog(name))
+  const marks = obsoleteMarks(idleMarks, oldest, period).map((mark) => layout.idleMark(mark))
+  const expired = new Set([...names, ...marks])
   // A store deletes the keys of one call in any order. Catalogs go one by one, from the oldest,
-  // because a verification takes a gap between them for damage.
-  for (const name of catalogs)
-    if (name.generation < generation) await remove([layout.catalog(name)])
-  await remove(obsoleteMarks(idleMarks, oldest, period).map((mark) => layout.idleMark(mark)))
-  for await (const keys of obsoleteFiles(layout, roots)) await remove(keys)
-  for await (const keys of obsoleteSegments(layout, roots)) await remove(keys)
+  // because a verification takes a gap between them for damage. The oldest is loose, the next ones
+  // are packed, and the latest are loose again.
+  await remove(names.slice(0, 1).filter((key) => loose.has(key)))
+  await removePacked({
+    folder: layout.catalogFolder,
+    before: oldest.index,
+    through: Infinity,
+    hasExpired: (key) => expired.has(key),
+  })
+  for (const key of names.slice(1)) if (loose.has(key)) await remove([key])
+  await remove(marks.filter((key) => loose.has(key)))
+  await collect(
+    mapAhead(layout.listDatabases(), store.concurrency, async (database) => {
+      const txid = needs.snapshotTxidOf(database.id)
+      if (txid <= 1) return
+      const hasExpired = (key: string): boolean => isBeforeSnapshot(key, txid)
+      const folder = `${layout.database(database)}/`
+      await removePacked({ folder, before: txid, through: txid, hasExpired })
+      await remove((await layout.listLtx(database)).map(({ key }) => key).filter(hasExpired))
+    }),
+  )
+  await removePacked({
+    folder: layout.logFolder,
+    before: needs.segment,
+    through: needs.segment,
+    hasExpired: (key) => positionOf(key) < needs.segment,
+  })
+  for await (const keys of segmentsBefore(layout, needs.segment, KEYS_PER_CALL)) await remove(keys)
+  if (!isDryRun && !loose.has(layout.catalog(oldest))) await unpack(layout, layout.catalog(oldest))
   return { objects, oldest }
+}
+
+/** Reads what the catalogs of `later` need. `all` are all listed catalogs, including those. */
+export async function readNeeds(
+  layout: Layout,
+  later: readonly CatalogName[],
+  all: readonly CatalogName[],
+): Promise<Needs> {
+  // A catalog needs nothing older than its parent does. Two writers may have written two of one
+  // generation, so all of the oldest generation are consulted.
+  const generation = later.reduce((least, each) => Math.min(least, each.generation), Infinity)
+  const roots: ArchiveCatalog[] = []
+  for (const name of all)
+    if (name.generation === generation) roots.push(await readCatalog(layout, name))
+  const snapshots = roots.map(
+    ({ databases }) => new Map(databases.map(({ id, base }) => [id, base.snapshotTxid])),
+  )
+  const snapshotTxidOf = (id: number): number =>
+    Math.min(
+      ...roots.map((root, i) => snapshots[i]!.get(id) ?? (id > root.lastDatabaseId ? 0 : Infinity)),
+    )
+  return { generation, segment: Math.min(...roots.map(firstSegmentOf)), snapshotTxidOf }
+}
+
+/** Whether the snapshot with this TXID makes an LTX file needless. */
+export function isBeforeSnapshot(key: string, snapshotTxid: number): boolean {
+  const file = ltxFileOf(key)
+  return !!file && file.maxTxid < snapshotTxid + (file.isSnapshot ? 0 : 1)
+}
+
+/** Yields the keys of the loose segments before the one named `end`, at most `count` at a time. */
+export async function* segmentsBefore(
+  layout: Layout,
+  end: number,
+  count: number,
+): AsyncGenerator<string[]> {
+  let keys: string[] = []
+  for await (const after of layout.listSegments(0)) {
+    if (after >= end) break
+    if (keys.length === count) {
+      yield keys
+      keys = []
+    }
+    keys.push(layout.segment(after))
+  }
+  yield keys
+}
+
+/**
+ * Stores a loose copy of the oldest catalog. A listing then shows where the archive begins, also to
+ * release 0.4, which knows no packs, and would leave the earlier ranges out of its catalogs.
+ */
+async function unpack({ store, objects }: Layout, key: string): Promise<void> {
+  const bytes = await readBytes(objects, key).catch(unlessDamaged)
+  if (bytes) await store.create(key, bytes, { replace: true })
 }
 
 /**
@@ -95,40 +193,6 @@ function obsoleteMarks(marks: readonly Moment[], oldest: Moment, { keepMs }: Per
     keptMs = timeMs
     return false
   })
-}
-
-function obsoleteFiles(layout: Layout, roots: readonly ArchiveCatalog[]): AsyncIterable<string[]> {
-  const snapshots = roots.map(
-    ({ databases }) => new Map(databases.map(({ id, base }) => [id, base.snapshotTxid])),
-  )
-  return mapAhead(layout.listDatabases(), layout.store.concurrency, async (database) => {
-    const needed = roots.map(({ lastDatabaseId }, i) => {
-      const isNewer = database.id > lastDatabaseId
-      return snapshots[i]!.get(database.id) ?? (isNewer ? 0 : Infinity)
-    })
-    const snapshotTxid = Math.min(...needed)
-    if (snapshotTxid <= 1) return []
-    const files = await layout.listLtx(database)
-    return files
-      .filter(({ maxTxid, isSnapshot }) => maxTxid < snapshotTxid + (isSnapshot ? 0 : 1))
-      .map(({ key }) => key)
-  })
-}
-
-async function* obsoleteSegments(
-  layout: Layout,
-  roots: readonly ArchiveCatalog[],
-): AsyncGenerator<string[]> {
-  const needed = Math.min(...roots.map(firstSegmentOf))
-  let keys: string[] = []
-  for await (const after of layout.listSegments(0)) {
-    if (after >= needed) break
-    keys.push(layout.segment(after))
-    if (keys.length < KEYS_PER_CALL) continue
-    yield keys
-    keys = []
-  }
-  yield keys
 }
 
 /** The name of the first segment that a restore from this catalog may read. */

@@ -2,6 +2,9 @@
 // with the same seed have the same ids and the same first entries, so one stands for a copy of the other.
 
 import { expect, test } from 'vitest'
+import { listHistories } from '../../../packages/archive/src/objects/histories.ts'
+import { packTimeline } from '../../../packages/archive/src/packing.ts'
+import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
 import { ArchivedCluster, type Sample } from './archived-cluster.ts'
 
 /** The copy is started after all that the original does in these tests. */
@@ -142,4 +145,33 @@ test('restarts and failovers begin no branch', async () => {
   const archive = await world.open()
   expect(await archive.list()).toHaveLength(1)
   expect(await world.restore(archive, 'main')).toMatchObject({ sha256: last.sha256 })
+})
+
+test('a copy from a time whose objects are packed begins a branch, which is packed by itself', async () => {
+  const twins = await startTwins()
+  const [original, copy] = twins
+  const backUpAndPack = async (world: ArchivedCluster): Promise<Sample> => {
+    const samples: Sample[] = []
+    for (let i = 0; i < 4; i++) {
+      samples.push(await world.write('main'))
+      await world.backup({ quick: true })
+    }
+    const { cluster, s3 } = world
+    const store = openStore(
+      s3.url,
+      { ...s3.options, clock: cluster.clock },
+      new AbortController().signal,
+    )
+    const layout = (await cluster.run(listHistories(store))).find(
+      ({ branch }) => branch === twins.indexOf(world) + 1,
+    )!
+    await cluster.run(packTimeline(layout, { looseMs: 0, objectsMin: 1, filesMin: 1 }))
+    expect(s3.keys(new RegExp(`^${layout.id}/log/.*pack$`))).toHaveLength(1)
+    return samples.at(-1)!
+  }
+  const lost = await backUpAndPack(original)
+  copyObjects(original, copy)
+  await copy.wait(LATER_MS)
+  await restart(copy)
+  await expectBoth(twins, [lost, await backUpAndPack(copy)])
 })

@@ -80,8 +80,9 @@ export interface Archive {
   verify(options?: VerifyOptions): Promise<VerifyResult>
 
   /**
-   * Deletes what no state within `keep` needs. An archiver does so itself if its credentials may.
-   * It is safe while archivers run, and can be repeated after any failure.
+   * Deletes what no state within `keep` needs, and moves old objects into packs. An archiver does
+   * both itself if its credentials may delete. It is safe while archivers run, and can be repeated
+   * after any failure.
    *
    * @throws OptionError for an unknown option or a wrong value
    * @throws QuorumliteError the errors of any call, which {@link Archive} lists

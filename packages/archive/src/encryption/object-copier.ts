@@ -27,8 +27,11 @@ export class ObjectCopier {
     this.#onProgress = onProgress
   }
 
-  /** Copies one object. An object that retention has deleted since it was listed is skipped. */
-  async copy(key: string, targetKey: string = key): Promise<void> {
+  /**
+   * Copies one object. Resolves with false if it is missing, because it was packed or has expired
+   * since it was listed.
+   */
+  async copy(key: string, targetKey: string = key): Promise<boolean> {
     try {
       const options = { ...(await this.#optionsFor(key)), replace: true }
       await this.#target.create(targetKey, this.#counted(key), options)
@@ -36,8 +39,10 @@ export class ObjectCopier {
       this.#onProgress?.({ ...this.#totals })
     } catch (error) {
       if (!isDamage(error)) throw error
-      if (!isMissing(error)) this.#damaged.push(key)
+      if (isMissing(error)) return false
+      this.#damaged.push(key)
     }
+    return true
   }
 
   /** @throws ArchiveError ARCHIVE_DAMAGED if some objects could not be decrypted */

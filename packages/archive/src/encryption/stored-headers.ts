@@ -3,6 +3,7 @@
 
 import { unlessMissing } from '../api/archive-error.ts'
 import { ACCEPTED_FOLDER, NODES_FOLDER, TIMELINE_ID } from '../objects/object-layout.ts'
+import { folderOf, PACKS_FOLDER } from '../objects/pack.ts'
 import { readBytes, type ObjectStore } from '../stores/object-store.ts'
 import { CIPHER_HEADER_BYTES, parseHeader, type ObjectHeader } from './object-cipher.ts'
 import { README_BYTES_MAX, README_KEY, sealOf } from './readme-object.ts'
@@ -69,12 +70,15 @@ export async function* listEncryptedKeys(store: ObjectStore): AsyncGenerator<str
 }
 
 async function* listBelow(store: ObjectStore, folder: string, depth = 0): AsyncGenerator<string> {
+  const hasPacks = folder === folderOf(folder)
   for await (const name of store.list(folder)) {
     // S3 allows empty names, `.` and `..`. In a path or a URL they would lead to another folder.
-    if (/^\.{0,2}\/?$/.test(name)) continue
+    if (/^\.{0,2}\/?$/.test(name) || (hasPacks && name === PACKS_FOLDER)) continue
     if (!name.endsWith('/')) yield folder + name
     else if (depth < FOLDER_DEPTH_MAX) yield* listBelow(store, folder + name, depth + 1)
   }
+  // The first pack of a folder may have been written while its other objects were listed.
+  if (hasPacks) yield* listBelow(store, folder + PACKS_FOLDER, depth + 1)
 }
 
 function isInTimeline(key: string): boolean {

@@ -30,7 +30,8 @@ import {
   PLACEMENT,
   TIME,
 } from './json-document.ts'
-import { TIME_MS_MAX, type CatalogName, type Layout } from './object-layout.ts'
+import type { CatalogName, Layout } from './object-layout.ts'
+import { TIME_MS_MAX } from './object-names.ts'
 import { array, integer, object, oneOf, optional, refine, text, type Shape } from './json-shape.ts'
 
 export interface ArchiveCatalog
@@ -150,7 +151,7 @@ export function encodeCatalog(layout: Layout, catalog: ArchiveCatalog): Uint8Arr
 /** @throws ArchiveError ARCHIVE_DAMAGED; QuorumliteError FORMAT_VERSION */
 export async function readCatalog(layout: Layout, name: CatalogName): Promise<ArchiveCatalog> {
   const key = layout.catalog(name)
-  const catalog = decodeDocument(key, await readBytes(layout.store, key), CATALOG)
+  const catalog = decodeDocument(key, await readBytes(layout.objects, key), CATALOG)
   if (layout.catalog(catalog) !== key) throw damaged(key, 'is altered: it does not match its name')
   return catalog
 }

@@ -16,7 +16,7 @@ import {
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { refuseEncrypted } from '../encryption/key-errors.ts'
-import { TIME_MS_MAX } from './object-layout.ts'
+import { TIME_MS_MAX } from './object-names.ts'
 import * as shape from './json-shape.ts'
 import { ShapeError, type Shape } from './json-shape.ts'
 
@@ -35,6 +35,8 @@ const PARSED_BYTES_MAX = 256 << 20
 const PARSED_BYTES = new Uint8Array(256)
 for (const [char, bytes] of Object.entries({ '{': 56, '[': 80, ':': 96, ',': 40, '"': 12 }))
   PARSED_BYTES[char.charCodeAt(0)] = bytes
+/** A document of this length cannot take too much memory, whatever its characters are. */
+const UNCOUNTED_BYTES_MAX = PARSED_BYTES_MAX / Math.max(...PARSED_BYTES)
 
 /** @throws QuorumliteError ARCHIVE_REFUSED if no reader would accept a document of this size */
 export function encodeDocument(key: string, content: object): Buffer {
@@ -87,7 +89,7 @@ function parse(key: string, bytes: Uint8Array): unknown {
  * a poor bound, because the three characters `{},` take about 100 bytes.
  */
 function isTooLarge(json: Buffer): boolean {
-  if (json.length <= PARSED_BYTES_MAX / Math.max(...PARSED_BYTES)) return false
+  if (json.length <= UNCOUNTED_BYTES_MAX) return false
   let bytes = 0
   for (let at = 0; at < json.length; at++) bytes += PARSED_BYTES[json[at]!]!
   return json.length > JSON_BYTES_MAX || bytes > PARSED_BYTES_MAX

@@ -1,10 +1,12 @@
-// Builds, lists and parses the names of the objects of one timeline. Numbers in names have 16 hex
-// digits, so that the names sort in numeric order.
+// Builds, lists and parses the names of the objects of one timeline.
 
 import { CLUSTER_FAMILY_BYTES } from '@quorumlite/wire'
 import type { ArchivedState, Moment } from '../api/results.ts'
 import { isAuthentic, type ObjectStore } from '../stores/object-store.ts'
 import { collect, mapAhead } from '../waiting.ts'
+import { hex, numbersOf, TIME_MS_MAX } from './object-names.ts'
+import { folderOf, PACKS_FOLDER, type Pack } from './pack.ts'
+import { TimelineObjects, type PackChoice } from './timeline-objects.ts'
 
 export interface CatalogName extends Moment {
   /** One more than the generation of the catalog that its writer started from. */
@@ -50,18 +52,18 @@ export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}(-[1-9]\d{0,5})?$/
 export const NODES_FOLDER = 'nodes/'
 /** The objects here record that an operator knows of two histories: see histories.ts. */
 export const ACCEPTED_FOLDER = 'accepted/'
-/** The last time that a Date can have. */
-export const TIME_MS_MAX = 8.64e15
 /** Litestream's folders for increments and snapshots. */
 const LEVELS = { directory: ['ltx/0/', 'ltx/9/'], s3: ['0000/', '0009/'] } as const
 const HEX = '([0-9a-f]{16})'
 const SEGMENT = new RegExp(`^${HEX}\\.seg$`)
 const CATALOG = new RegExp(`^${HEX}-${HEX}-${HEX}\\.json\\.gz$`)
 const IDLE_MARK = new RegExp(`^${HEX}-${HEX}\\.idle$`)
-const LTX = new RegExp(`^${HEX}-${HEX}\\.ltx$`)
+const LTX = new RegExp(`^(?:ltx/|000)([09])/${HEX}-${HEX}\\.ltx$`)
 
 export class Layout {
   readonly store: ObjectStore
+  /** Reads objects wherever they are. `store` finds only the loose ones. */
+  readonly objects: TimelineObjects
   /** The timeline's folder: `CLUSTER-TIMELINE`, or for a branch `CLUSTER-TIMELINE-N`. */
   readonly id: string
   readonly clusterId: string
@@ -73,18 +75,19 @@ export class Layout {
   readonly branch: number
   /** The end of the cluster id, which a cluster shares with all that were restored from it. */
   readonly family: string
-  readonly #log: string
-  readonly #catalog: string
+  readonly logFolder: string
+  readonly catalogFolder: string
 
   constructor(store: ObjectStore, id: string) {
     this.store = store
+    this.objects = new TimelineObjects(store)
     this.id = id
     this.clusterId = id.slice(0, 32)
     this.timelineId = id.slice(33, 65)
     this.branch = Number(id.slice(66) || 1)
     this.family = this.clusterId.slice(-2 * CLUSTER_FAMILY_BYTES)
-    this.#log = `${id}/log/${GROUP}/`
-    this.#catalog = `${id}/catalog/${GROUP}/`
+    this.logFolder = `${id}/log/${GROUP}/`
+    this.catalogFolder = `${id}/catalog/${GROUP}/`
   }
 
   /** Describes a state of this timeline in the form of the public API. */
@@ -94,20 +97,20 @@ export class Layout {
   }
 
   segment(after: number): string {
-    return `${this.#log}${hex(after)}.seg`
+    return `${this.logFolder}${hex(after)}.seg`
   }
 
   catalog({ index, timeMs, generation }: CatalogName): string {
-    return `${this.#catalog}${hex(index)}-${hex(timeMs)}-${hex(generation)}.json.gz`
+    return `${this.catalogFolder}${hex(index)}-${hex(timeMs)}-${hex(generation)}.json.gz`
   }
 
   /** Returns a wildcard name for a catalog of which only the index is known, for error messages. */
   catalogPattern(index: number): string {
-    return `${this.#catalog}${hex(index)}-*.json.gz`
+    return `${this.catalogFolder}${hex(index)}-*.json.gz`
   }
 
   idleMark({ index, timeMs }: Moment): string {
-    return `${this.#catalog}${hex(index)}-${hex(timeMs)}.idle`
+    return `${this.catalogFolder}${hex(index)}-${hex(timeMs)}.idle`
   }
 
   database({ id, name }: Identified): string {
@@ -120,14 +123,33 @@ export class Layout {
   }
 
   /**
-   * Lists the names of the segments from `from` on. A segment's name is the log index after which
-   * it begins.
+   * Lists the names of the loose segments from `from` on, which include all that the latest catalog
+   * needs. A segment's name is the log index after which it begins.
    */
   async *listSegments(from: number): AsyncGenerator<number> {
-    for await (const name of this.store.list(this.#log, hex(from))) {
+    for await (const name of this.store.list(this.logFolder, hex(from))) {
       const [after] = numbersOf(SEGMENT, name)
       if (after !== undefined) yield after
     }
+  }
+
+  /** Like `listSegments`, but also lists packed segments. Packs are read as they are reached. */
+  async *listAllSegments(from: number): AsyncGenerator<number> {
+    let waiting = await collect(this.listSegments(from))
+    let next = from
+    function* release(end: number): Generator<number> {
+      for (const after of waiting) {
+        if (after >= end) break
+        if (after >= next) yield after
+        next = Math.max(next, after + 1)
+      }
+    }
+    for await (const { low, keys } of this.objects.scan(this.logFolder, from, (it) => it[0])) {
+      yield* release(low)
+      const packed = keys.flatMap((key) => startOfSegment(key) ?? [])
+      waiting = [...packed, ...waiting].filter((it) => it >= next).toSorted((a, b) => a - b)
+    }
+    yield* release(Infinity)
   }
 
   /**
@@ -139,18 +161,18 @@ export class Layout {
     const listing = await this.listUncheckedCatalogs(fromIndex)
     const { catalogs } = listing
     const isForged = async (name: CatalogName | undefined): Promise<boolean> =>
-      name !== undefined && !(await isAuthentic(this.store, this.catalog(name)))
+      name !== undefined && !(await isAuthentic(this.objects, this.catalog(name)))
     while (await isForged(catalogs.at(-1))) catalogs.pop()
     while (await isForged(catalogs[0])) catalogs.shift()
     return listing
   }
 
   /**
-   * Lists the catalogs and idle marks for retention, whose decisions depend on every name. In an
-   * encrypted archive, all of them are authenticated.
+   * Lists the loose catalogs and idle marks for retention and packing, whose decisions depend on
+   * every name. In an encrypted archive, all of them are authenticated.
    */
   async listAuthenticCatalogs(): Promise<CatalogListing> {
-    const listing = await this.listUncheckedCatalogs()
+    const listing = parseCatalogNames(await collect(this.store.list(this.catalogFolder)))
     if (!this.store.authenticate) return listing
     return {
       catalogs: await this.#onlyAuthentic(listing.catalogs, (name) => this.catalog(name)),
@@ -159,26 +181,43 @@ export class Layout {
   }
 
   /**
-   * Lists the catalogs and idle marks for a reader, which must not overlook a damaged catalog. The
-   * names are not authenticated, so any of them may be forged.
+   * Lists the loose catalogs and idle marks for a reader, which must not overlook a damaged
+   * catalog. The names are not authenticated, so any of them may be forged. The oldest and the
+   * latest catalog are normally loose. Without `fromIndex`, they are also looked for in the packs.
    */
   async listUncheckedCatalogs(fromIndex = 0): Promise<CatalogListing> {
-    const listing: CatalogListing = { catalogs: [], idleMarks: [] }
-    for await (const name of this.store.list(this.#catalog, hex(fromIndex))) {
-      const [index, timeMs = 0, generation] = [
-        ...numbersOf(CATALOG, name),
-        ...numbersOf(IDLE_MARK, name),
-      ]
-      if (index === undefined || timeMs >= TIME_MS_MAX) continue
-      if (generation === undefined) listing.idleMarks.push({ index, timeMs })
-      else listing.catalogs.push({ index, timeMs, generation })
-    }
+    const names = await collect(this.store.list(this.catalogFolder, hex(fromIndex)))
+    const listing = parseCatalogNames(names)
+    const isOutside = ({ low, high }: Pack): boolean =>
+      low < (listing.catalogs[0]?.index ?? Infinity) || high > listing.catalogs.at(-1)!.index
+    if (fromIndex === 0 && names.includes(PACKS_FOLDER))
+      await this.addPackedCatalogs(listing, (unread) => unread.filter(isOutside))
     return listing
+  }
+
+  /**
+   * Adds the catalogs and idle marks of packs to `listing`, until `select` returns none. It reads
+   * the middle one of the selected packs, which is a bisection if `select` depends on the listing.
+   */
+  async addPackedCatalogs(
+    listing: CatalogListing,
+    select: (unread: Pack[]) => Pack[] = (unread) => unread,
+  ): Promise<void> {
+    const choose: PackChoice = (unread) => {
+      const wanted = select(unread)
+      return wanted[wanted.length >> 1]
+    }
+    for await (const { keys } of this.objects.scan(this.catalogFolder, 0, choose)) {
+      const packed = parseCatalogNames(keys.map((key) => key.slice(this.catalogFolder.length)))
+      insertSorted(listing.catalogs, packed.catalogs)
+      insertSorted(listing.idleMarks, packed.idleMarks)
+    }
   }
 
   /** Whether the first round has ended, so that something can be restored. */
   async hasCatalog(): Promise<boolean> {
-    for await (const name of this.store.list(this.#catalog)) if (CATALOG.test(name)) return true
+    for await (const name of this.store.list(this.catalogFolder))
+      if (CATALOG.test(name)) return true
     return false
   }
 
@@ -190,32 +229,30 @@ export class Layout {
   }
 
   /**
-   * Lists the LTX files of a database. It looks in the folders for both directories and S3, since
-   * the archive may have been copied from the other kind of store.
+   * Lists the loose LTX files of a database. It looks in the folders for both directories and S3,
+   * since the archive may have been copied from the other kind of store.
    */
   async listLtx(database: Identified): Promise<LtxFile[]> {
     const root = `${this.database(database)}/`
-    const files: LtxFile[] = []
-    for await (const top of this.store.list(root)) {
-      for (const level of [...LEVELS.directory, ...LEVELS.s3]) {
-        if (!level.startsWith(top)) continue
-        for await (const name of this.store.list(root + level)) {
-          const [minTxid, maxTxid] = numbersOf(LTX, name)
-          if (!minTxid || !maxTxid) continue
-          files.push({
-            key: root + level + name,
-            isSnapshot: level.endsWith('9/'),
-            minTxid,
-            maxTxid,
-          })
-        }
-      }
-    }
-    return files
+    const keys: string[] = []
+    for await (const top of this.store.list(root))
+      for (const level of [...LEVELS.directory, ...LEVELS.s3])
+        if (level.startsWith(top))
+          for await (const name of this.store.list(root + level)) keys.push(root + level + name)
+    return keys.flatMap((key) => ltxFileOf(key) ?? [])
+  }
+
+  /** Lists the loose LTX files, and those of the packs that overlap this range of TXIDs. */
+  async listAllLtx(database: Identified, from: number, through: number): Promise<LtxFile[]> {
+    const files = new Map((await this.listLtx(database)).map((file) => [file.key, file]))
+    const choose: PackChoice = (unread) => unread.find(({ low }) => low <= through)
+    for await (const { keys } of this.objects.scan(`${this.database(database)}/`, from, choose))
+      for (const file of keys.map(ltxFileOf)) if (file) files.set(file.key, file)
+    return [...files.values()]
   }
 
   async #onlyAuthentic<Name>(names: Name[], keyOf: (name: Name) => string): Promise<Name[]> {
-    const check = (name: Name): Promise<boolean> => isAuthentic(this.store, keyOf(name))
+    const check = (name: Name): Promise<boolean> => isAuthentic(this.objects, keyOf(name))
     const verdicts = await collect(mapAhead(names, this.store.concurrency, check))
     return names.filter((_, i) => verdicts[i])
   }
@@ -238,15 +275,31 @@ export function timelineIdOf(clusterId: Uint8Array, timelineId: Uint8Array): str
   return `${Buffer.from(clusterId).toString('hex')}-${Buffer.from(timelineId).toString('hex')}`
 }
 
-function hex(number: number): string {
-  return number.toString(16).padStart(16, '0')
+export function ltxFileOf(key: string): LtxFile | undefined {
+  const [level, minTxid, maxTxid] = numbersOf(LTX, key.slice(folderOf(key).length))
+  return minTxid && maxTxid ? { key, isSnapshot: level === 9, minTxid, maxTxid } : undefined
 }
 
-/**
- * Parses the hexadecimal numbers in an object's name. Returns none if the name does not match, or
- * if a number is no safe integer and so could not be turned back into that name.
- */
-function numbersOf(pattern: RegExp, name: string): number[] {
-  const numbers = (pattern.exec(name)?.slice(1) ?? []).map((digits) => Number.parseInt(digits, 16))
-  return numbers.every(Number.isSafeInteger) ? numbers : []
+function parseCatalogNames(names: readonly string[]): CatalogListing {
+  const listing: CatalogListing = { catalogs: [], idleMarks: [] }
+  for (const name of names) {
+    const pattern = name.endsWith('.idle') ? IDLE_MARK : CATALOG
+    const [index, timeMs = 0, generation] = numbersOf(pattern, name)
+    if (index === undefined || timeMs >= TIME_MS_MAX) continue
+    if (generation === undefined) listing.idleMarks.push({ index, timeMs })
+    else listing.catalogs.push({ index, timeMs, generation })
+  }
+  return listing
+}
+
+/** Adds those of `added` that `names` lacks, and keeps the order of a listing. */
+function insertSorted<Name extends Moment & { readonly generation?: number }>(
+  names: Name[],
+  added: readonly Name[],
+): void {
+  const compare = (a: Name, b: Name): number =>
+    a.index - b.index || a.timeMs - b.timeMs || (a.generation ?? 0) - (b.generation ?? 0)
+  const all = [...names, ...added].toSorted(compare)
+  names.length = 0
+  for (const name of all) if (!names[0] || compare(names.at(-1)!, name) < 0) names.push(name)
 }

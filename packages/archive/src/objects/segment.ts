@@ -7,20 +7,13 @@ import type { CommitEvent, StoredDatabase } from '@quorumlite/client'
 import { PAGE_BYTES, type TermStart, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
 import { damaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
-import { refuseEncrypted } from '../encryption/key-errors.ts'
-import { readBytes, type ObjectStore } from '../stores/object-store.ts'
+import { readBytes, type ObjectSource } from '../stores/object-store.ts'
 import type { ClockStep } from './catalog.ts'
 import { isValidCommit } from './encoded-commit.ts'
-import {
-  COUNT,
-  DATABASE_FIELDS,
-  decodeDocument,
-  encodeDocument,
-  JSON_BYTES_MAX,
-  MOMENT,
-  TIME,
-} from './json-document.ts'
-import { startOfSegment, TIME_MS_MAX } from './object-layout.ts'
+import { COUNT, DATABASE_FIELDS, MOMENT, TIME } from './json-document.ts'
+import { startOfSegment } from './object-layout.ts'
+import { TIME_MS_MAX } from './object-names.ts'
+import { encodeTable, readTable, type TableFormat } from './table-of-contents.ts'
 import {
   array,
   boolean,
@@ -98,14 +91,7 @@ export interface SectionRecord {
  * smaller steps.
  */
 export const CLOCK_STEP_MS_MIN = 60_000
-const MAGIC = 'QLSG'
-const HEADER_BYTES = 12
 const RECORD_HEADER_BYTES = 16
-/**
- * The first read of a segment has this length, which covers the table of contents for a few
- * thousand databases.
- */
-const FIRST_READ_BYTES = 32 << 10
 /** Most segments are shorter than this, and are read in one request. */
 const SHORT_SEGMENT_BYTES = 1 << 20
 /**
@@ -149,11 +135,7 @@ export async function encodeSegment(
   }
   const events = changes.flatMap(toLogEvent)
   const contents: Contents = { ...range, events, times: timesOf(range.after, changes), sections }
-  const table = encodeDocument(key, contents)
-  const header = Buffer.alloc(HEADER_BYTES, MAGIC)
-  header.writeUInt32LE(table.length, 4)
-  header.writeUInt32LE(crc32(table), 8)
-  return { bytes: Buffer.concat([header, table, ...body]), contents }
+  return { bytes: Buffer.concat([encodeTable(FORMAT, key, contents), ...body]), contents }
 }
 
 /**
@@ -163,26 +145,14 @@ export async function encodeSegment(
  * @throws ArchiveError ARCHIVE_DAMAGED
  */
 export async function readSegment(
-  store: ObjectStore,
+  store: ObjectSource,
   key: string,
   start?: Buffer,
 ): Promise<Segment> {
-  let head = start ?? (await readBytes(store, key, { offset: 0, length: FIRST_READ_BYTES }))
-  if (head.length < HEADER_BYTES) throw damaged(key, 'is truncated')
-  refuseEncrypted(key, head)
-  if (head.toString('latin1', 0, 4) !== MAGIC) throw damaged(key, 'is not a segment')
-  const bodyOffset = HEADER_BYTES + head.readUInt32LE(4)
-  if (bodyOffset > JSON_BYTES_MAX)
-    throw damaged(key, 'is altered: its table of contents is too long')
-  if (bodyOffset > head.length)
-    head = await readBytes(store, key, { offset: 0, length: bodyOffset })
-  if (bodyOffset > head.length) throw damaged(key, 'is truncated')
-  const table = head.subarray(HEADER_BYTES, bodyOffset)
-  if (crc32(table) !== head.readUInt32LE(8)) throw damaged(key, 'does not match its checksum')
-  const contents = decodeDocument(key, table, CONTENTS)
+  const contents = await readTable(FORMAT, store, key, start)
   if (contents.after.index !== startOfSegment(key))
     throw damaged(key, 'is altered: it does not match its name')
-  return { ...contents, key, bodyOffset }
+  return { ...contents, key }
 }
 
 /** The length of the object, by its table of contents. */
@@ -192,7 +162,7 @@ export function lengthOf(segment: Segment): number {
 
 /** Reads a segment to its end, and checks all its sections. @throws ArchiveError ARCHIVE_DAMAGED */
 export async function readWholeSegment(
-  store: ObjectStore,
+  store: ObjectSource,
   key: string,
 ): Promise<{ readonly segment: Segment; readonly bytes: number }> {
   let bytes = await readBytes(store, key, { offset: 0, length: SHORT_SEGMENT_BYTES })
@@ -394,3 +364,5 @@ const CONTENTS = refine(
     )
   },
 )
+
+const FORMAT: TableFormat<Contents> = { noun: 'segment', magic: 'QLSG', shape: CONTENTS }

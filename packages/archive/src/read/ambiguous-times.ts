@@ -7,7 +7,7 @@ import { describeMoment } from '../api/parse-time.ts'
 import type { Moment } from '../api/results.ts'
 import type { ClockStep } from '../objects/catalog.ts'
 import { CLOCK_STEP_MS_MIN } from '../objects/segment.ts'
-import { lastCatalogOf, PastState, type Target } from './past-state.ts'
+import { findCatalog, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 /** A part of the log in which the time does not go back. */
@@ -44,7 +44,7 @@ export async function locateTime(
   for (const run of runs) {
     const within = { first: run.begin?.after.index ?? 0, last: run.end?.before.index ?? Infinity }
     const target = { timeMs, within }
-    const name = reader.catalogs[lastCatalogOf(reader.catalogs, target)]
+    const name = await findCatalog(reader, target)
     const reached = name && (await PastState.towards(reader, name, target).catch(unlessDamaged))
     if (!reached || reached.obstacle) {
       failing = target

@@ -82,10 +82,10 @@ async function writeBase(
   file: PageFile,
   onBytes: (count: number) => void,
 ): Promise<void> {
-  const { store } = reader.layout
+  const { store, objects } = reader.layout
   const open = async (ltx: LtxFile): Promise<[LtxFile, AsyncIterable<Uint8Array>]> => [
     ltx,
-    await reader.checked(ltx.key, () => begin(store.read(ltx.key))),
+    await reader.checked(ltx.key, () => begin(objects.read(ltx.key))),
   ]
   file.resize(base.pageCount)
   let pageCount = 0

@@ -31,7 +31,7 @@ export async function checkLog(
   // segments faster than they are read here.
   const keys: string[] = []
   for await (const { key } of reader.chain(firstSegmentOf(catalog))) keys.push(key)
-  for (const key of keys) await onRead((await readWholeSegment(layout.store, key)).bytes)
+  for (const key of keys) await onRead((await readWholeSegment(layout.objects, key)).bytes)
 }
 
 /**
@@ -63,7 +63,11 @@ export async function checkFiles(
   const files = await TimelineReader.of(layout, catalog).files(entry)
   const hashes = new BigUint64Array(pageCount + 1)
   for (const file of files) {
-    for await (const pages of decodeLtx(file, entry.id, paced(layout.store.read(file.key), onRead)))
+    for await (const pages of decodeLtx(
+      file,
+      entry.id,
+      paced(layout.objects.read(file.key), onRead),
+    ))
       for (const { pgno, data } of pages)
         if (pgno <= pageCount) hashes[pgno] = await hashPage(pgno, data)
   }

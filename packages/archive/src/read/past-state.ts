@@ -26,6 +26,14 @@ export function lastCatalogOf(catalogs: readonly CatalogName[], target: Target):
   return catalogs.findLastIndex((name) => isUpTo(name, target))
 }
 
+/** Returns the last catalog at or before the target, also if it is in a pack. */
+export function findCatalog(
+  reader: TimelineReader,
+  target: Target,
+): Promise<CatalogName | undefined> {
+  return reader.findCatalog((name) => isUpTo(name, target))
+}
+
 /** How one database is restored. */
 export interface RestorePlan {
   /** The size and checksum that the restored database must have. */

@@ -2,7 +2,7 @@ import { ArchiveError, isDamage, unlessDamaged, type NearestStates } from '../ap
 import { describeMoment } from '../api/parse-time.ts'
 import type { Moment, RestorableRange } from '../api/results.ts'
 import type { CatalogName } from '../objects/object-layout.ts'
-import { lastCatalogOf, PastState, type Target } from './past-state.ts'
+import { findCatalog, lastCatalogOf, PastState, type Target } from './past-state.ts'
 import type { TimelineReader } from './timeline-reader.ts'
 
 /**
@@ -24,7 +24,6 @@ const ATTEMPTS_MAX = 8
 export class Restorer {
   readonly reader: TimelineReader
   readonly #target: Target
-  readonly #last: number
   readonly #existence: (() => Promise<readonly RestorableRange[]>) | undefined
 
   /**
@@ -39,7 +38,11 @@ export class Restorer {
     this.#existence = existence
     this.reader = reader
     this.#target = target
-    this.#last = lastCatalogOf(reader.catalogs, target)
+  }
+
+  /** The array index of the last catalog up to the target. It is final after `reader.listAll`. */
+  get #last(): number {
+    return lastCatalogOf(this.reader.catalogs, this.#target)
   }
 
   /**
@@ -69,6 +72,7 @@ export class Restorer {
   }
 
   async nearest(select: Selection): Promise<NearestStates> {
+    await this.reader.listAll()
     const { catalogs } = this.reader
     const before = await findFirst(this.#last + 1, async (step) => {
       const name = catalogs[this.#last - step]!
@@ -103,8 +107,8 @@ export class Restorer {
     }
   }
 
-  #direct(): Promise<PastState> {
-    const name = this.reader.catalogs[this.#last]
+  async #direct(): Promise<PastState> {
+    const name = await findCatalog(this.reader, this.#target)
     if (name) return PastState.at(this.reader, name, this.#target)
     const start = describeMoment(this.reader.catalogs[0]!)
     throw new ArchiveError('NOT_IN_ARCHIVE', `the archive begins at ${start}`)
@@ -115,6 +119,7 @@ export class Restorer {
    * with undefined if there is no such way.
    */
   async #detour(select: Selection): Promise<PastState | undefined> {
+    await this.reader.listAll()
     const found = await findFirst(this.#last + 1, async (step) => {
       try {
         const name = this.reader.catalogs[this.#last - step]!

@@ -158,8 +158,8 @@ async function checkSuccessors(reader: TimelineReader, target: Target): Promise<
 }
 
 async function firstMomentOf(layout: Layout): Promise<Moment | undefined> {
-  for await (const after of layout.listSegments(0)) {
-    const segment = await readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
+  for await (const after of layout.listAllSegments(0)) {
+    const segment = await readSegment(layout.objects, layout.segment(after)).catch(unlessDamaged)
     if (segment) return segment.through
   }
   return undefined
@@ -179,12 +179,13 @@ function isConcurrent(a: Span, b: Span): boolean {
  */
 async function lastStateOf(reader: TimelineReader): Promise<PastState> {
   let failure: unknown
-  for (const name of reader.catalogs.toReversed()) {
+  for (let back = 1; back <= reader.catalogs.length; back++) {
     try {
-      return (await PastState.towards(reader, name, {})).state
+      return (await PastState.towards(reader, reader.catalogs.at(-back)!, {})).state
     } catch (error) {
       if (!isDamage(error)) throw error
       failure ??= error
+      await reader.listAll()
     }
   }
   throw failure

@@ -2,6 +2,7 @@ import { ArchiveError, damaged, isDamage, isMissing } from '../api/archive-error
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ArchiveCatalog, type CatalogEntry } from '../objects/catalog.ts'
 import type { CatalogListing, CatalogName, Layout, LtxFile } from '../objects/object-layout.ts'
+import type { Pack } from '../objects/pack.ts'
 import {
   checkSection,
   decodeSection,
@@ -17,10 +18,14 @@ import { collect, mapAhead } from '../waiting.ts'
 /** Reads the objects of one timeline for one call, and remembers which are damaged. */
 export class TimelineReader {
   readonly layout: Layout
-  /** The names of the catalogs, by ascending log index. */
-  readonly catalogs: readonly CatalogName[]
+  /**
+   * The names of the catalogs that are known so far, by ascending log index. They always include
+   * the first and the last one. `findCatalog` and `listAll` add packed ones.
+   */
+  readonly catalogs: CatalogName[]
   readonly damage: Map<string, ArchiveError> = new Map()
-  readonly #idleMarks: readonly Moment[]
+  readonly #idleMarks: Moment[]
+  #listedAll: Promise<void> | undefined
   readonly #segments = new Map<number, Promise<Segment>>()
   readonly #copies = new Map<Segment, ObjectStore>()
 
@@ -67,6 +72,28 @@ export class TimelineReader {
     return Math.max(this.catalogs.at(-1)!.index, this.#idleMarks.at(-1)?.index ?? 0)
   }
 
+  /**
+   * Returns the last catalog that `isEarly` accepts, which it must do up to some point in the log.
+   * Only the packs around that point are read, which also have the idle marks there.
+   */
+  async findCatalog(isEarly: (name: CatalogName) => boolean): Promise<CatalogName | undefined> {
+    const { catalogs, layout } = this
+    const between = (unread: Pack[]): Pack[] => {
+      const at = catalogs.findLastIndex(isEarly)
+      const [early, late] = [catalogs[at]?.index ?? Infinity, catalogs[at + 1]?.index ?? -1]
+      return unread.filter(({ low, high }) => high >= early && low <= late)
+    }
+    if (catalogs.length > 0 && !isEarly(catalogs.at(-1)!))
+      await layout.addPackedCatalogs({ catalogs, idleMarks: this.#idleMarks }, between)
+    return catalogs.findLast(isEarly)
+  }
+
+  /** Adds the names of all packed catalogs and idle marks. */
+  listAll(): Promise<void> {
+    const listing = { catalogs: this.catalogs, idleMarks: this.#idleMarks }
+    return (this.#listedAll ??= this.layout.addPackedCatalogs(listing))
+  }
+
   /** The last time at which the cluster is known to have had this state. */
   async lastSeen({ index, timeMs }: Moment): Promise<Moment> {
     const marks = this.#idleMarks.filter((each) => each.index === index && each.timeMs > timeMs)
@@ -87,7 +114,7 @@ export class TimelineReader {
    */
   async #isAuthentic(key: string): Promise<boolean> {
     try {
-      await this.layout.store.authenticate?.(key)
+      await this.layout.objects.authenticate(key)
       return true
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -125,23 +152,26 @@ export class TimelineReader {
       await read.catch(() => undefined)
       return { after, read }
     }
-    const names = layout.listSegments(from)
-    let isCut = false
-    for await (const { after, read } of mapAhead(names, 2 * layout.store.concurrency, open)) {
-      isCut = after > next
-      if (isCut) break
-      if (after < next) continue
-      const segment = await this.checked(layout.segment(after), () => read)
-      next = segment.through.index
-      yield segment
+    // Packs are listed only if the loose segments do not lead to the end of the log.
+    for (const list of ['listSegments', 'listAllSegments'] as const) {
+      const names = layout[list](next)
+      let isCut = false
+      for await (const { after, read } of mapAhead(names, 2 * layout.store.concurrency, open)) {
+        isCut = after > next
+        if (isCut) break
+        if (after < next) continue
+        const segment = await this.checked(layout.segment(after), () => read)
+        next = segment.through.index
+        yield segment
+      }
+      if (!isCut && next >= this.knownIndex) return
     }
-    if (isCut || next < this.knownIndex)
-      throw this.note(damaged(layout.segment(next), 'is missing'))
+    throw this.note(layout.objects.missing(layout.segment(next)))
   }
 
   #segment(after: number): Promise<Segment> {
     const known = this.#segments.get(after)
-    const read = known ?? readSegment(this.layout.store, this.layout.segment(after))
+    const read = known ?? readSegment(this.layout.objects, this.layout.segment(after))
     this.#segments.set(after, read)
     return read
   }
@@ -150,7 +180,7 @@ export class TimelineReader {
   section(section: Section): Promise<Buffer> {
     const { segment } = section
     return this.checked(segment.key, async () => {
-      const store = this.#copies.get(segment) ?? this.layout.store
+      const store = this.#copies.get(segment) ?? this.layout.objects
       const bytes = await readBytes(store, segment.key, section)
       checkSection(section, bytes)
       return bytes
@@ -174,7 +204,7 @@ export class TimelineReader {
   async copySegment(segment: Segment, to: ObjectStore): Promise<void> {
     const { key } = segment
     const range = { offset: 0, length: lengthOf(segment) }
-    await this.checked(key, () => to.create(key, this.layout.store.read(key, range)))
+    await this.checked(key, () => to.create(key, this.layout.objects.read(key, range)))
     this.#copies.set(segment, to)
   }
 
@@ -184,7 +214,7 @@ export class TimelineReader {
    */
   async files(entry: CatalogEntry, listed?: readonly LtxFile[]): Promise<LtxFile[]> {
     const { snapshotTxid, sequence } = entry.base
-    listed ??= await this.layout.listLtx(entry)
+    listed ??= await this.layout.listAllLtx(entry, snapshotTxid, sequence + 1)
     const candidates = listed.filter(
       ({ maxTxid }) => maxTxid >= snapshotTxid && maxTxid <= sequence + 1,
     )
@@ -201,7 +231,7 @@ export class TimelineReader {
         const later = candidates.filter(({ minTxid }) => minTxid > txid + 1)
         const end = later.reduce((least, it) => Math.min(least, it.minTxid - 1), sequence + 1)
         const name = { isSnapshot: !txid, minTxid: txid + 1, maxTxid: txid ? end : snapshotTxid }
-        throw this.note(damaged(this.layout.ltx(entry, name), 'is missing'))
+        throw this.note(this.layout.objects.missing(this.layout.ltx(entry, name)))
       }
       files.push(file)
     }

@@ -87,11 +87,13 @@ class Verification {
   }
 
   async run(): Promise<void> {
+    await this.#reader.listAll()
     await this.#readCatalogs()
     await this.#reader.checkIdleMarks()
     await this.#readFiles()
     await this.#readSegments()
     await this.#noting(this.#restoreLatest())
+    for (const error of this.#reader.layout.objects.damagedPacks.values()) this.#reader.note(error)
   }
 
   async #readCatalogs(): Promise<void> {
@@ -132,9 +134,9 @@ class Verification {
     const { layout } = reader
     for (const [id, chains] of this.#chains) {
       const entries = [...chains.values()]
-      const listed = await layout.listLtx(entries[0]!)
-      for (const entry of entries) await this.#noting(reader.files(entry, listed))
       const first = Math.min(...chains.keys())
+      const listed = await layout.listAllLtx(entries[0]!, first, Infinity)
+      for (const entry of entries) await this.#noting(reader.files(entry, listed))
       const files = listed.filter(
         ({ maxTxid, isSnapshot }) => maxTxid >= first + (isSnapshot ? 0 : 1),
       )
@@ -145,7 +147,7 @@ class Verification {
   }
 
   async #readFile(file: LtxFile, databaseId: number): Promise<void> {
-    const chunks = this.#counted(this.#reader.layout.store.read(file.key))
+    const chunks = this.#counted(this.#reader.layout.objects.read(file.key))
     for await (const _ of decodeLtx(file, databaseId, chunks)) {
       // Reading a file to its end verifies it.
     }
@@ -166,7 +168,7 @@ class Verification {
       const key = layout.segment(after)
       return [after, await this.#noting(reader.checked(key, () => this.#readSegment(key)))]
     }
-    const names = layout.listSegments(this.#firstSegment)
+    const names = layout.listAllSegments(this.#firstSegment)
     let next: number | undefined = this.#firstSegment
     for await (const [after, segment] of mapAhead(names, layout.store.concurrency, read)) {
       if (next !== undefined && after < next) continue
@@ -179,7 +181,7 @@ class Verification {
   }
 
   async #readSegment(key: string): Promise<Segment> {
-    const { segment, bytes } = await readWholeSegment(this.#reader.layout.store, key)
+    const { segment, bytes } = await readWholeSegment(this.#reader.layout.objects, key)
     this.#count(bytes)
     return segment
   }

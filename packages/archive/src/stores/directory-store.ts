@@ -123,8 +123,8 @@ export class DirectoryStore implements ObjectStore {
     throwIfAborted(this.#signal)
     const names: string[] = []
     try {
-      // The folder is streamed and filtered, because the log of a month has millions of files, of
-      // which few are wanted.
+      // The folder is streamed and filtered, because a log that was never packed has millions of
+      // files, of which few are wanted.
       for await (const entry of await fs.opendir(join(this.#root, folder), { bufferSize: 4096 })) {
         // A folder that was moved to another disk may have left a symbolic link.
         const target = entry.isSymbolicLink()

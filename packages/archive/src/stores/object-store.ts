@@ -67,6 +67,8 @@ export interface ObjectStore {
   authenticate?(key: string): Promise<void>
 }
 
+export type ObjectSource = Pick<ObjectStore, 'read'>
+
 /**
  * The longest object that `readBytes` reads whole. No catalog is longer, and other long objects are
  * read in ranges or as streams.
@@ -75,7 +77,7 @@ const WHOLE_BYTES_MAX = 64 << 20
 
 /** @throws ArchiveError ARCHIVE_DAMAGED, also if the store sends more than was asked for */
 export async function readBytes(
-  store: ObjectStore,
+  store: ObjectSource,
   key: string,
   range?: ByteRange,
 ): Promise<Buffer> {
@@ -94,7 +96,10 @@ export async function readBytes(
  * Whether a listed name can be trusted. A store without encryption cannot check that, and trusts
  * every name.
  */
-export async function isAuthentic(store: ObjectStore, key: string): Promise<boolean> {
+export async function isAuthentic(
+  store: Pick<ObjectStore, 'authenticate'>,
+  key: string,
+): Promise<boolean> {
   if (!store.authenticate) return true
   return (await store.authenticate(key).then(() => true, unlessDamaged)) ?? false
 }

@@ -1,7 +1,7 @@
 // The continuous archiver. It runs concurrent tasks for the cluster's current timeline: the log
 // writer uploads commits as segments, rounds write LTX files and catalogs, the verifier looks for
-// damage, and retention deletes old objects. This file schedules and retries them, and reports
-// their status.
+// damage, and old objects are packed and finally deleted. This file schedules and retries the
+// tasks, and reports their status.
 
 import type { Catalog, Client } from '@quorumlite/client'
 import { AbortScope, backoffMs, onAbort, systemClock, type Clock } from '@quorumlite/runtime'
@@ -12,6 +12,7 @@ import { intervalsOf, RULES, type Intervals } from '../check-options.ts'
 import { pruneDrainedClusters } from '../fleet-stores.ts'
 import { accept, areBranches, findForeignHistories } from '../objects/histories.ts'
 import type { Layout } from '../objects/object-layout.ts'
+import { PACKING, packTimeline } from '../packing.ts'
 import { pruneTimeline } from '../retention.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { openStore } from '../stores/open-store.ts'
@@ -45,6 +46,8 @@ const FILES_MIN = 8
  */
 const PRUNES_PER_KEEP = 24
 const PRUNE_EVERY_MS_MAX = 6 * 3_600_000
+/** Packing begins this long after a start, so that it does not compete with catching up. */
+const FIRST_PACKING_MS = 5_000
 
 /** After each scheduled round, the archiver checks that the files of this many databases exist. */
 const LISTED_PER_ROUND = 4
@@ -60,6 +63,7 @@ const TASKS = [
   'exist',
   'verify',
   'prune',
+  'pack',
   'histories',
 ] as const
 type Task = (typeof TASKS)[number]
@@ -114,7 +118,8 @@ class Archiver {
   readonly #errors = new Map<Task, QuorumliteError>()
   #lastError: ArchiverStatus['lastError']
   #failures = 0
-  #retention: ArchiverStatus['retention']
+  /** The tasks that the credentials do not allow. That is no error, since another process can do them. */
+  readonly #refused = new Set<Task>()
   #timeline: Writers | undefined
   /**
    * The folders that turned out to contain another history while this archiver wrote to them. They
@@ -130,7 +135,6 @@ class Archiver {
     this.#options = options
     this.#intervals = intervalsOf(options)
     this.#clock = options.clock ?? systemClock
-    this.#retention = this.#intervals.keepMs === Infinity ? 'off' : 'on'
     this.#restorableMs = this.#clock.nowMs()
   }
 
@@ -192,7 +196,7 @@ class Archiver {
       this.#writeSegments(context, log),
       this.#writeRounds(context, log, rounds, verifier),
       this.#watchSharing(context),
-      this.#prune(context, rounds),
+      this.#pruneAndPack(context, rounds),
       this.#verify(context, rounds, verifier),
     ]
   }
@@ -282,28 +286,48 @@ class Archiver {
     }
   }
 
-  async #prune({ layout, signal, clock, changes }: TimelineContext, rounds: Rounds): Promise<void> {
+  /**
+   * Runs retention and packing in turns, so that packing does not copy what retention is deleting.
+   * A start does neither at once, unless retention is overdue.
+   */
+  async #pruneAndPack(context: TimelineContext, rounds: Rounds): Promise<never> {
+    const { layout, signal, clock, changes } = context
     const { keepMs, ltxEveryMs } = this.#intervals
     const everyMs = Math.max(ltxEveryMs, Math.min(keepMs / PRUNES_PER_KEEP, PRUNE_EVERY_MS_MAX))
-    for (let previousMs = 0; this.#retention !== 'off';) {
-      await changes.until(() => !rounds.isBridging)
+    let previousMs = clock.wallMs()
+    const prune = async (): Promise<void> => {
       const period = { nowMs: clock.wallMs(), keepMs, jumpMsMin: 10 * ltxEveryMs }
+      const { oldest } = await pruneTimeline(layout, period, false)
+      if (oldest) rounds.setOldest(oldest)
+      // A drained cluster has no times of its own that would reveal a jump of this clock. So its age
+      // counts only up to an earlier reading of the clock.
+      const earlier = { ...period, nowMs: previousMs }
+      previousMs = period.nowMs
+      if (period.nowMs - earlier.nowMs >= ltxEveryMs)
+        await pruneDrainedClusters(this.#options.url, this.#options, earlier, signal)
+    }
+    /** Resolves with the time at which the task is due again. */
+    const run = async (task: Task, work: () => Promise<void>, pauseMs: number): Promise<number> => {
+      await changes.until(() => !rounds.isBridging)
       try {
-        const { oldest } = await pruneTimeline(layout, period, false)
-        if (oldest) rounds.setOldest(oldest)
-        // A drained cluster has no times of its own that would reveal a jump of this clock. So its
-        // age counts only up to the previous run.
-        const nowMs = Math.min(previousMs, period.nowMs)
-        if (nowMs > 0)
-          await pruneDrainedClusters(this.#options.url, this.#options, { ...period, nowMs }, signal)
-        previousMs = period.nowMs
-        this.#retention = 'on'
-        this.#errors.delete('prune')
+        await work()
+        this.#refused.delete(task)
+        this.#errors.delete(task)
       } catch (error) {
-        if ((error as QuorumliteError).code === 'ARCHIVE_REFUSED') this.#retention = 'refused'
-        else this.#fail('prune', signal, error)
+        if ((error as QuorumliteError).code === 'ARCHIVE_REFUSED') this.#refused.add(task)
+        else this.#fail(task, signal, error)
       }
-      await pause(this.#errors.has('prune') ? ltxEveryMs : everyMs, clock, signal)
+      return clock.nowMs() + (this.#errors.has(task) ? ltxEveryMs : pauseMs)
+    }
+    await changes.until(() => !rounds.isBridging)
+    const ageMs = Math.abs(clock.wallMs() - rounds.oldest!.timeMs)
+    let pruneMs =
+      keepMs === Infinity ? Infinity : clock.nowMs() + everyMs - Math.max(0, ageMs - keepMs)
+    for (let packMs = clock.nowMs() + FIRST_PACKING_MS; ;) {
+      if (clock.nowMs() >= pruneMs) pruneMs = await run('prune', prune, everyMs)
+      if (clock.nowMs() >= packMs)
+        packMs = await run('pack', () => packTimeline(layout), PACKING.looseMs)
+      await pause(Math.max(0, Math.min(pruneMs, packMs) - clock.nowMs()), clock, signal)
     }
   }
 
@@ -394,7 +418,8 @@ class Archiver {
       verifiedAtMs: rounds?.verification?.verifiedAtMs,
       error: TASKS.map((task) => this.#errors.get(task)).find(Boolean),
       lastError: this.#lastError,
-      retention: this.#retention,
+      retention:
+        this.#intervals.keepMs === Infinity ? 'off' : this.#refused.size > 0 ? 'refused' : 'on',
       pendingBytes: log?.pendingBytes ?? 0,
       objectsWritten: this.#written.objects,
       bytesWritten: this.#written.bytes,

@@ -7,6 +7,7 @@ import { DEFAULT_KEEP, RULES } from '../check-options.ts'
 import type { ArchiveCatalog } from '../objects/catalog.ts'
 import { isTenant } from '../objects/lifetimes.ts'
 import type { Layout } from '../objects/object-layout.ts'
+import { packTimeline } from '../packing.ts'
 import { MANUAL_JUMP_MS_MIN, pruneTimeline } from '../retention.ts'
 import { openStore } from '../stores/open-store.ts'
 import { Condition } from '../waiting.ts'
@@ -75,6 +76,7 @@ export async function backup(
   if (options.keep !== undefined) {
     const period = { nowMs: clock.wallMs(), keepMs: parseDuration(options.keep) }
     await pruneTimeline(layout, { ...period, jumpMsMin: MANUAL_JUMP_MS_MIN }, false)
+    await packTimeline(layout)
   }
   const { index, timeMs, databases } = catalog
   return {

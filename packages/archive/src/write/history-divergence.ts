@@ -85,7 +85,7 @@ async function lastPointsOf(layout: Layout): Promise<HistoryPoint[]> {
   const catalog = await findLastIntact(catalogs, (name) => readCatalog(layout, name))
   const names = await collect(layout.listSegments(catalog?.segment ?? 0))
   const segment = await findLastIntact(names, (after) =>
-    readSegment(layout.store, layout.segment(after)),
+    readSegment(layout.objects, layout.segment(after)),
   )
   const end = segment && { ...segment.through, termStart: segment.termStart }
   return [catalog, end].filter((point) => point !== undefined)

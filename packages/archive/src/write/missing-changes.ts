@@ -31,7 +31,7 @@ const NAMES_SHOWN_MAX = 10
 export async function hasChanged(layout: Layout, end: Moment, present: Catalog): Promise<boolean> {
   try {
     const reader = await TimelineReader.open(layout)
-    const name = reader.catalogs.findLast(({ index }) => index <= end.index)
+    const name = await reader.findCatalog(({ index }) => index <= end.index)
     if (!name) return true
     const past = await PastState.at(reader, name, { index: end.index })
     if (past.lastDatabaseId !== present.nextDatabaseId - 1) return true

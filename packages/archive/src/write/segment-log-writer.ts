@@ -35,6 +35,11 @@ const EVENT_BYTES = 256
  */
 const SILENCE_MS = 2_000
 const STREAM_TIMEOUT_MS = 15_000
+/**
+ * A writer that lags by this much looks for the end of the chain before it appends. Another writer
+ * may have continued the chain, and packing frees the names of segments after ten minutes.
+ */
+const STALE_LAG_MS = 60_000
 
 /**
  * Appends the commits of the cluster to the chain of segments. A segment is named by the end of the
@@ -159,7 +164,10 @@ export class LogWriter {
   flush(): Promise<void> {
     return this.#inTurn(async () => {
       const { index } = this.#read
-      while (this.#end.index < index && (this.#pending.length > 0 || this.isUrgent)) {
+      const isDue = (): boolean =>
+        this.#end.index < index && (this.#pending.length > 0 || this.isUrgent)
+      if (isDue() && this.lagMs >= STALE_LAG_MS) await this.#resume()
+      while (isDue()) {
         let [count, bytes] = [0, 0]
         while (count < this.#pending.length && bytes < SEGMENT_BYTES_MAX)
           bytes += bytesOf(this.#pending[count++]!)
@@ -291,7 +299,7 @@ export class LogWriter {
   async #catchUp(names: readonly number[]): Promise<void> {
     const { layout, source } = this.#context
     const read = (after: number): Promise<Contents | undefined> =>
-      readSegment(layout.store, layout.segment(after)).catch(unlessDamaged)
+      readSegment(layout.objects, layout.segment(after)).catch(unlessDamaged)
     const segments = await collect(mapAhead(names, layout.store.concurrency, read))
     const last = segments.findLast((segment) => segment !== undefined)
     // A segment with another term may come from a copy of this cluster that writes to the same URL,
