@@ -11,7 +11,6 @@ import { listHistories } from '../../../packages/archive/src/objects/histories.t
 import { Layout } from '../../../packages/archive/src/objects/object-layout.ts'
 import { MEMBER_BYTES_MAX } from '../../../packages/archive/src/objects/pack.ts'
 import { packObjects } from '../../../packages/archive/src/objects/pack-writer.ts'
-import { packTimeline } from '../../../packages/archive/src/packing.ts'
 import { readBytes } from '../../../packages/archive/src/stores/object-store.ts'
 import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
 import { collect } from '../../../packages/archive/src/waiting.ts'
@@ -20,6 +19,7 @@ import { newArchiveKey } from '../../support/archive-keys.ts'
 import { FakeS3 } from '../../support/fake-s3.ts'
 import { SEED } from '../../support/seed.ts'
 import { ArchivedCluster, sha256Of, temporaryDirectory, type Sample } from './archived-cluster.ts'
+import { packArchive } from './pack-archive.ts'
 
 type Options = archives.StoreOptions
 
@@ -32,7 +32,6 @@ interface History {
   readonly options: Options & { readonly clock: Clock }
 }
 
-const SMALL = { objectsMin: 2, filesMin: 2 }
 const PACKS = /\.pack$/
 const NAMES = ['main', 'shop', 'gone']
 /** This period begins within the packs of `halfPacked`, before the sample with this number. */
@@ -45,9 +44,8 @@ async function layoutsOf(url: string, options: Options): Promise<Layout[]> {
   return listHistories(openStore(url, options, new AbortController().signal))
 }
 
-async function pack(s3: FakeS3, options: Options, looseMs = 0): Promise<void> {
-  for (const layout of await layoutsOf(s3.url, { ...s3.options, ...options }))
-    await packTimeline(layout, { ...SMALL, looseMs })
+function pack(s3: FakeS3, options: Options, looseMs = 0): Promise<void> {
+  return packArchive(s3.url, { ...s3.options, ...options }, looseMs)
 }
 
 function open(s3: FakeS3, options: Options): Promise<Archive> {
@@ -174,7 +172,7 @@ describe.each([
       mkdirSync(dirname(join(url, key)), { recursive: true })
       writeFileSync(join(url, key), bytes)
     }
-    await packTimeline((await layoutsOf(url, options))[0]!, { ...SMALL, looseMs: 0 })
+    await packArchive(url, options)
     const archive = await archives.openArchive(url, options)
     await archive.prune({ keep: KEEP })
     await archive.verify()
@@ -262,6 +260,20 @@ describe.each([
       )
     },
   )
+
+  test('the archive begins in a pack if its oldest catalog is deleted just after a listing', async () => {
+    const { halfPacked, samples, options } = await history()
+    const s3 = halfPacked.copy()
+    const oldest = s3.keys(/\.json\.gz$/)[0]!
+    const fetch: FakeS3['fetch'] = (address, init) =>
+      s3.fetch(address.replace(oldest.split('/').at(-1)!, 'deleted'), init)
+    const archive = await open(s3, { ...options, fetch })
+    await expectStates(archive, [samples[5]!])
+    const [layout] = await layoutsOf(s3.url, { ...s3.options, ...options, fetch })
+    expect((await layout!.listCatalogs()).catalogs[0]!.index).toBeLessThan(
+      samples[5]!.position.index,
+    )
+  })
 
   test('objects of any length are read in ranges, and only a very long one stays loose', async () => {
     const store = openStore(temporaryDirectory(), { keys }, new AbortController().signal)

@@ -162,8 +162,10 @@ export class Layout {
     const { catalogs } = listing
     const isForged = async (name: CatalogName | undefined): Promise<boolean> =>
       name !== undefined && !(await isAuthentic(this.objects, this.catalog(name)))
+    const [first] = catalogs
     while (await isForged(catalogs.at(-1))) catalogs.pop()
     while (await isForged(catalogs[0])) catalogs.shift()
+    if (fromIndex === 0 && catalogs[0] !== first) await this.addOuterCatalogs(listing)
     return listing
   }
 
@@ -188,11 +190,19 @@ export class Layout {
   async listUncheckedCatalogs(fromIndex = 0): Promise<CatalogListing> {
     const names = await collect(this.store.list(this.catalogFolder, hex(fromIndex)))
     const listing = parseCatalogNames(names)
-    const isOutside = ({ low, high }: Pack): boolean =>
-      low < (listing.catalogs[0]?.index ?? Infinity) || high > listing.catalogs.at(-1)!.index
-    if (fromIndex === 0 && names.includes(PACKS_FOLDER))
-      await this.addPackedCatalogs(listing, (unread) => unread.filter(isOutside))
+    if (fromIndex === 0 && names.includes(PACKS_FOLDER)) await this.addOuterCatalogs(listing)
     return listing
+  }
+
+  /**
+   * Adds packed catalogs until `listing` has the oldest and the latest one. Call it again when the
+   * oldest one has turned out to be missing: after retention, the next one is in a pack.
+   */
+  addOuterCatalogs(listing: CatalogListing): Promise<void> {
+    const { catalogs } = listing
+    const isOutside = ({ low, high }: Pack): boolean =>
+      low < (catalogs[0]?.index ?? Infinity) || high > catalogs.at(-1)!.index
+    return this.addPackedCatalogs(listing, (unread) => unread.filter(isOutside))
   }
 
   /**

@@ -39,8 +39,10 @@ export class TimelineReader {
     const listing = await layout.listUncheckedCatalogs(fromIndex)
     const { catalogs } = listing
     const reader = new TimelineReader(layout, listing)
+    const [first] = catalogs
     while (catalogs[0] && !(await reader.#isAuthentic(layout.catalog(catalogs[0]))))
       catalogs.shift()
+    if (fromIndex === 0 && catalogs[0] !== first) await layout.addOuterCatalogs(listing)
     const [damage] = reader.damage.values()
     if (catalogs.length > 0 || !damage) return reader
     throw new ArchiveError(

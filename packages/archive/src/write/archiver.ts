@@ -118,7 +118,7 @@ class Archiver {
   readonly #errors = new Map<Task, QuorumliteError>()
   #lastError: ArchiverStatus['lastError']
   #failures = 0
-  /** The tasks that the credentials do not allow. That is no error, since another process can do them. */
+  /** The tasks that the credentials do not allow. Another process is expected to do them. */
   readonly #refused = new Set<Task>()
   #timeline: Writers | undefined
   /**
