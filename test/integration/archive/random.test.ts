@@ -14,6 +14,7 @@ import { S3_FAULTS, type FakeS3 } from '../../support/fake-s3.ts'
 import type { ClusterObserver } from '../../support/inline-cluster.ts'
 import { seeds } from '../../support/seed.ts'
 import { ArchivedCluster, sample, sha256Of, type Sample } from './archived-cluster.ts'
+import { packArchive } from './pack-archive.ts'
 import { change, NAMES, SMALL_LIMITS, unlessTyped } from './workload.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_ARCHIVE_ROUNDS'] ?? 1)
@@ -191,6 +192,7 @@ test.each(seeds(ROUNDS))(
     const s3 = world.s3.copy()
     await expectOneChain(s3)
     expect(new Set(world.s3.created).size).toBe(world.s3.created.length)
+    for (const looseMs of [16_000, 12_000, 8_000]) await packArchive(s3.url, s3.options, looseMs)
     const archive = await world.open(s3)
     const [{ ranges }] = (await archive.list()) as [Awaited<ReturnType<Archive['list']>>[number]]
     const covered = samples.filter((each) => isIn(ranges, each))

@@ -10,6 +10,7 @@ import { openStore } from '../../../packages/archive/src/stores/open-store.ts'
 import { testObjectStore } from '../../conformance/object-store-cases.ts'
 import { isInstalled, startRclone, startSeaweed, type S3Server } from '../../support/s3-servers.ts'
 import { temporaryDirectory } from './archived-cluster.ts'
+import { packArchive } from './pack-archive.ts'
 
 const SERVERS = [
   { name: 'MinIO', isThere: !!versionOf('minio'), start: () => Minio.start() },
@@ -38,7 +39,7 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
       expect(hint).toContain(singleArchiver ? 'singleArchiver' : 'accepted')
     })
 
-    test('takes backups and a continuous archive', async () => {
+    test('takes backups, a continuous archive and packs', async () => {
       const [url, { credentials }] = [server.url('shop'), server]
       await using node = await open({
         dataDir: join(temporaryDirectory(), 'node'),
@@ -71,6 +72,8 @@ for (const { name, isThere, start, singleArchiver = false } of SERVERS) {
       }
       stop.abort()
       await running
+      await backup(node.client, url, { credentials })
+      await packArchive(url, { credentials })
       expect(await restored()).toBe(5)
       await (await openArchive(url, { credentials })).verify()
     })
