@@ -15,6 +15,8 @@ export interface Arguments {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
+  /** For `archive-age`: for how many days the archive has been written. */
+  readonly days: number
   /** The directory of another build to compare with. */
   readonly base: string | undefined
   readonly only: string | undefined
@@ -26,6 +28,7 @@ const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
 const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
+const DAYS_MAX = 365
 
 export function helpText(suites: readonly Suite[]): string {
   const list = suites.map(({ name, summary }) => `  ${name.padEnd(15)}${summary}`).join('\n')
@@ -41,6 +44,7 @@ ${list}
   --warm-up S   duration of the load before each measurement (default: 10; for peers: 3; for leases: 20)
   --repeats R   number of repeats (default: 3)
   --mib N       size of the database for join, rejoin, space, large, large-faults, archive, fleet and hostile (default: 1024)
+  --days N      age of the archive for archive-age (default: 30.5, of which 30 are kept)
   --base DIR    another checkout for compare, http, feed, leases, peers, restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '; or one of 'A|B'
   --json FILE   writes machine, versions and results to this file, too
@@ -81,6 +85,7 @@ export function parseArguments(
     ),
     repeats: whole('--repeats', values.repeats, REPEATS_MAX),
     databaseMib: whole('--mib', values.mib, DATABASE_MIB_MAX),
+    days: positive('--days', values.days, DAYS_MAX),
     base: values.base,
     only: values.only,
     json: values.json,
@@ -93,6 +98,7 @@ interface Values {
   readonly 'warm-up'?: string | undefined
   readonly repeats: string
   readonly mib: string
+  readonly days: string
   readonly base?: string | undefined
   readonly only?: string | undefined
   readonly json?: string | undefined
@@ -110,6 +116,7 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
         'warm-up': { type: 'string' },
         repeats: { type: 'string', default: '3' },
         mib: { type: 'string', default: '1024' },
+        days: { type: 'string', default: '30.5' },
         base: { type: 'string' },
         only: { type: 'string' },
         json: { type: 'string' },

@@ -14,6 +14,7 @@ import { backup } from './suites/backup.ts'
 import { access } from './suites/access.ts'
 import { amplification } from './suites/amplification.ts'
 import { archive } from './suites/archive.ts'
+import { archiveAge } from './suites/archive-age.ts'
 import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
 import { compare } from './suites/compare.ts'
@@ -78,6 +79,7 @@ const SUITES: readonly Suite[] = [
   recover,
   backup,
   archive,
+  archiveAge,
   rotation,
   testing,
   databases,
