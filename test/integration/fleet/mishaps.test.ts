@@ -22,7 +22,7 @@ const SEEDS = Number(process.env['QUORUMLITE_MISHAP_SEEDS'] ?? 1)
 const CLUSTERS = ['c1', 'c2', 'c3']
 const NAMES = ['a', 'b', 'c', 'd']
 /** All agents have asked each other within this time. */
-const MEET_MS = 12_000
+const MEET_MS = 8_000
 /** The writes that a cluster has acknowledged in this time before it stopped may have no mark yet. */
 const UNMARKED_MS = 3_500
 const CALL = { timeoutMs: 2_000 }
@@ -127,6 +127,12 @@ class Run {
     }
   }
 
+  async #move(name: string, cluster: string): Promise<void> {
+    this.#note(`move ${name} ${cluster}`)
+    await this.#test.run(this.#fleet.move(name, cluster))
+    expect(await this.#write(this.#fleet, name)).toBe(true)
+  }
+
   async #write(client: Client, name: string): Promise<boolean> {
     const value = this.#nextValue++
     const writing = client.database(name).execute('insert into t values (?)', [value], CALL)
@@ -159,9 +165,13 @@ class Run {
     const random = this.#random
     const cluster = world.cluster(name)
     const prepare = { older: prepareOlderDisks, restored: prepareRestore, empty: prepareEmpty }[how]
+    const [leaving, arriving] = random.some([...this.#tenants.keys()], 0.8)
+    if (leaving) await this.#move(leaving, name)
     const rewind = await prepare(cluster)
     const copiedAtMs = how === 'empty' ? -1 : world.clock.nowMs()
-    await this.#work(1 + random.below(5))
+    if (leaving) await this.#move(leaving, random.pick(CLUSTERS))
+    if (arriving) await this.#move(arriving, name)
+    await this.#work(random.pick([0, 0, 2, 4]))
     // After a minute, the sources of moves have dropped their copies.
     if (random.chance(0.3)) await this.#skipMinute()
     await world.clock.advance(random.pick([0, 0, UNMARKED_MS]))
@@ -171,9 +181,10 @@ class Run {
     const stoppedAtMs = world.clock.nowMs()
     const bringBack = setAside(cluster)
     await rewind()
-    const early = await world.connect()
-    for (const tenant of random.some([...this.#tenants.keys()], 0.4))
+    const early = await (random.chance(0.7) ? cluster : world).connect()
+    for (const tenant of random.some([...this.#tenants.keys()], 0.7))
       await this.#write(early, tenant)
+    await run(early.close())
     await world.clock.advance(MEET_MS)
     const wrongUntilMs = world.clock.nowMs()
     await this.#expectOneWriter()
