@@ -49,7 +49,7 @@ const FEATURES: Record<number, () => Promise<unknown>> = {
   4: () => clusterOf(client).purge(),
   // A cluster outside a fleet refuses this request for another reason, once it knows the request.
   5: async () => {
-    const change = { kind: 'recordDrop', value: { identity: 'any' } } as const
+    const change = { kind: 'recordDrop', value: { identity: 'any', generation: 0 } } as const
     using deadline = new Deadline({ clock: systemClock, timeoutMs: 60_000 })
     await (client as RemoteClient)
       .submit({ kind: 'changeFleet', value: change }, deadline)

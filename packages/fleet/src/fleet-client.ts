@@ -175,7 +175,8 @@ export class FleetClient extends RemoteClient implements Fleet {
     // The drop of a missing database gives it up.
     using deadline = this.createDeadline(options)
     const home = await clusters.home(deadline)
-    await home.change({ kind: 'recordDrop', value: { identity: missing.identity } }, deadline)
+    const { identity, generation } = missing
+    await home.change({ kind: 'recordDrop', value: { identity, generation } }, deadline)
     await settle(deadline)
   }
 

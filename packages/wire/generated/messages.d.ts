@@ -1594,6 +1594,7 @@ export declare const ConfigureFleet: MessageCodec<ConfigureFleet>
 /** Records the drop of a database that no cluster has any more. */
 export interface RecordDrop {
   readonly identity: string
+  readonly generation: number
 }
 
 export declare const RecordDrop: MessageCodec<RecordDrop>

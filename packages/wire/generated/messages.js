@@ -10677,12 +10677,19 @@ export const ConfigureFleet = {
 }
 
 export const RecordDrop = {
-  create: () => ({ identity: '' }),
+  create: () => ({ identity: '', generation: 0 }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.identity != null && m.identity !== '') w.uint32(10).string(m.identity)
+    if (
+      m.generation != null &&
+      (typeof m.generation === 'object'
+        ? m.generation.low || m.generation.high
+        : m.generation !== 0)
+    )
+      w.uint32(16).uint64(m.generation)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10712,6 +10719,12 @@ export const RecordDrop = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.identity = v
           else m.identity = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.generation = v
+          else m.generation = 0
           continue
         }
       }

@@ -106,6 +106,36 @@ describe.each(['c1', 'c2'])('%s on older disks', (name) => {
   })
 })
 
+test('older disks do not bring back a database that has left them and was dropped', async () => {
+  const { world, fleet, run, codeOf, meet, problems } = await setUp('c2', { clusters: 3 })
+  await meet()
+  const rewind = await prepareOlderDisks(world.cluster('c2'))
+  world.startsAgents = false
+  world.killAgents('c1')
+  await run(fleet.move('a', 'c3'))
+  await run(fleet.dropDatabase('a'))
+  await rewind()
+  world.startsAgents = true
+  await meet()
+  expect(await problems()).toEqual([expect.stringContaining('c2 is fenced')])
+  await run(fleet.replace('c2'))
+  expect(await codeOf(fleet.locate('a'))).toBe('DATABASE_NOT_FOUND')
+})
+
+test('the drop of an outdated copy on older disks leaves the database alone', async () => {
+  const { world, fleet, run, meet, problems, valuesOf } = await setUp('c2')
+  const rewind = await prepareOlderDisks(world.cluster('c2'))
+  await run(fleet.move('a', 'c1'))
+  await meet()
+  await rewind()
+  const direct = await world.cluster('c2').connect()
+  await run(direct.dropDatabase('a').finally(() => direct.close()))
+  await meet()
+  await run(fleet.replace('c2'))
+  await meet()
+  expect([await problems(), await valuesOf('a')]).toEqual([[], [1]])
+})
+
 test('a transaction that is open when its cluster is fenced does not commit', async () => {
   const { world, run, codeOf, insert, meet } = await setUp('c2')
   await meet()

@@ -139,7 +139,7 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
     'and dropped stays dropped after a recovery': {
       'a recovery brings back a database that was moved and dropped': [
         'fleet/src/controller/resolve-copies.ts',
-        'isHandedOver(it) || dropped.has(identityOf(it))',
+        'isHandedOver(it) || drops.covers(it.copy.placement)',
         'isHandedOver(it)',
       ],
     },

@@ -21,6 +21,7 @@ import {
   notAFleet,
 } from '../clusters/clusters.ts'
 import { Directory, type DirectoryRow } from '../clusters/directory.ts'
+import { Drops } from '../clusters/drops.ts'
 import { fillOf } from '../clusters/fill.ts'
 import type { Router } from '../routing/router.ts'
 import { refreshGrantees } from './copy-access.ts'
@@ -168,11 +169,9 @@ export async function settleRow(
   if (released) return 'exists'
   // A cluster of version 4 does not record its drops. A restored home may have a row from before the
   // last move, so the other clusters are asked as well.
-  const hasDrop = ({ fleet }: Listing): boolean =>
-    fleet!.drops.some((it) => it.startsWith(`${identity} `))
   const isDropped =
-    (listing && (!listing.canFence || hasDrop(listing))) ||
-    (await clusters.survey({ name, identity }, deadline)).some(hasDrop)
+    (listing && (!listing.canFence || new Drops([listing]).covers(row))) ||
+    new Drops(await clusters.survey({ name, identity }, deadline)).covers(row)
   if (!isDropped) return 'missing'
   // The grants go first, so that the next database of this name cannot inherit them.
   await home.change({ kind: 'forgetGrants', value: { database: name } }, deadline)

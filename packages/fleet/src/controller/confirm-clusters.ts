@@ -6,8 +6,9 @@ import { isServing, PLACEMENT_STATES, QuorumliteError, stateOf } from '@quorumli
 import { copyDifferences } from '../changes/copy-access.ts'
 import type { Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { Drops } from '../clusters/drops.ts'
 import { keepCopy, keptNameOf } from './keep-copy.ts'
-import { droppedIdentities, rebuildDirectory } from './rebuild-directory.ts'
+import { rebuildDirectory } from './rebuild-directory.ts'
 import { type Doubt, type PlacedCopy, type Resolution, resolveCopies } from './resolve-copies.ts'
 
 /**
@@ -94,10 +95,10 @@ async function resolveAll(
     for (const copy of copies)
       byName.set(copy.name, [...(byName.get(copy.name) ?? []), { cluster: link.name, copy }])
   }
-  const dropped = droppedIdentities(listings)
+  const drops = new Drops(listings)
   for (const copies of byName.values()) {
     const generation = 1 + Math.max(...copies.map(({ copy }) => copy.placement.generation))
-    for (const step of resolveCopies(copies, unconfirmed, dropped)) {
+    for (const step of resolveCopies(copies, unconfirmed, drops)) {
       const listing = listings.find(({ link }) => link.name === step.cluster)!
       const isKept = byName.get(keptNameOf(step.copy))?.some(({ copy }) => isServing(copy))
       if (step.action !== 'keep' || !isKept)

@@ -7,11 +7,12 @@ import { beginMove, isUnderway } from '../changes/move-database.ts'
 import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters, type Seed } from '../clusters/clusters.ts'
 import { Directory, type DirectoryRow } from '../clusters/directory.ts'
+import { Drops } from '../clusters/drops.ts'
 import { findArchiveObstacles } from './archive-obstacles.ts'
 import { confirmClusters } from './confirm-clusters.ts'
 import { Leftovers } from './leftovers.ts'
 import type { PlannedMove } from './plan-moves.ts'
-import { droppedIdentities, rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
+import { rebuildDirectory, recordArrivals } from './rebuild-directory.ts'
 import { surveyPlan } from './survey-plan.ts'
 import { HistoryWatch } from './watch-histories.ts'
 
@@ -264,15 +265,14 @@ export class Controller {
     const identitiesOf = (some: typeof copies): Set<string> =>
       new Set(some.map((it) => it.placement.identity))
     const [served, present] = [identitiesOf(copies.filter(isServing)), identitiesOf(copies)]
-    const dropped = droppedIdentities(answers)
+    const drops = new Drops(answers)
     const missing: string[] = []
     for (const row of rows.filter(({ identity }) => !served.has(identity))) {
       const owner = answers.find(({ link }) => link.name === row.cluster)
       if (!owner && clusters.members.includes(row.cluster)) continue
-      const isKnown =
-        present.has(row.identity) || dropped.has(row.identity) || owner?.canFence === false
+      const isKnown = present.has(row.identity) || drops.covers(row) || owner?.canFence === false
       if (!isKnown || owner?.isConfirmed === false) {
-        if (!dropped.has(row.identity)) missing.push(row.name)
+        if (!drops.covers(row)) missing.push(row.name)
         continue
       }
       await this.#step(async (it) => {

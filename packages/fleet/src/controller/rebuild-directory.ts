@@ -3,6 +3,7 @@ import { isServing } from '@quorumlite/wire'
 import type { Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { Directory, type DirectoryRow, type RowChange } from '../clusters/directory.ts'
+import { Drops } from '../clusters/drops.ts'
 
 /**
  * Gives each database its row in the directory. Returns the listings of the clusters, and the rows
@@ -17,12 +18,12 @@ export async function rebuildDirectory(
   // The rows are read first, so a listing is never older than a row that is still unchanged.
   const rows = await directory.rows()
   const listings = await list()
-  const dropped = droppedIdentities(listings)
+  const drops = new Drops(listings)
   const owners = new Map<string, DirectoryRow & { isServing: boolean }>()
   for (const { link, copies } of listings) {
     for (const copy of copies) {
       const { state, identity, generation, peer, superseded } = copy.placement
-      const hasLeft = state === 'released' && !superseded && !dropped.has(identity)
+      const hasLeft = state === 'released' && !superseded && !drops.covers(copy.placement)
       if (!isServing(copy) && !hasLeft) continue
       const place = hasLeft
         ? { cluster: peer!, generation: generation + 1 }
@@ -66,9 +67,4 @@ export async function recordArrivals(
         await directory.advance({ name, identity, cluster: link.name, generation })
     }
   }
-}
-
-/** The identities of the databases whose drops these clusters have listed. */
-export function droppedIdentities(listings: readonly Listing[]): Set<string> {
-  return new Set(listings.flatMap(({ fleet }) => fleet?.drops ?? []).map((it) => it.split(' ')[0]!))
 }

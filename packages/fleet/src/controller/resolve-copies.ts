@@ -3,6 +3,7 @@
 
 import { isServing } from '@quorumlite/wire'
 import type { Copy } from '../clusters/cluster-link.ts'
+import type { Drops } from '../clusters/drops.ts'
 
 export interface PlacedCopy {
   readonly cluster: string
@@ -30,12 +31,12 @@ export interface Resolution extends PlacedCopy {
  * serves now, or else the one with the latest content. It is a pure function.
  *
  * @param unconfirmed the unconfirmed clusters, by name
- * @param dropped the identities of the databases whose drop any cluster has recorded
+ * @param drops those of all clusters
  */
 export function resolveCopies(
   all: readonly PlacedCopy[],
   unconfirmed: ReadonlyMap<string, Doubt>,
-  dropped: ReadonlySet<string>,
+  drops: Drops,
 ): Resolution[] {
   const isDoubted = ({ cluster }: PlacedCopy): boolean => unconfirmed.has(cluster)
   const hasServed = (it: PlacedCopy | undefined): boolean =>
@@ -61,7 +62,7 @@ export function resolveCopies(
   const isHandedOver = (it: PlacedCopy): boolean =>
     stateOf(it) === 'released' && (!hasDoubtedPeer(it) || it.copy.placement.superseded === true)
   const claims = latest.filter(
-    (it) => isLive(it) || !(isHandedOver(it) || dropped.has(identityOf(it))),
+    (it) => isLive(it) || !(isHandedOver(it) || drops.covers(it.copy.placement)),
   )
   const isUntouched = (it: PlacedCopy): boolean => !isDoubted(it) && !hasDoubtedPeer(it)
   const rankOf = (it: PlacedCopy): number[] => [

@@ -5,6 +5,7 @@ import type { Deadline } from '@quorumlite/client/internal'
 import { type HistoryMark, isServing, QuorumliteError } from '@quorumlite/wire'
 import type { Copy, Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { Drops } from '../clusters/drops.ts'
 import { fence, hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
 
 /** A cluster that has only committed gets a new mark this often. Other changes get one at once. */
@@ -45,15 +46,21 @@ export class HistoryWatch {
   }
 
   /**
-   * Checks that each name is served once. Marks do not cover the last seconds before a cluster has
+   * Checks that each name is served once, and no dropped one at all. Marks do not cover the last seconds before a cluster has
    * stopped, nor clusters that were set back together.
    *
    * @throws QuorumliteError WRONG_CLUSTER after it has fenced a cluster
    */
   async checkCopies(listings: readonly Listing[], deadline: Deadline): Promise<void> {
     const seen = new Map<string, Held>()
+    const drops = new Drops(listings)
     for (const listing of listings) {
       for (const copy of listing.copies.filter(isServing)) {
+        if (drops.covers(copy.placement)) {
+          const later = await listWithTermTime(listing.link, deadline)
+          if (await stillServes({ listing, copy }, deadline))
+            await this.#fence(later, `it serves '${copy.name}', which was dropped`, deadline)
+        }
         const rival = seen.get(copy.name)
         seen.set(copy.name, { listing, copy })
         if (!rival) continue

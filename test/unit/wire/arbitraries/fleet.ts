@@ -72,6 +72,6 @@ export const fleetChange: Arbitrary<FleetChange> = oneOf<FleetChanges>({
   putPrincipals: fc.record({ timeline: text, revision: natural, ...principalsWithTokens }),
   forgetGrants: fc.record({ database: text }),
   observe: fc.record({ marks: list(mark), missing: list(text) }),
-  recordDrop: fc.record({ identity: text }),
+  recordDrop: fc.record({ identity: text, generation: natural }),
   leaveFleet: fc.constant({}),
 })

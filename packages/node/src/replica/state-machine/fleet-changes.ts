@@ -74,7 +74,7 @@ export function applyFleetChange(state: FleetTables, entry: ChangeFleet, index: 
       state.fleet = withMarks(fleet, value.marks, value.missing)
       return NONE
     case 'recordDrop':
-      state.fleet = withDrop(fleet, `${value.identity} 0`, DROPS_MAX)
+      state.fleet = withDrop(fleet, `${value.identity} ${value.generation}`, DROPS_MAX)
       return NONE
     case 'leaveFleet':
       return leave(state, fleet)
