@@ -12,7 +12,7 @@ import { Controller } from '../controller/controller.ts'
 import { Router } from '../routing/router.ts'
 import { STEP_MS } from './copier.ts'
 import { isMirror, keepMirror } from './keep-mirror.ts'
-import { Membership } from './membership.ts'
+import { Membership } from '../clusters/membership.ts'
 import { Mover, type MoverOptions } from './mover.ts'
 
 export interface AgentOptions extends ClustersOptions {

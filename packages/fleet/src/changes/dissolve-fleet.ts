@@ -1,7 +1,7 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, QuorumliteError } from '@quorumlite/wire'
 import type { Clusters } from '../clusters/clusters.ts'
-import { REGISTER_MS } from '../agent/membership.ts'
+import { REGISTER_MS } from '../clusters/membership.ts'
 
 /** Makes the home a plain cluster, and checks that no agent founds the fleet again. */
 export async function dissolveFleet(clusters: Clusters, deadline: Deadline): Promise<void> {

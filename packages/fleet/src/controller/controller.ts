@@ -1,6 +1,6 @@
 import type { Deadline } from '@quorumlite/client/internal'
 import { type FleetCluster, isServing, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { type Membership, REGISTER_MS } from '../agent/membership.ts'
+import { type Membership, REGISTER_MS } from '../clusters/membership.ts'
 import { copyDifferences } from '../changes/copy-access.ts'
 import { settleRow } from '../changes/create-database.ts'
 import { beginMove, isUnderway } from '../changes/move-database.ts'

@@ -3,10 +3,10 @@
 
 import type { Deadline } from '@quorumlite/client/internal'
 import { isServing, QuorumliteError } from '@quorumlite/wire'
-import { entryOf, isOtherFleet, overlaps, withEntry } from '../clusters/binding.ts'
-import { type ClusterLink, hasCode, type Listing, within } from '../clusters/cluster-link.ts'
-import { ANSWER_MS, type Clusters, type Seed } from '../clusters/clusters.ts'
-import { fence, hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
+import { entryOf, isOtherFleet, overlaps, withEntry } from './binding.ts'
+import { type ClusterLink, hasCode, type Listing, within } from './cluster-link.ts'
+import { ANSWER_MS, type Clusters, type Seed } from './clusters.ts'
+import { fence, hasPassed, listWithTermTime, markOf } from './history-marks.ts'
 
 /** The other clusters ask the home this often, so a home that has forgotten them learns of them. */
 export const REGISTER_MS = 2_000
