@@ -144,10 +144,11 @@ export async function findOrigin(
     const { timeMs = Infinity, index } = isFound ? found.target : {}
     isIndex ||= index !== undefined
     for (const reader of isFound && !isLatest ? [found.reader] : await openTimelines(store)) {
-      const isFormer = !isFound || reader.layout.id !== found.reader.layout.id
+      const isFormer = isFound && reader.layout.id !== found.reader.layout.id
       for (const database of (await describeTimeline(reader)).databases.filter(isWanted)) {
-        // An archive that is ambiguous matters only for the names that it has had.
-        if (!isFound) throw found
+        // An archive that is ambiguous matters only for the names that it has had. For the latest
+        // state it matters only if it is chosen, and the restore then fails in the same way.
+        if (!isFound && !(isLatest && isAmbiguous(found))) throw found
         const hasEnded =
           isFormer || (database.dropped && database.ranges.at(-1)!.to.timeMs < timeMs)
         const when = startOf(database) > timeMs ? AFTER : hasEnded ? BEFORE : THEN
@@ -184,6 +185,10 @@ function compare(a: Candidate, b: Candidate): number {
 
 function startOf({ ranges }: ArchivedDatabase): number {
   return ranges[0]!.from.timeMs
+}
+
+function isAmbiguous(error: Error): boolean {
+  return error instanceof ArchiveError && error.code === 'ARCHIVE_AMBIGUOUS'
 }
 
 function isAbsent(error: Error): boolean {

@@ -4,7 +4,7 @@ import { type Copy, hasCode, type Listing } from './clusters/cluster-link.ts'
 import { ANSWER_MS, type Clusters } from './clusters/clusters.ts'
 import { fillOf } from './clusters/fill.ts'
 import { isKept } from './controller/keep-copy.ts'
-import { MISSING_MAX } from './controller/watch-histories.ts'
+import { isFromBeforeUpgrade, MISSING_MAX } from './controller/watch-histories.ts'
 import type { FleetClusterStatus, FleetOverview, FleetPolicy, MoveStatus } from './fleet-types.ts'
 
 /** A move that has made no progress for this long is a problem. The alarm has the same limit. */
@@ -40,7 +40,16 @@ export async function describeFleet(
   const nowMs = clusters.clock.wallMs()
   problems.push(
     ...answers.flatMap((it) => (it.isFenced ? fencedProblemOf(clusters, it, answers) : [])),
-    ...missingProblemOf(listings[0]),
+    ...answers
+      .filter((it) => isFromBeforeUpgrade(it, answers))
+      .map(
+        ({ link }) =>
+          `cluster ${link.name} runs on disks from before its upgrade. It will be fenced when its cluster version has risen again`,
+      ),
+    ...missingProblemOf(
+      listings[0],
+      answers.some(({ isFenced }) => isFenced),
+    ),
     ...described.flatMap((cluster, i) => problemsOf(cluster, config.clusters[i]!)),
     ...moves.flatMap((move) => stuckProblemOf(move, nowMs) ?? []),
     ...answers.flatMap(({ copies }) => copies.flatMap((copy) => keptProblemOf(copy) ?? [])),
@@ -109,12 +118,15 @@ function fencedProblemOf(clusters: Clusters, own: Listing, answers: readonly Lis
   return `cluster ${name} is fenced, because ${cause}.${copies} Start it from its own disks, or accept these with 'quorumlite fleet replace ${name}'`
 }
 
-function missingProblemOf(home: Listing | undefined): string[] {
+function missingProblemOf(home: Listing | undefined, isAnyFenced: boolean): string[] {
   const { missing = [] } = home?.fleet?.observations ?? {}
   if (missing.length === 0) return []
+  const advice = isAnyFenced
+    ? 'They may be on the disks that the fenced cluster has had before'
+    : 'Restore each from the archive, or drop it'
   const more = missing.length >= MISSING_MAX ? ', and perhaps more' : ''
   return [
-    `these databases were not dropped, but no cluster has them: ${quoted(missing, MISSING_MAX)}${more}. Their names stay taken. Restore each from the archive, or drop it`,
+    `these databases were not dropped, but no cluster has them: ${quoted(missing, MISSING_MAX)}${more}. Their names stay taken. ${advice}`,
   ]
 }
 

@@ -165,7 +165,7 @@ test('a home on older disks brings back no right, however soon after the revocat
   )
 })
 
-test('the last copy of a database is kept if its target has forgotten the move unnoticed', async () => {
+test('a target that has forgotten a move is fenced, and the source still has the database', async () => {
   const { world, fleet, run, meet, problems, valuesOf } = await setUp('c1')
   await meet()
   const rewind = await prepareOlderDisks(world.cluster('c2'))
@@ -177,14 +177,24 @@ test('the last copy of a database is kept if its target has forgotten the move u
   await meet()
   world.skipAgentTime(61_000)
   await meet()
-  const [missing, keeping] = await problems()
-  expect(missing).toContain("no cluster has them: 'a'.")
-  const kept = /'(a\.conflict-\w+)'/.exec(keeping!)![1]!
-  await run(fleet.copyDatabase(kept, 'a', { replaceMissing: true }))
-  await run(fleet.dropDatabase(kept))
+  expect(await problems()).toContainEqual(expect.stringContaining('c2 is fenced'))
+  await run(fleet.replace('c2'))
   await meet()
   expect([await problems(), await valuesOf('a')]).toEqual([[], [1]])
-  expect(await run(fleet.access.principals())).toMatchObject([{ grants: [{ database: 'a' }] }])
+})
+
+test('a restore brings back no dropped database, and none takes the name of its successor', async () => {
+  const { world, fleet, run, create, meet, problems } = await setUp('c2')
+  await create('gone', 'c2')
+  const rewind = await prepareRestore(world.cluster('c2'))
+  for (const name of ['a', 'gone']) await run(fleet.dropDatabase(name))
+  await create('a', 'c2')
+  await rewind()
+  await run(fleet.replace('c2'))
+  await meet()
+  const names = (await run(fleet.databases())).map(({ name }) => name.split('-')[0])
+  expect(names).toEqual(['main', 'a.conflict'])
+  expect(await problems()).toContainEqual(expect.stringContaining("no cluster has them: 'a'."))
 })
 
 test.each(['c1', 'c2'])(
@@ -225,6 +235,7 @@ test('clusters of version 4 work as a fleet, and can be fenced after their versi
     const { config, observations, drops } = state(name).fleet!
     expect([config.foundedAtMs, observations, drops]).toEqual([undefined, undefined, []])
   }
+  const beforeUpgrade = await prepareOlderDisks(world.cluster('c2'))
   for (const name of ['c1', 'c2']) {
     await world.cluster(name).stopNode(0)
     await world.cluster(name).startNode(0, { limits: {} })
@@ -239,4 +250,7 @@ test('clusters of version 4 work as a fleet, and can be fenced after their versi
   await rewind()
   await meet()
   expect(await problems()).toEqual([expect.stringContaining('c2 is fenced')])
+  await beforeUpgrade()
+  await meet()
+  expect(await problems()).toEqual([expect.stringContaining('from before its upgrade')])
 })

@@ -149,7 +149,9 @@ export async function settleRow(
         it.identity === identity && states.includes(it.state) && !it.superseded,
     )
   if (find('active', 'frozen', 'sealed')) return 'exists'
-  const [created, released] = [find('created'), find('released')]
+  const [created, former] = [find('created'), find('released')]
+  // Older disks may have a copy from before the database has returned to them.
+  const released = former?.placement.peer && former.placement.generation >= row.generation && former
   if (created) {
     const { link, load } = listing!
     await refreshGrantees(clusters, link, load?.grantees, deadline)
@@ -173,6 +175,10 @@ export async function settleRow(
     (listing && (!listing.canFence || new Drops([listing]).covers(row))) ||
     new Drops(await clusters.survey({ name, identity }, deadline)).covers(row)
   if (!isDropped) return 'missing'
+  // The home keeps a record, too, because a restore of the other cluster would lose its own.
+  const value = { identity, generation: row.generation }
+  if (cluster !== home.name)
+    await home.change({ kind: 'recordDrop', value }, deadline).catch(ignoring('UPGRADE_REQUIRED'))
   // The grants go first, so that the next database of this name cannot inherit them.
   await home.change({ kind: 'forgetGrants', value: { database: name } }, deadline)
   await directory.replace([{ from: row }])

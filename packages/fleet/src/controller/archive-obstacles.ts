@@ -28,9 +28,11 @@ export async function findArchiveObstacles(
   const members = answers.filter(({ name }) => !isJoining(name))
   const model = members.find(({ archiveCheck }) => archiveCheck?.name)?.name
   const isUndecided = !model && members.some(({ archiveCheck }) => archiveCheck)
+  // If all clusters have the same mistake, they serve as a single one would.
+  const mayDiffer = model !== undefined || members.some(({ archiveCheck }) => !archiveCheck)
   const obstacles = new Map<string, string>()
   for (const { name, archive, archiveCheck: check } of answers) {
-    const isMistake = check?.error && (isJoining(name) || (model && MISTAKE.test(check.error)))
+    const isMistake = check?.error && (isJoining(name) || (mayDiffer && MISTAKE.test(check.error)))
     if (isMistake) obstacles.set(name, `it cannot write to the archive: ${check.error}`)
     else if (check?.name || (check?.error && !isJoining(name))) obstacles.set(name, '')
     // A cluster may also be archived by another process, which reports to its nodes.

@@ -6,6 +6,7 @@ import { isServing, PLACEMENT_STATES, QuorumliteError, stateOf } from '@quorumli
 import { copyDifferences } from '../changes/copy-access.ts'
 import type { Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { Directory } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
 import { keepCopy, keptNameOf } from './keep-copy.ts'
 import { rebuildDirectory } from './rebuild-directory.ts'
@@ -96,9 +97,11 @@ async function resolveAll(
       byName.set(copy.name, [...(byName.get(copy.name) ?? []), { cluster: link.name, copy }])
   }
   const drops = new Drops(listings)
-  for (const copies of byName.values()) {
+  const [home] = listings as [Listing]
+  const rows = home.isConfirmed ? await new Directory(home.link, deadline).rows() : undefined
+  for (const [name, copies] of byName) {
     const generation = 1 + Math.max(...copies.map(({ copy }) => copy.placement.generation))
-    for (const step of resolveCopies(copies, unconfirmed, drops)) {
+    for (const step of resolveCopies(copies, unconfirmed, drops, rows?.get(name)?.identity)) {
       const listing = listings.find(({ link }) => link.name === step.cluster)!
       const isKept = byName.get(keptNameOf(step.copy))?.some(({ copy }) => isServing(copy))
       if (step.action !== 'keep' || !isKept)

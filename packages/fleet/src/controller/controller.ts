@@ -242,7 +242,7 @@ export class Controller {
     for (const { copies } of listings)
       this.#fullPassAtMs += copies.length * FULL_PASS_MS_PER_DATABASE
     if (rebuilt.listings.length === 0) await recordArrivals(clusters, listings, deadline)
-    this.#missing = await this.#settleOrphans(rebuilt.orphans, answers)
+    this.#missing = await this.#settleOrphans(rebuilt.orphans, answers, deadline)
     for (const listing of listings) await this.#step((it) => this.#endDrain(listing, it))
     const balances = clusters.config!.balance === 'auto'
     this.#planned = (await surveyPlan(clusters, listings, balances, deadline)).moves
@@ -259,6 +259,7 @@ export class Controller {
   async #settleOrphans(
     rows: readonly DirectoryRow[],
     answers: readonly Listing[],
+    deadline: Deadline,
   ): Promise<string[]> {
     const clusters = this.#clusters
     const copies = answers.flatMap((it) => it.copies)
@@ -278,6 +279,8 @@ export class Controller {
       await this.#step(async (it) => {
         if ((await settleRow(clusters, row, it)) === 'missing') missing.push(row.name)
       })
+      if (owner && missing.at(-1) === row.name)
+        await this.#histories.checkArrival(row, owner, copies, deadline)
     }
     return missing
   }

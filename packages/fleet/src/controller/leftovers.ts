@@ -3,7 +3,6 @@ import { settleRow } from '../changes/create-database.ts'
 import { type Copy, type Listing, within, STATUS_REQUEST } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { Directory } from '../clusters/directory.ts'
-import { isKept, keepCopy, keptNameOf } from './keep-copy.ts'
 
 /**
  * A hidden copy that has done its job is kept for this long. Reads that have begun on a released
@@ -41,7 +40,7 @@ export class Leftovers {
       if (ageMs < KEEP_MS) continue
       const target = listings.find((it) => it.link.name === peer)
       if (state === 'released' && target && !(await hasArchived(target, ageMs, deadline))) continue
-      if (state === 'released') await this.#keepIfLast(own, copy, deadline)
+      if (state === 'released' && (await this.#isMissing(copy, deadline))) continue
       await link.discard(copy, deadline)
     }
     this.#sinceMs.set(link.name, sinceMs)
@@ -56,14 +55,14 @@ export class Leftovers {
     return listings.find(({ link }) => link.name === peer)?.copies.some(isWaiting) === false
   }
 
-  /** A released copy is the last one of its database if the target has lost its own. */
-  async #keepIfLast(own: Listing, copy: Copy, deadline: Deadline): Promise<void> {
+  /** Whether the database of a released copy is in no cluster, although it was not dropped. */
+  async #isMissing({ name, placement }: Copy, deadline: Deadline): Promise<boolean> {
     const clusters = this.#clusters
-    const { row } = await new Directory(await clusters.home(deadline), deadline).find(copy.name)
-    if (row?.identity !== copy.placement.identity) return
-    if ((await settleRow(clusters, row, deadline)) !== 'missing') return
-    const { copies } = await own.link.list({ name: keptNameOf(copy) }, deadline)
-    if (!copies.some(isKept)) await keepCopy(clusters, own, copy, deadline)
+    const { row } = await new Directory(await clusters.home(deadline), deadline).find(name)
+    return (
+      row?.identity === placement.identity &&
+      (await settleRow(clusters, row, deadline)) === 'missing'
+    )
   }
 
   async #recordMove({ name, placement }: Copy, deadline: Deadline): Promise<void> {

@@ -23,7 +23,8 @@ export async function rebuildDirectory(
   for (const { link, copies } of listings) {
     for (const copy of copies) {
       const { state, identity, generation, peer, superseded } = copy.placement
-      const hasLeft = state === 'released' && !superseded && !drops.covers(copy.placement)
+      // A copy that has lost its name is released to nobody. The archive lacks `superseded`.
+      const hasLeft = state === 'released' && !!peer && !superseded && !drops.covers(copy.placement)
       if (!isServing(copy) && !hasLeft) continue
       const place = hasLeft
         ? { cluster: peer!, generation: generation + 1 }

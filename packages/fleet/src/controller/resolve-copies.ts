@@ -32,11 +32,13 @@ export interface Resolution extends PlacedCopy {
  *
  * @param unconfirmed the unconfirmed clusters, by name
  * @param drops those of all clusters
+ * @param holder the identity that has the name in the directory, if that is known to be current
  */
 export function resolveCopies(
   all: readonly PlacedCopy[],
   unconfirmed: ReadonlyMap<string, Doubt>,
   drops: Drops,
+  holder: string | undefined,
 ): Resolution[] {
   const isDoubted = ({ cluster }: PlacedCopy): boolean => unconfirmed.has(cluster)
   const hasServed = (it: PlacedCopy | undefined): boolean =>
@@ -61,8 +63,10 @@ export function resolveCopies(
   // A latest copy that a confirmed cluster has taken over was dropped there, or is arriving there.
   const isHandedOver = (it: PlacedCopy): boolean =>
     stateOf(it) === 'released' && (!hasDoubtedPeer(it) || it.copy.placement.superseded === true)
+  // A former database must not take the name of a later one, even if that one is missing.
+  const isFormer = (it: PlacedCopy): boolean => holder !== undefined && identityOf(it) !== holder
   const claims = latest.filter(
-    (it) => isLive(it) || !(isHandedOver(it) || drops.covers(it.copy.placement)),
+    (it) => isLive(it) || !(isFormer(it) || isHandedOver(it) || drops.covers(it.copy.placement)),
   )
   const isUntouched = (it: PlacedCopy): boolean => !isDoubted(it) && !hasDoubtedPeer(it)
   const rankOf = (it: PlacedCopy): number[] => [
@@ -83,7 +87,7 @@ export function resolveCopies(
       it.copy.placement.generation >= winner.copy.placement.generation
     // The versions of copies say nothing about a cluster that has written a second history.
     const mayHaveMore = isServing(it.copy)
-      ? hasServed(it)
+      ? hasServed(it) || isFormer(it)
       : hasServed(winner) && it.copy.placement.generation >= winner!.copy.placement.generation
     if ((claims.includes(it) || rivalsWinner || mayHaveMore) && it.copy.pageCount > 1)
       steps.push({ ...it, action: 'keep' })

@@ -5,6 +5,7 @@ import type { Deadline } from '@quorumlite/client/internal'
 import { type HistoryMark, isServing, QuorumliteError } from '@quorumlite/wire'
 import type { Copy, Listing } from '../clusters/cluster-link.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import type { DirectoryRow } from '../clusters/directory.ts'
 import { Drops } from '../clusters/drops.ts'
 import { fence, hasPassed, listWithTermTime, markOf } from '../clusters/history-marks.ts'
 
@@ -46,7 +47,7 @@ export class HistoryWatch {
   }
 
   /**
-   * Checks that each name is served once, and no dropped one at all. Marks do not cover the last seconds before a cluster has
+   * Checks that each name is served once, and by its latest copy. Marks do not cover the last seconds before a cluster has
    * stopped, nor clusters that were set back together.
    *
    * @throws QuorumliteError WRONG_CLUSTER after it has fenced a cluster
@@ -54,12 +55,19 @@ export class HistoryWatch {
   async checkCopies(listings: readonly Listing[], deadline: Deadline): Promise<void> {
     const seen = new Map<string, Held>()
     const drops = new Drops(listings)
+    /** By the identity of a database, the last generation that a move has ended. */
+    const left = new Map<string, number>()
+    for (const { placement: it } of listings.flatMap(({ copies }) => copies))
+      if (it.state === 'released' && it.peer)
+        left.set(it.identity, Math.max(it.generation, left.get(it.identity) ?? 0))
     for (const listing of listings) {
       for (const copy of listing.copies.filter(isServing)) {
-        if (drops.covers(copy.placement)) {
+        const { identity, generation } = copy.placement
+        if (drops.covers(copy.placement) || generation <= (left.get(identity) ?? -1)) {
           const later = await listWithTermTime(listing.link, deadline)
+          const reason = `it serves '${copy.name}', which has left it or was dropped`
           if (await stillServes({ listing, copy }, deadline))
-            await this.#fence(later, `it serves '${copy.name}', which was dropped`, deadline)
+            await this.#fence(later, reason, deadline)
         }
         const rival = seen.get(copy.name)
         seen.set(copy.name, { listing, copy })
@@ -74,6 +82,29 @@ export class HistoryWatch {
         await this.#fence(later, reason, deadline)
       }
     }
+  }
+
+  /**
+   * Fences the cluster in which a database is missing, if its source still has the copy that it has
+   * released to it. That copy serves again after the cluster was replaced.
+   *
+   * @throws QuorumliteError WRONG_CLUSTER after it has fenced the cluster
+   */
+  async checkArrival(
+    missing: DirectoryRow,
+    owner: Listing,
+    copies: readonly Copy[],
+    deadline: Deadline,
+  ): Promise<void> {
+    const isSource = ({ placement: it }: Copy): boolean =>
+      it.state === 'released' &&
+      !it.superseded &&
+      it.peer === missing.cluster &&
+      it.identity === missing.identity &&
+      it.generation + 1 === missing.generation
+    if (!copies.some(isSource)) return
+    const reason = `it lacks '${missing.name}', which has just moved there`
+    await this.#fence(await listWithTermTime(owner.link, deadline), reason, deadline)
   }
 
   /** Stores a mark of the home in each other cluster, and marks of those and `missing` in the home. */
@@ -132,6 +163,16 @@ export class HistoryWatch {
 function describeChanges({ timeline, termStarts, fleet, load }: Listing): string {
   const { accessDigest, databases } = load!
   return [timeline, termStarts.at(-1)?.index, fleet!.changedIndex, accessDigest, databases].join()
+}
+
+/** Whether the others have a mark of this cluster, which its cluster version is too low to have left. */
+export function isFromBeforeUpgrade(listing: Listing, all: readonly Listing[]): boolean {
+  const marks = all.flatMap(({ fleet }) => fleet?.observations?.marks ?? [])
+  return (
+    listing.isConfirmed &&
+    !listing.canFence &&
+    marks.some((it) => it.cluster === listing.link.name && it.timeline === listing.timeline)
+  )
 }
 
 function isOf(listing: Listing, mark: HistoryMark): boolean {

@@ -90,8 +90,8 @@ database without moving it, name the cluster that has it.`)
     .description(`Lets nodes that are recovered, restored, empty, on older disks or at new addresses
 take the place of a cluster. Until then they are fenced, and serve nothing. This accepts the loss of
 the writes that they lack, and is refused while a node of the former cluster answers. If several
-clusters are replaced, begin with the home. The command then shows the status of the fleet, and its
-exit code is 1 if that has a problem.`)
+clusters are replaced, begin with the home. The command then shows the status of the fleet, with
+what is left to do.`)
     .argument('<CLUSTER>', 'its name')
     .option(
       '--at <LIST>',
@@ -102,7 +102,6 @@ exit code is 1 if that has a problem.`)
       run(async (fleet) => {
         io.progress('comparing the databases of all clusters')
         const overview = await fleet.replace(cluster, { addresses, signal })
-        if (overview.problems.length > 0) setExitCode(1)
         return [overview, describeOverview(overview)]
       }),
     )
@@ -172,7 +171,7 @@ function describeOverview({ clusters, moves, balance, globals, problems }: Fleet
   const percent = (share: number): string => `${Math.round(100 * share)} %`
   const rows = clusters.map(({ name, state, usage, addresses }) => [
     name,
-    state,
+    usage || state === 'drained' ? state : 'no answer',
     usage?.databases ?? null,
     usage ? toMib(usage.bytes) : null,
     ...(['fill', 'disk', 'busy'] as const).map((part) => (usage ? percent(usage[part]) : null)),
