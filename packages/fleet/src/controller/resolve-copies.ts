@@ -19,7 +19,7 @@ export interface Doubt {
 }
 
 /**
- * `keep` saves the content under another name, `retire` hides a copy that serves, `discard` drops a
+ * `keep` saves the content under another name, `retire` makes a copy a leftover, `discard` drops a
  * sealed one, and `activate` makes one the database. They have to be taken in the order of the list.
  */
 export interface Resolution extends PlacedCopy {
@@ -91,7 +91,12 @@ export function resolveCopies(
       : hasServed(winner) && it.copy.placement.generation >= winner!.copy.placement.generation
     if ((claims.includes(it) || rivalsWinner || mayHaveMore) && it.copy.pageCount > 1)
       steps.push({ ...it, action: 'keep' })
-    if (isServing(it.copy)) steps.push({ ...it, action: 'retire' })
+    // An old move of an unconfirmed cluster does not say where the database is now. If no other
+    // cluster has it, it may have returned in the lost part of the log.
+    const { peer, superseded } = it.copy.placement
+    const isOldMove =
+      isDoubted(it) && latest.includes(it) && isHandedOver(it) && peer && !superseded
+    if (isServing(it.copy) || isOldMove) steps.push({ ...it, action: 'retire' })
     else if (stateOf(it) === 'sealed') steps.push({ ...it, action: 'discard' })
   }
   if (winner && !isUntouched(winner) && stateOf(winner) !== 'active')
