@@ -1,4 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
+import { CLUSTER_VERSION } from '@quorumlite/wire'
 import { expect, test, vi } from 'vitest'
 import { address } from '../../support/inline-cluster.ts'
 import { RoleCluster } from './role-cluster.ts'
@@ -123,6 +124,6 @@ test('the status of an empty spare has the cluster version, and makes no client 
   await cluster.join()
   const { clusterVersion, members } = await cluster.run(client.status(4))
   expect(members).toHaveLength(4)
-  expect.soft(clusterVersion.current).toBe(4)
+  expect.soft(clusterVersion.current).toBe(CLUSTER_VERSION)
   expect(await cluster.run(client.query(COUNT, [], { readFrom: 5 }))).toEqual([{ n: 0 }])
 })

@@ -1,6 +1,12 @@
 import type { Client } from '@quorumlite/client'
 import { SNAPSHOT_PROTOCOL, initiateHandshake, type Channel } from '@quorumlite/transport'
-import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotBegin } from '@quorumlite/wire'
+import {
+  CLUSTER_VERSION,
+  decodeSnapshotFrame,
+  encodeSnapshotFrame,
+  formatsOf,
+  type SnapshotBegin,
+} from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster, address } from '../../support/inline-cluster.ts'
 
@@ -157,24 +163,29 @@ describe('the receiver', () => {
     await cluster.until(() => silent.closed(), 'a closed stream', 40_000)
   })
 
-  test.each([2, 7])('refuses a state of format %i before it receives pages', async (format) => {
-    const { term } = replica(leader).raft
-    const stream = await openSnapshot(term, 'other', (state) => {
-      expect([...state.subarray(0, 2)]).toEqual([0x08, 6])
-      state[1] = format
-      return state
-    })
-    await cluster.until(() => stream.closed(), 'a closed stream')
-    expect(stream.answers.at(-1)).toEqual({
-      kind: 'response',
-      value: {
-        accepted: false,
-        reason: expect.stringContaining(`the replicated state has format ${format};`) as string,
-        newestIndex: 0,
-      },
-    })
-    await expectCaughtUp()
-  })
+  const { stateFormat } = formatsOf(CLUSTER_VERSION)
+  const unknownFormats = [2, stateFormat + 1]
+  test.each(unknownFormats)(
+    'refuses a state of format %i before it receives pages',
+    async (format) => {
+      const { term } = replica(leader).raft
+      const stream = await openSnapshot(term, 'other', (state) => {
+        expect([...state.subarray(0, 2)]).toEqual([0x08, stateFormat])
+        state[1] = format
+        return state
+      })
+      await cluster.until(() => stream.closed(), 'a closed stream')
+      expect(stream.answers.at(-1)).toEqual({
+        kind: 'response',
+        value: {
+          accepted: false,
+          reason: expect.stringContaining(`the replicated state has format ${format};`) as string,
+          newestIndex: 0,
+        },
+      })
+      await expectCaughtUp()
+    },
+  )
 
   test('refuses an invalid stream', async () => {
     const { term } = replica(leader).raft

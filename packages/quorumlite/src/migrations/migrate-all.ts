@@ -49,7 +49,7 @@ export interface MigratedDatabase extends MigrateResult {
 }
 
 export interface FailedDatabase {
-  /** Its name. In a fleet, `c2/*` stands for all databases of a cluster that has not answered. */
+  /** The name of the database, or `c2/*` for all databases of a cluster that has not answered. */
   readonly database: string
   /** The migrations that this call has applied before the one that failed. They stay applied. */
   readonly applied: readonly string[]
