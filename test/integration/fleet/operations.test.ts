@@ -31,14 +31,15 @@ describe('a pin', () => {
       const outcome = await run(moving)
       await world.clock.advance(5_000)
       const { cluster, isPinned } = await run(fleet.locate('a'))
-      const expected = {
-        // The release is on its way already. After it, the call is an ordinary move back.
-        sealed: ['MOVE_FAILED', 'ok', 'c2', false],
-        released: ['ok', 'ok', 'c1', true],
+      const cancelled = ['ok', 'MOVE_FAILED', 'c1', true]
+      const allowed = {
+        // The pin competes with the release, which is on its way already.
+        sealed: [cancelled, ['MOVE_FAILED', 'ok', 'c2', false]],
+        // After the release, the call is an ordinary move back.
+        released: [['ok', 'ok', 'c1', true]],
       }[state]
-      expect([pinning, outcome, cluster, isPinned]).toEqual(
-        expected ?? ['ok', 'MOVE_FAILED', 'c1', true],
-      )
+      expect(allowed ?? [cancelled]).toContainEqual([pinning, outcome, cluster, isPinned])
+      expect(copiesOf('a').filter((it) => it.endsWith('active'))).toEqual([`${cluster}:active`])
     },
   )
 
