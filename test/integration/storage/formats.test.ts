@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { verifyDirectory } from '@quorumlite/node'
 import { openStorage } from '@quorumlite/storage'
-import { decodeEntryPayload } from '@quorumlite/wire'
+import { CLUSTER_VERSION, decodeEntryPayload, formatsOf } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
@@ -91,7 +91,8 @@ function expectNamed(
 const refusalsOfRows = (change: (rows: Rows) => Promise<void>): ReturnType<typeof refusalsOf> =>
   refusalsOf((copy) => withRows(copy, change))
 
-const OLDER_AND_NEWER = [1, 7]
+const { stateFormat } = formatsOf(CLUSTER_VERSION)
+const OLDER_AND_NEWER = [1, stateFormat + 1]
 
 describe.each(OLDER_AND_NEWER)('format %i', (format) => {
   test.each(Object.keys(KINDS) as Kind[])('of a %s', async (kind) => {
@@ -116,7 +117,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       const row = (await rows.get(key))!
       const view = new DataView(row.buffer, row.byteOffset)
       const at = 56 + view.getUint32(48, true) + view.getUint32(52, true)
-      expect([row[at], row[at + 1]]).toEqual([0x08, 6])
+      expect([row[at], row[at + 1]]).toEqual([0x08, stateFormat])
       row[at + 1] = format
       await rows.put(key, seal(key, row))
     })
