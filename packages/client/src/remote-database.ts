@@ -74,6 +74,7 @@ import {
   type TransactionRunner,
 } from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
+import { endedWrite } from './writes/outcome-resolver.ts'
 import { executeMany } from './writes/execute-many.ts'
 import { toSendBatch } from './writes/send-batch.ts'
 
@@ -364,9 +365,16 @@ export class RemoteDatabase implements Database {
   ): Promise<T> {
     const { fleet, writes } = this.context
     if (!fleet) return write(writes)
-    return fleet.run(name, NO_OPTIONS, deadline, (cluster) => {
+    const routed = fleet.run(name, NO_OPTIONS, deadline, (cluster) => {
       deadline.endWith(cluster.calls.callParent(true))
       return write(cluster.writes)
+    })
+    return routed.catch((error: QuorumliteError) => {
+      // A cluster reports the end of a write as a WriteError. So this one ended between two
+      // clusters, where no attempt can be executed any more.
+      const { reason } = deadline
+      if (error instanceof WriteError || reason?.code !== error.code) throw error
+      throw endedWrite(reason, 'not-executed', error.cause)
     })
   }
 

@@ -225,3 +225,23 @@ test.each([0, 1])(
     expect(await run(fleet.database('a').query('select * from t'))).toEqual([])
   },
 )
+
+test('a write whose time ends on a stale route says that, and not what the former cluster answered', async () => {
+  const { world, fleet, run, codeOf, create, copiesOf } = await startFleet()
+  await create('a', 'c1')
+  const clients = [await world.connect(), await world.connect()]
+  for (const client of clients) await run(client.database('a').execute('insert into t values (1)'))
+  await run(fleet.move('a', 'c2'))
+  /** The answer arrives after the time limit, while the driver asks for the outcome. */
+  const writeLate = async (client: (typeof clients)[number]): Promise<string> => {
+    world.network.setDelay({ minMs: 40, maxMs: 40 })
+    const code = await codeOf(client.dropDatabase('a', { timeoutMs: 60 }))
+    world.network.setDelay({ minMs: 1, maxMs: 1 })
+    return code
+  }
+
+  expect(await writeLate(clients[0]!)).toBe('NOT_EXECUTED')
+  await world.until(() => copiesOf('a').length === 1, 'drop of the released copy')
+  expect(await writeLate(clients[1]!)).toBe('NOT_EXECUTED')
+  expect(await run(fleet.database('a').query('select * from t'))).toHaveLength(2)
+})

@@ -178,6 +178,9 @@ export class Router implements DatabaseRouter {
       if (error.details.session) Object.assign(error.details, { cluster: link.name })
       throw error
     }
+    // An answer that only sends the call elsewhere is not its result, so the deadline is reported.
+    if ((isAbsent && !isFinal) || hasCode(error, 'DATABASE_MOVED', 'DATABASES_APART'))
+      deadline.throwIfEnded(error)
     if (deadline.reason) throw error
     if (error.code === 'DATABASE_MOVED') {
       const { cluster } = error.details
