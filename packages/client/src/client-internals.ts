@@ -51,13 +51,18 @@ export function fleetStateOf(client: Client): FleetState | undefined {
   return asRemote(client).fleetState
 }
 
+/** Whether a client routes its calls to all clusters of a fleet, and so implements `Fleet`. */
+export function reachesFleet(client: Client): boolean {
+  return RemoteDatabase.contextOf(client)?.fleet !== undefined
+}
+
 /**
  * Keeps a job that concerns all databases from silently missing those of other clusters.
  *
  * @throws QuorumliteError FLEET_REQUIRED for the client of one cluster of several
  */
 export function requireAllDatabases(client: object, job: string): void {
-  if (!(client instanceof RemoteClient) || 'overview' in client) return
+  if (!(client instanceof RemoteClient) || reachesFleet(client)) return
   const { cluster, config } = client.fleetState ?? {}
   const others = config?.clusters.filter(
     ({ name, state }) => name !== cluster && state !== 'drained',

@@ -20,6 +20,7 @@ export {
   forwarding,
   nodeRequestsOf,
   originOf,
+  reachesFleet,
   sharedClientOf,
 } from './client-internals.ts'
 export { MIRRORS } from './reads/attachments.ts'

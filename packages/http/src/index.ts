@@ -17,4 +17,3 @@ export {
 // The package quorumlite uses the following exports internally, and does not offer them to users.
 export { limitsOf, SETTINGS_RULES } from './options.ts'
 export { LISTEN_RULES } from './server/serve-gateway.ts'
-export { type Requester, requesterOf } from './auth/token-client.ts'

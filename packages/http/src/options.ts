@@ -102,7 +102,7 @@ export interface GatewaySettings {
   readonly trustProxy?: boolean | undefined
   /**
    * The archive of this cluster, from `openArchive`. Tokens with the role `admin` for all databases
-   * can then list it, and restore from it. Default: none, or that of the node's option `archive`.
+   * can then list it, and restore from it. Default: none.
    */
   readonly archive?: GatewayArchive | undefined
   readonly limits?: Partial<GatewayLimits> | undefined

@@ -15,7 +15,6 @@ export {
   type CloseOptions,
   type ColumnDescription,
   type ColumnTypes,
-  connect,
   type ConnectOptions,
   type ConsistencyLevel,
   type CopyDatabaseOptions,
@@ -80,6 +79,7 @@ export {
   type SqlValue,
 } from '@quorumlite/wire'
 export type { ArchiveOptions } from './archive/archive-options.ts'
+export { connect } from './connect.ts'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local/local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
@@ -92,7 +92,7 @@ export {
   type MigratedDatabase,
 } from './migrations/migrate-all.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
-export type { HttpOptions } from './gateway/node-gateway.ts'
+export type { HttpOptions } from './gateway/run-gateway.ts'
 export { open } from './open.ts'
 export type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
 export { openReadReplica } from './read-replica/open-read-replica.ts'

@@ -1,63 +1,38 @@
-// Starts a node, with the client and the services that run beside it.
+// Adds the application's client and `db.local` to a node of this process.
 
-import { join as joinPath } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { connectEmbedded } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
-import type { GatewayServer } from '@quorumlite/http'
 import {
   type LocalAccess,
   type LocalDatabases,
   type MonitoredNode,
   type NodeHealth,
   type NodeInfo,
-  openNode,
   type ReadMetrics,
-  SECRET_FILE,
   resolveStopOptions,
   type StopOptions,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
 import { QuorumliteError, spareRefusal } from '@quorumlite/wire'
-import type { NodeArchiver } from './archive/start-node-archiver.ts'
 import { DatabaseHandles } from './database-handles.ts'
+import type { FleetNode } from './fleet/prepare-fleet-node.ts'
 import { createLocalDatabase } from './local/local-database.ts'
-import { InProcessTransport } from './in-process-transport.ts'
-import { knownAddresses } from './known-addresses.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from './open-types.ts'
+import { InProcessTransport, knownAddresses } from './process/in-process-transport.ts'
+import { type NodeProcess, startNodeProcess } from './process/node-process.ts'
+import { secretOf } from './process/service.ts'
 
-/**
- * Implements `open` for one cluster. The options must have been checked.
- *
- * @param gatewayArchive the archive that the gateway reads, which in a fleet is that of all clusters
- */
-export async function openEmbedded(
-  options: OpenOptions,
-  gatewayArchive: OpenOptions['archive'] = options.archive,
-): Promise<EmbeddedNode> {
-  const { database: _database, client: _client, local: _local, fleet: _fleet, ...rest } = options
-  const { http, archive, ...nodeOptions } = rest
-  // The code of the archive and of the gateway is loaded only if their option is given.
-  const nodeArchive =
-    archive &&
-    (await import('./archive/prepare-node-archive.ts')).prepareNodeArchive(archive, options)
-  const gateway =
-    http &&
-    (await (
-      await import('./gateway/node-gateway.ts')
-    ).serveNodeGateway(http, { ...options, archive: gatewayArchive }))
-  const opening = openNode(nodeOptions, nodeArchive?.beforeFounding)
+/** Implements `open` for one cluster. The options must have been checked. */
+export async function openEmbedded(options: OpenOptions, fleet?: FleetNode): Promise<EmbeddedNode> {
+  const starting = startNodeProcess(options, fleet)
   // The client's identity is created while the node's workers start. An error of that is thrown
   // below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)
-  const node = await opening.catch(async (cause: unknown) => {
-    await gateway?.server.close()
-    throw cause
-  })
-  await gateway?.attach(node)
-  const archiver = nodeArchive?.startArchiver(node)
+  const started = await starting
+  const { node } = started
   const connecting = new AbortController()
   let failure: Error | undefined
   // A failure of the node aborts connecting, and is thrown in place of the client's error, which
@@ -67,41 +42,27 @@ export async function openEmbedded(
     connecting.abort()
   })
   try {
-    await node.whenReady(options.signal)
+    await started.whenReady(options.signal)
     const transport = new InProcessTransport(node, await identity)
     // libp2p is loaded now, so that loading it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
-    return await connectToNode(node, transport, options, connecting.signal, {
-      http: gateway?.server,
-      archiver,
-    })
+    return await connectToNode(started, transport, options, connecting.signal)
   } catch (cause) {
-    await gateway?.server.close()
-    await archiver?.abort()
-    await node.stop()
+    await started.abort()
     throw failure ?? cause
   }
 }
 
 const DEFAULT_DATABASE = 'main'
 
-/** What runs beside a node, and stops before it. */
-interface NodeServices {
-  readonly http?: GatewayServer | undefined
-  readonly archiver?: NodeArchiver | undefined
-}
-
-/**
- * Adds a client to a running node. Closing the result closes the node, the client, the transport
- * and the services.
- */
+/** Adds a client to a running node. Closing the result also closes the node and the transport. */
 export async function connectToNode(
-  node: MonitoredNode,
+  started: NodeProcess,
   transport: Dialer,
   options: OpenOptions,
   signal: AbortSignal,
-  services: NodeServices = {},
 ): Promise<EmbeddedNode> {
+  const { node } = started
   let stopObserving: (() => void) | undefined
   const release = (): Promise<void> => {
     stopObserving?.()
@@ -116,13 +77,13 @@ export async function connectToNode(
       ...clientOptions,
       signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
       addresses: knownAddresses(info),
-      secret: options.secret ?? { file: joinPath(options.dataDir, SECRET_FILE) },
+      secret: secretOf(options),
       transport,
       database,
     }
     const embedded = { nodeId: info.nodeId, health: () => node.health(), reader }
     const client = await connectEmbedded(connectOptions, embedded)
-    return new EmbeddedNode(node, client, databases, options, release, services)
+    return new EmbeddedNode(started, client, databases, options, release)
   } catch (cause) {
     await release()
     throw cause
@@ -156,8 +117,8 @@ export class EmbeddedNode implements Quorumlite {
   readonly client: Client
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
-  readonly http: GatewayServer | undefined
-  readonly #archiver: NodeArchiver | undefined
+  readonly http: Quorumlite['http']
+  readonly #process: NodeProcess
   readonly #node: MonitoredNode
   readonly localDatabases: LocalDatabases
   readonly #options: OpenOptions
@@ -166,15 +127,15 @@ export class EmbeddedNode implements Quorumlite {
   #closing: Promise<CloseResult> | undefined
 
   constructor(
-    node: MonitoredNode,
+    started: NodeProcess,
     client: Client,
     localDatabases: LocalDatabases,
     options: OpenOptions,
     release: () => Promise<void>,
-    { http, archiver }: NodeServices,
   ) {
-    this.#archiver = archiver
-    this.http = http
+    const { node, httpUrl: url } = started
+    this.#process = started
+    this.http = url === undefined ? undefined : { url }
     this.#node = node
     this.localDatabases = localDatabases
     this.#options = options
@@ -207,8 +168,25 @@ export class EmbeddedNode implements Quorumlite {
     return this.#databases.get(name)
   }
 
-  async close(options?: StopOptions): Promise<CloseResult> {
-    this.#closing ??= this.#close(resolveStopOptions(options))
+  close(options?: StopOptions): Promise<CloseResult> {
+    return this.closeWith(undefined, options)
+  }
+
+  /** As `close`. `outer` is a client that uses the one of this node, and is closed before it. */
+  async closeWith(outer: Client | undefined, options?: StopOptions): Promise<CloseResult> {
+    const { client } = this
+    const close: Client['close'] = async (drain) => {
+      await outer?.close(drain)
+      await client.close(drain)
+      this.localDatabases.close()
+      await this.#release()
+    }
+    this.#closing ??= this.#process.stop(resolveStopOptions(options), {
+      close,
+      get position() {
+        return client.position
+      },
+    })
     return this.#closing
   }
 
@@ -216,18 +194,8 @@ export class EmbeddedNode implements Quorumlite {
     await this.close()
   }
 
-  // A process of a fleet has its own client and handles, and needs these three for them.
-
   assertLocalReads(): void {
     if (this.health().role === 'spare') throw spareRefusal(this.node.nodeId)
-  }
-
-  announceStop(): void {
-    this.#node.announceStop()
-  }
-
-  get inner(): MonitoredNode {
-    return this.#node
   }
 
   #createDatabase(name: string): EmbeddedDatabase {
@@ -246,17 +214,5 @@ export class EmbeddedNode implements Quorumlite {
       },
     })
     return Object.assign(remote, { local })
-  }
-
-  async #close(options: Required<StopOptions>): Promise<CloseResult> {
-    this.#node.announceStop()
-    const { drainMs } = options
-    await Promise.all([this.client.close({ drainMs }), this.http?.close({ drainMs })])
-    // The archiver is closed after the client, so that it uploads the last writes of this process.
-    const archiveError = await this.#archiver?.close(drainMs, this.client.position)
-    this.localDatabases.close()
-    await this.#release()
-    await this.#node.stop(options)
-    return archiveError ? { archiveError } : {}
   }
 }

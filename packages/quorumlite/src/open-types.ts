@@ -14,7 +14,7 @@ import type {
 import type { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from './archive/archive-options.ts'
 import type { FleetOptions } from './fleet/fleet-layout.ts'
-import type { HttpOptions } from './gateway/node-gateway.ts'
+import type { HttpOptions } from './gateway/run-gateway.ts'
 import type { LocalDatabase } from './local/local-database.ts'
 
 export interface OpenOptions extends NodeOptions {

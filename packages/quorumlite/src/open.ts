@@ -49,5 +49,5 @@ export function open(options: OpenOptions): Promise<Quorumlite>
 export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
   if (!options.fleet) return openEmbedded(options)
-  return (await import('./fleet/open-in-fleet.ts')).openInFleet(options.fleet, options)
+  return (await import('./fleet/open-in-fleet.ts')).openInFleet(options)
 }

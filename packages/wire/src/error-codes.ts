@@ -200,7 +200,7 @@ export const ERROR_CODES = {
   },
   DATABASE_MOVED: {
     retryable: false,
-    hint: 'Another cluster of the fleet has the database. Use `ql.fleet` or `connectFleet`, which follow it. `db.local` reads only the databases of its own cluster.',
+    hint: 'Another cluster of the fleet has the database. A client that has connected before the fleet existed has to connect again, and then follows it. `db.local` reads only the databases of its own cluster.',
   },
   DATABASES_APART: {
     retryable: false,
@@ -220,7 +220,7 @@ export const ERROR_CODES = {
   },
   FLEET_REQUIRED: {
     retryable: false,
-    hint: 'This concerns all clusters of the fleet. Do it through `ql.fleet` or `connectFleet`.',
+    hint: 'This concerns all clusters of the fleet. Do it through `ql.client`, or through a client from `connect` that has connected since the fleet exists.',
   },
   ACCESS_INCOMPLETE: {
     retryable: false,

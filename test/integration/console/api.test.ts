@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { backup, openArchive } from '@quorumlite/archive'
+import { backup } from '@quorumlite/archive'
 import { enableChanges } from '@quorumlite/feed'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
@@ -25,7 +25,7 @@ let description: { paths: Record<string, Record<string, Operation>> }
 let admin: string
 
 beforeAll(async () => {
-  node = await serveNode({ archive: await openArchive(archiveUrl) })
+  node = await serveNode({ archive: { url: archiveUrl } })
   admin = await node.tokenOf('ada', 'admin', '*')
   description = (await (await fetch(`${node.url}/api/openapi.json`)).json()) as typeof description
 })

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AccessRole } from '@quorumlite/wire'
-import { type HttpOptions, open, type Quorumlite } from 'quorumlite'
+import { type OpenOptions, open, type Quorumlite } from 'quorumlite'
 
 export interface ServedNode extends AsyncDisposable {
   readonly ql: Quorumlite
@@ -11,9 +11,9 @@ export interface ServedNode extends AsyncDisposable {
 }
 
 /** A cluster of one real node, with a gateway. */
-export async function serveNode(http: Omit<HttpOptions, 'listen'> = {}): Promise<ServedNode> {
+export async function serveNode(options: Pick<OpenOptions, 'archive'> = {}): Promise<ServedNode> {
   const dataDir = await mkdtemp(join(tmpdir(), 'quorumlite-console-'))
-  const ql = await open({ dataDir, bootstrap: true, http: { listen: '127.0.0.1:0', ...http } })
+  const ql = await open({ dataDir, bootstrap: true, http: { listen: '127.0.0.1:0' }, ...options })
   return {
     ql,
     url: ql.http!.url,

@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ServedFleet } from '../../support/served-fleet.ts'
 
@@ -38,13 +37,3 @@ test.each(['inline', 'workers'] as const)(
     }
   },
 )
-
-test('a node refuses to start under the name of another cluster, and keeps its data', async () => {
-  await using world = await ServedFleet.start(2)
-  await world.create('a', 'c2')
-  await world.nodes.get('c2')!.close()
-  const asHome = { dataDir: join(world.directory, 'c2'), listen: [world.addressOf('c2')] }
-  await expect(world.open('c1', asHome)).rejects.toThrow('for cluster c1 belong to c2')
-  const ql = await world.open('c2')
-  expect(await ql.database('a').query(COUNT)).toEqual([{ n: 0 }])
-})

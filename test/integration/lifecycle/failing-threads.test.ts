@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { MessagePort } from 'node:worker_threads'
 import { systemClock, workerEntry } from '@quorumlite/runtime'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { startNodeArchiver } from '../../../packages/quorumlite/src/archive/start-node-archiver.ts'
-import { GatewayThread } from '../../../packages/quorumlite/src/gateway/gateway-thread.ts'
+import { NodeArchiver } from '../../../packages/quorumlite/src/archive/node-archiver.ts'
+import { serveNodeGateway } from '../../../packages/quorumlite/src/gateway/node-gateway.ts'
 import { startThread } from '../../../packages/sql/src/reader/start-reader-thread.ts'
 import { send, startGateway } from '../http/gateway-fixture.ts'
 
@@ -31,10 +31,9 @@ function replaceNextThread(script: string): void {
   vi.mocked(workerEntry).mockReturnValueOnce(toEntry(script))
 }
 
-function startGatewayThread(script: string): Promise<GatewayThread> {
+function startGatewayThread(script: string): ReturnType<typeof serveNodeGateway> {
   replaceNextThread(script)
-  const unused = { ownArchive: undefined, nodeArchive: undefined, logger: undefined }
-  return GatewayThread.start({ options: { listen: '127.0.0.1:0' }, budgetBytes: 0, ...unused })
+  return serveNodeGateway({ listen: '127.0.0.1:0' }, {})
 }
 
 test('a thread for SQLite that throws ends with that error', async () => {
@@ -51,10 +50,10 @@ test('a thread of the gateway that cannot be loaded fails the start, with the ca
 
 test('a thread of the gateway that does not close is terminated', async () => {
   const gateway = await startGatewayThread(
-    `${IGNORES_COMMANDS}.postMessage({ kind: 'listening', url: 'http://127.0.0.1:1' })`,
+    `${IGNORES_COMMANDS}.postMessage({ kind: 'report', report: { kind: 'listening', url: ':1' } })`,
   )
   const setTimer = vi.spyOn(systemClock, 'setTimer')
-  const closed = gateway[Symbol.asyncDispose]()
+  const closed = gateway.close(0)
   const [, expire] = setTimer.mock.lastCall!
   expire()
   await expect(closed).resolves.toBeUndefined()
@@ -62,8 +61,9 @@ test('a thread of the gateway that does not close is terminated', async () => {
 
 test('a thread of the archiver that does not end is terminated, and the archive is incomplete', async () => {
   replaceNextThread(IGNORES_COMMANDS)
-  const node = { connectPort() {}, emit() {}, failed: new Promise(() => undefined) }
-  const archiver = startNodeArchiver(node as never, { url: 'archive' }, { dataDir: 'data' })
+  const node = { acceptConnections() {}, emit() {}, failed: new Promise(() => undefined) }
+  const archiver = new NodeArchiver({ url: 'archive' }, { dataDir: 'data' })
+  archiver.attach(node as never)
   await once(process, 'worker')
   vi.useFakeTimers({ toFake: ['setTimeout'] })
   const aborted = archiver.abort()

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { Client, ImportOptions } from '@quorumlite/client'
+import { reachesFleet } from '@quorumlite/client/internal'
 import type { Clock } from '@quorumlite/runtime'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import type { RestoreIntoOptions } from '../api/options.ts'
@@ -48,7 +49,7 @@ export async function restoreInto(
   const staged = STAGED_PREFIX + randomUUID()
   // In a fleet, the copy of a pinned database is pinned where that is now, or else where it was.
   const { cluster, isPinned } = present.find((each) => each.name === database) ?? origin
-  const isFleet = 'overview' in client
+  const isFleet = reachesFleet(client)
   await client.createDatabase(staged, { ...call, ...(isFleet && isPinned && { cluster }) })
   try {
     // The archived limit may be below the size of the database, which would fail the import.

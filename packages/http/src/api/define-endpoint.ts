@@ -2,6 +2,7 @@
 // description drives authorization, validation and the OpenAPI document.
 
 import type { Client, OperationOptions } from '@quorumlite/client'
+import { reachesFleet } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import type { Fleet } from '@quorumlite/fleet'
 import { ALL_DATABASES, checkDatabaseName } from '@quorumlite/wire'
@@ -137,7 +138,7 @@ const CLUSTER_QUERY = v.object({
 
 /** @throws HttpError 404 unless this is the client of a fleet */
 export function fleetOf(client: Client): Fleet {
-  if ('overview' in client) return client as Fleet
+  if (reachesFleet(client)) return client as Fleet
   const hint = 'See docs/guides/fleet.md.'
   throw new HttpError(404, 'NO_FLEET', 'the cluster is not a part of a fleet', hint)
 }

@@ -41,19 +41,6 @@ const SMALL_RESULT_BYTES = 4096
  */
 const RESULTS: ClientAddress = { ip: '', networks: [] }
 
-/** The token and the IP address of an HTTP client. */
-export interface Requester {
-  readonly token: string
-  readonly ip: string
-}
-
-const REQUESTERS = new WeakMap<Client, Requester>()
-
-/** Returns for whom the gateway has passed this client to `GatewayArchive.restoreInto`. */
-export function requesterOf(client: Client): Requester {
-  return REQUESTERS.get(client)!
-}
-
 /**
  * The cluster client of one token, and what the gateway knows of the token's rights. The nodes
  * check each request themselves. Knowing the rights only spares the gateway the work for requests
@@ -81,7 +68,6 @@ export class TokenClient {
    * Cleared when a connection to a node closes.
    */
   #lastIp = ''
-  #token = ''
   /**
    * The log index at which `#grants` was read. A node that is behind this index may lack a grant,
    * so its answer is ignored.
@@ -99,7 +85,6 @@ export class TokenClient {
     onEnd: (cause: QuorumliteError) => void,
   ): Promise<TokenClient> {
     const entry = new TokenClient(budget, onEnd)
-    entry.#token = options.token
     entry.#lastIp = ip
     const hooks = {
       forwardedFor: () => entry.#lastIp || 'unknown',
@@ -153,7 +138,6 @@ export class TokenClient {
     if (view) return view
     view = forwarding(this.#client!, address.ip)
     this.#views.set(address, view)
-    REQUESTERS.set(view, { token: this.#token, ip: address.ip })
     return view
   }
 

@@ -25,11 +25,6 @@ export interface Node extends AsyncDisposable {
    */
   connect(peerId: string): Channel
   /**
-   * Like `connect`, for a client in another thread. That thread calls `openPortChannel` with the
-   * other end of `port`. Absent if the node has no worker threads.
-   */
-  connectPort?(peerId: string, port: MessagePort): void
-  /**
    * Lets another thread open client streams even while the calling thread is blocked. The other
    * thread calls `connectThrough` with the other end of `port`. Absent if the node has no worker
    * threads.

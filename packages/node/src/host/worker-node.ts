@@ -128,13 +128,9 @@ class WorkerNode implements Node {
   }
 
   connect(peerId: string): Channel {
-    const { port1, port2 } = new MessageChannel()
-    this.connectPort(peerId, port2)
-    return openPortChannel(port1, this.info.peerId)
-  }
-
-  connectPort(peerId: string, port: MessagePort): void {
+    const { port1, port2: port } = new MessageChannel()
     this.#hostPort.postMessage([{ kind: 'connect', port, peerId } satisfies HostCommand], [port])
+    return openPortChannel(port1, this.info.peerId)
   }
 
   acceptConnections(port: MessagePort): void {

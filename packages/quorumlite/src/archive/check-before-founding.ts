@@ -24,7 +24,7 @@ const RETRY_MS = 2_000
  */
 const PROGRESS_STEP_PERCENT = 10
 
-/** Returns the hook for `openNode`. `archive` has passed `prepareNodeArchive`. */
+/** Returns the hook for `openNode`. `archive` must have been checked. */
 export function checkArchiveBeforeFounding(
   archive: NodeArchiveOptions,
   options: StartOptions,

@@ -4,6 +4,7 @@
 
 import type * as base from '@quorumlite/archive'
 import type { Client } from '@quorumlite/client'
+import { reachesFleet } from '@quorumlite/client/internal'
 import type { Fleet } from '@quorumlite/fleet'
 import type { Archive } from './archive-types.ts'
 
@@ -59,5 +60,5 @@ export async function backup(
 }
 
 function isFleet(client: Client): client is Fleet {
-  return (client as Partial<Fleet> | undefined)?.overview !== undefined
+  return reachesFleet(client)
 }

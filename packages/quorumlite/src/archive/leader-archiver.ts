@@ -2,7 +2,7 @@
 // leads.
 
 import { checkArchive, type DrainPlan, joinFleetArchive } from '@quorumlite/archive'
-import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
+import { type Client, type ConnectOptions } from '@quorumlite/client'
 import { fleetStateOf, nodeRequestsOf } from '@quorumlite/client/internal'
 import {
   AbortScope,
@@ -12,38 +12,23 @@ import {
   systemClock,
   whenAborted,
 } from '@quorumlite/runtime'
-import { createIdentity } from '@quorumlite/transport'
-import {
-  type ArchiveCheck,
-  type LogPosition,
-  type NodeStatus,
-  OptionError,
-  QuorumliteError,
-} from '@quorumlite/wire'
-import { type LocalNode, InProcessTransport } from '../in-process-transport.ts'
-import { knownAddresses } from '../known-addresses.ts'
+import { type ArchiveCheck, type NodeStatus, OptionError, QuorumliteError } from '@quorumlite/wire'
+import { type LocalNode, withLocalClient } from '../process/in-process-transport.ts'
+import { type ServiceContext, type ServiceStop, stopOf } from '../process/service.ts'
+import { ROLE_CHECK_MS, whileLeading } from '../process/while-leading.ts'
 import { type NodeArchiveOptions, storeOptionsOf } from './archive-options.ts'
 import { describeFailure, runReportingArchiver, sendReport } from './reporting-archiver.ts'
 
-export interface LeaderArchiverOptions {
-  readonly node: LocalNode
+export interface ArchiverTask {
   readonly secret: ConnectOptions['secret']
   readonly archive: NodeArchiveOptions
-  /** Stops the archiver. Its reason is an `ArchiverStop`. */
+}
+
+interface LeaderArchiverOptions extends ArchiverTask {
+  readonly node: LocalNode
   readonly signal: AbortSignal
 }
 
-export interface ArchiverStop {
-  /**
-   * How long the archiver may take to get this node's commits into the archive. With 0, it does not
-   * wait at all.
-   */
-  readonly drainMs: number
-  /** The last write of this process, which the node may not have applied yet. */
-  readonly position: LogPosition | undefined
-}
-
-const ROLE_CHECK_MS = 200
 const RETRY_MS = 5_000
 const CHECK_BACKOFF = { firstMs: 250, maxMs: RETRY_MS }
 const QUIET_FAILURES = 5
@@ -60,38 +45,28 @@ const PREDECESSOR_MS = HANDOVER_MS + 3_000
  *
  * @throws as `connect` and `runArchiver`
  */
-export async function runLeaderArchiver(options: LeaderArchiverOptions): Promise<void> {
-  const { node, secret, signal } = options
-  const transport = new InProcessTransport(node, await createIdentity())
+export async function runLeaderArchiver(
+  task: ArchiverTask,
+  { node, signal }: ServiceContext<never>,
+): Promise<void> {
+  const options = { ...task, node: await node, signal }
   // Connecting is aborted only after the time for the drain, because a job that opens a node and
   // closes it at once asks for the stop before this client has connected.
-  const ended = new AbortScope()
-  using _listener = onAbort(signal, () =>
-    ended.abortAfter(systemClock, (signal.reason as ArchiverStop).drainMs),
-  )
-  try {
-    await using client = await connect({
-      addresses: knownAddresses(node.info),
-      secret,
-      transport,
-      signal: ended.signal,
-      timeoutMs: 60_000,
-      waitForMajority: true,
-      tracing: false,
-    })
+  using ended = new AbortScope()
+  using _listener = onAbort(signal, () => ended.abortAfter(systemClock, stopOf(signal).drainMs))
+  const { secret, archive } = task
+  const login = { secret, signal: ended.signal, timeoutMs: 60_000, waitForMajority: true }
+  await withLocalClient(options.node, login, async (client) => {
     const checked = checkStore(client, options, ended.signal)
     // Nothing may be written below the URL of a fleet without the keys of its home.
-    const problem = options.archive.member && (await checked)
+    const problem = archive.member && (await checked)
     if (await awaitConfirmation(client, options)) {
       if (problem)
         throw new QuorumliteError('ARCHIVE_INCOMPLETE', `nothing was archived: ${problem}`)
       await archiveWhileLeading(client, options)
     }
     await checked
-  } finally {
-    ended.abort()
-    await transport.close()
-  }
+  })
 }
 
 /**
@@ -163,12 +138,8 @@ async function archiveWhileLeading(
     )
     return all.flatMap((status) => status?.archiveCheck?.name || [])
   }
-  const waitFor = async (isLeader: boolean, until: AbortSignal): Promise<void> => {
-    while (!until.aborted) {
-      if (((await briefStatus(client, nodeId, until))?.role === 'leader') === isLeader) return
-      await sleep(systemClock, ROLE_CHECK_MS, until)
-    }
-  }
+  const isLeading = async (until: AbortSignal): Promise<boolean> =>
+    (await briefStatus(client, nodeId, until))?.role === 'leader'
   const {
     ifExists,
     keepTokens: _keepTokens,
@@ -177,25 +148,19 @@ async function archiveWhileLeading(
     ...settings
   } = archive
   const options = { ...settings, sharedWith, startAnew: ifExists === 'start-anew' }
-  // A follower also runs an archiver once when it stops, because the leader may be stopping as
-  // well.
-  for (let isLast = false; !isLast;) {
-    await waitFor(true, signal)
-    using term = new AbortScope(signal)
-    void waitFor(false, term.signal).then(term.abort)
-    const planDrain = (): DrainPlan => {
-      isLast = signal.aborted
-      return isLast
-        ? lastDrain(client, nodeId, signal.reason as ArchiverStop)
-        : { drainMs: HANDOVER_MS }
-    }
+  let isLast = false
+  const planDrain = (): DrainPlan => {
+    isLast = signal.aborted
+    return isLast ? lastDrain(client, nodeId, stopOf(signal)) : { drainMs: HANDOVER_MS }
+  }
+  const archiveDuring = async (term: AbortSignal): Promise<void> => {
     try {
       // With `singleArchiver`, the store may be unable to keep two archivers apart. Then a node
       // writes only after it has led long enough for its predecessor to have stopped.
       const takesTurns = archive.singleArchiver === true && client.members.length > 1
-      if (takesTurns) await sleep(systemClock, PREDECESSOR_MS, term.signal)
-      const role = { planDrain, onlyChecks: takesTurns && term.signal.aborted }
-      await runReportingArchiver(client, { ...options, signal: term.signal }, nodeId, role)
+      if (takesTurns) await sleep(systemClock, PREDECESSOR_MS, term)
+      const role = { planDrain, onlyChecks: takesTurns && term.aborted }
+      await runReportingArchiver(client, { ...options, signal: term }, nodeId, role)
     } catch (error) {
       // The URL is wrong, which `checkStore` has reported. A restart would not help, so this waits
       // for the stop.
@@ -203,13 +168,16 @@ async function archiveWhileLeading(
       if (isLast || (error as QuorumliteError).code !== 'ARCHIVE_INCOMPLETE') throw error
     }
   }
+  await whileLeading(isLeading, signal, archiveDuring)
+  // A follower also runs an archiver once when it stops, because the leader may be stopping as well.
+  if (!isLast) await archiveDuring(signal)
 }
 
 /**
  * Plans the drain of a node that stops. Its target is the node's own state, which can be read
  * without a leader: the last node of a cluster that shuts down has none. A spare has no such state.
  */
-function lastDrain(client: Client, nodeId: number, { drainMs, position }: ArchiverStop): DrainPlan {
+function lastDrain(client: Client, nodeId: number, { drainMs, position }: ServiceStop): DrainPlan {
   const isSpare = client.members.some((member) => member.nodeId === nodeId && member.spare)
   if (isSpare) return { drainMs }
   const requirement = position

@@ -1,11 +1,11 @@
 import { Option, type Command } from '@commander-js/extra-typings'
 import {
-  connect,
+  connect as connectToCluster,
   type Client,
   type ConnectOptions,
   type ConsistencyLevel,
 } from '@quorumlite/client'
-import { connectToAll } from '../connect-to-all.ts'
+import { connect } from '../connect.ts'
 import { JSON_HELP, usage } from './command-types.ts'
 import { commaSeparated, integer } from './option-parsers.ts'
 
@@ -41,7 +41,7 @@ export function connectBy(
   flags: ConnectFlags,
   more: Pick<ConnectOptions, 'database' | 'signal'> = {},
 ): Promise<Client> {
-  return connect({ ...connectOptions(flags), ...more })
+  return connectToCluster({ ...connectOptions(flags), ...more })
 }
 
 /** As `connectBy`, for commands about databases and rights. In a fleet, those concern all clusters. */
@@ -49,7 +49,7 @@ export function connectToAllBy(
   flags: ConnectFlags,
   more: Pick<ConnectOptions, 'database' | 'signal'> = {},
 ): Promise<Client> {
-  return connectToAll({ ...connectOptions(flags), ...more })
+  return connect({ ...connectOptions(flags), ...more })
 }
 
 /** @throws a usage error if an address or a credential is missing */

@@ -1,15 +1,7 @@
 // What `open` does for its option `fleet`. It imports this file only if that option is given.
 
-import { fleetStateOf } from '@quorumlite/client/internal'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
-import {
-  Clusters,
-  type Fleet,
-  FleetClient,
-  joinFleet,
-  misnamedCluster,
-  toClustersOptions,
-} from '@quorumlite/fleet'
+import { Clusters, type Fleet, FleetClient, joinFleet, toClustersOptions } from '@quorumlite/fleet'
 import {
   type NodeHealth,
   type NodeInfo,
@@ -17,12 +9,12 @@ import {
   resolveStopOptions,
   type StopOptions,
 } from '@quorumlite/node'
-import { AbortScope, sleep, systemClock } from '@quorumlite/runtime'
+import { AbortScope, sleep, systemClock, withResolvers } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { DatabaseHandles } from '../database-handles.ts'
 import { type EmbeddedNode, openEmbedded } from '../open-embedded.ts'
 import type { CloseResult, EmbeddedDatabase, OpenOptions, Quorumlite } from '../open-types.ts'
-import type { FleetOptions } from './fleet-layout.ts'
+import { secretOf } from '../process/service.ts'
 import { createLocalCopy } from './local-copy.ts'
 import { type FleetNode, prepareFleetNode } from './prepare-fleet-node.ts'
 
@@ -30,15 +22,15 @@ import { type FleetNode, prepareFleetNode } from './prepare-fleet-node.ts'
  * Starts the node, and resolves when it is ready. Outside the home it also resolves when the node
  * has to wait, for example for its two partners, and another cluster answers.
  */
-export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Promise<Quorumlite> {
-  const prepared = await prepareFleetNode(fleet, options)
-  const { layout, isHome, secret, archive, http } = prepared
+export async function openInFleet(options: OpenOptions): Promise<Quorumlite> {
+  const prepared = await prepareFleetNode(options)
+  const { layout, isHome } = prepared
+  const secret = secretOf(options)
   const { own, seeds } = layout
   const clientOptions = { ...options.client, secret, database: options.database ?? 'main' }
   const starting = new AbortScope(options.signal)
   const routing = new AbortScope(starting.signal)
-  let resolve!: (routing: Routing) => void
-  const routed = new Promise<Routing>((settle) => (resolve = settle))
+  const { promise: routed, resolve } = withResolvers<Routing>()
   let joining: Promise<Routing | undefined> | undefined
   let reason = 'the node is starting'
   const onWaiting = (latest: string): void => {
@@ -61,22 +53,8 @@ export async function openInFleet(fleet: FleetOptions, options: OpenOptions): Pr
     }
     return undefined
   }
-  const opening = openEmbedded(
-    {
-      ...options,
-      ...layout.node,
-      ...(archive && { archive }),
-      ...(http && { http }),
-      ...(!isHome && { onWaiting }),
-      signal: starting.signal,
-    },
-    options.archive,
-  ).then(async (node) => {
-    const misnamed = misnamedCluster(own.name, fleetStateOf(node.client))
-    if (!misnamed) return node
-    await node.close()
-    throw misnamed
-  })
+  const nodeOptions = { ...options, ...(!isHome && { onWaiting }), signal: starting.signal }
+  const opening = openEmbedded(nodeOptions, prepared)
   // A node warns by itself when it waits for long, but only if it has no callback.
   if (!isHome && !options.onWaiting && !options.logger) {
     const warn = (): void => process.emitWarning(`quorumlite is waiting: ${reason}`)
@@ -127,10 +105,8 @@ class FleetMember implements Quorumlite {
   readonly failed: Promise<Error>
   readonly #parts: MemberParts
   readonly #databases = new DatabaseHandles((name) => this.#createDatabase(name))
-  readonly #stop = new AbortScope()
   #node: EmbeddedNode | undefined
   #failure: Error | undefined
-  #agent: Promise<void> | undefined
   #closing: Promise<CloseResult> | undefined
 
   constructor(fleet: Fleet, node: EmbeddedNode | undefined, parts: MemberParts) {
@@ -140,8 +116,7 @@ class FleetMember implements Quorumlite {
     if (node) this.#attach(node)
     this.failed = parts.opening.then(
       (opened) => (node ? opened : this.#attach(opened)).failed,
-      (cause: Error) =>
-        this.#stop.signal.aborted ? new Promise(() => undefined) : (this.#failure = cause),
+      (cause: Error) => (this.#closing ? new Promise(() => undefined) : (this.#failure = cause)),
     )
   }
 
@@ -194,7 +169,6 @@ class FleetMember implements Quorumlite {
     const { prepared, clusters } = this.#parts
     this.#node = node
     clusters.adopt(prepared.layout.own.name, node.client, false)
-    this.#agent = prepared.runAgent(node.inner, this.#stop.signal)
     return node
   }
 
@@ -204,12 +178,10 @@ class FleetMember implements Quorumlite {
   }
 
   async #close(options: Required<StopOptions>): Promise<CloseResult> {
-    this.#node?.announceStop()
-    this.#stop.abort()
+    if (this.#node) return this.#node.closeWith(this.fleet, options)
     this.#parts.starting.abort()
     await this.fleet.close({ drainMs: options.drainMs })
     const node = await this.#parts.opening.catch(() => undefined)
-    await this.#agent
     return (await node?.close(options)) ?? {}
   }
 }

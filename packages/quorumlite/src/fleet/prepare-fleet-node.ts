@@ -1,65 +1,90 @@
-// What a node needs to be a part of a fleet, both for `open` and for `quorumlite start`.
+// The host's side of the option `fleet`: the cluster of this process, and its agent.
 
-import { join } from 'node:path'
-import { type MonitoredNode, type NodeOptions, SECRET_FILE } from '@quorumlite/node'
+import { fleetStateOf } from '@quorumlite/client/internal'
+import { misnamedCluster, type Seed } from '@quorumlite/fleet'
+import type { MonitoredNode, NodeOptions } from '@quorumlite/node'
 import { withoutPeer } from '@quorumlite/transport'
 import { archiveUrlOf, OptionError } from '@quorumlite/wire'
-import type { ArchiveOptions } from '../archive/archive-options.ts'
-import type { HttpOptions } from '../gateway/node-gateway.ts'
-import { type FleetLayout, type FleetOptions, resolveLayout } from './fleet-layout.ts'
-import type { AgentTask } from './leader-agent.ts'
-import { superviseAgent } from './supervise-agent.ts'
+import type { NodeArchiveOptions } from '../archive/archive-options.ts'
+import type { HttpOptions } from '../gateway/run-gateway.ts'
+import type { OpenOptions } from '../open-types.ts'
+import { withLocalClient } from '../process/in-process-transport.ts'
+import { keepRunning, runService } from '../process/run-service.ts'
+import { type NodeService, secretOf } from '../process/service.ts'
+import { whileLeading } from '../process/while-leading.ts'
+import { type FleetLayout, resolveLayout } from './fleet-layout.ts'
 
-interface Services {
-  readonly archive?: ArchiveOptions | undefined
-  readonly http?: HttpOptions | undefined
-}
-
-/** `archive` and `http` replace the options of those names. */
-export interface FleetNode extends Services {
+export interface FleetNode {
   readonly layout: FleetLayout
   readonly isHome: boolean
-  readonly secret: NonNullable<NodeOptions['secret']>
-  /** Runs the agent of the cluster whenever the node leads it, until `signal` aborts. */
-  runAgent(node: MonitoredNode, signal: AbortSignal): Promise<void>
+  readonly agent: NodeService
+  /** The option `archive` for this cluster, which has a folder of its own. */
+  readonly archive: NodeArchiveOptions | undefined
+  /** The option `http` for this cluster. */
+  readonly http: HttpOptions | undefined
 }
 
 /** @throws OptionError; QuorumliteError ABORTED */
-export async function prepareFleetNode(
-  fleet: FleetOptions,
-  options: NodeOptions & Services,
-): Promise<FleetNode> {
-  const layout = await resolveLayout(fleet, options)
+export async function prepareFleetNode(options: OpenOptions): Promise<FleetNode> {
+  const layout = await resolveLayout(options.fleet!, options)
   const { own, seeds } = layout
   const { archive, http } = options
   const isHome = own.name === seeds[0]!.name
   if (!isHome && options.secret === undefined)
     throw new OptionError('secret', 'is needed, because all clusters of a fleet have the same one')
-  const secret = options.secret ?? { file: join(options.dataDir, SECRET_FILE) }
   return {
     layout,
     isHome,
-    secret,
+    agent: createAgent(layout, secretOf(options)),
     archive: archive && {
       ...archive,
       url: archiveUrlOf(archive.url, own.name),
       ...(!isHome && { member: { url: archive.url, cluster: own.name } }),
     },
     http: http && !isHome ? { ...http, homeAddresses: seeds[0]!.addresses } : http,
-    runAgent: (node, signal) =>
-      superviseAgent({
-        node,
-        createTask(): AgentTask {
-          // A cluster that has bootstrapped has no option `peers`. `members` is from the node's start.
-          const { members, nodeId, addresses: present } = node.info
-          const addresses = members.flatMap((it) => (it.nodeId === nodeId ? present : it.addresses))
-          return {
-            own: own.addresses.length > 0 ? own : { ...own, addresses: addresses.map(withoutPeer) },
-            seeds,
-            secret,
-          }
-        },
-        signal,
-      }),
   }
+}
+
+/** Creates the service that runs the agent of the cluster whenever the node leads it. */
+function createAgent({ own, seeds }: FleetLayout, secret: NodeOptions['secret']): NodeService {
+  const stopping = new AbortController()
+  const { signal } = stopping
+  let running: Promise<void> | undefined
+  return {
+    attach(node) {
+      const report = (message: string): void => node.emit({ kind: 'fleetProblem', message })
+      // The agent keeps no state, and any of its steps may be its last. So it needs no time to end.
+      const options = { node: Promise.resolve(node), report, exitMs: 0 }
+      const isInline = !node.acceptConnections
+      const runDuring = (term: AbortSignal): Promise<void> => {
+        const task = { own: withAddresses(own, node), seeds, secret }
+        return runService('agent', task, { ...options, isInline, signal: term }).catch(
+          (error: unknown) => (term.aborted ? undefined : Promise.reject(error)),
+        )
+      }
+      running = keepRunning(
+        () => whileLeading(() => node.health().leader, signal, runDuring),
+        signal,
+        (cause) => report(`the agent of the fleet has failed, and starts again: ${cause.message}`),
+      )
+    },
+    async check(node) {
+      const state = await withLocalClient(node, { secret }, fleetStateOf)
+      const misnamed = misnamedCluster(own.name, state)
+      if (misnamed) throw misnamed
+    },
+    async close() {
+      stopping.abort()
+      await running
+    },
+  }
+}
+
+/** A cluster that has bootstrapped has no option `peers`, so its addresses are those of its members. */
+function withAddresses(own: Seed, { info }: MonitoredNode): Seed {
+  if (own.addresses.length > 0) return own
+  // `members` is from the node's start.
+  const { members, nodeId, addresses: present } = info
+  const addresses = members.flatMap((it) => (it.nodeId === nodeId ? present : it.addresses))
+  return { ...own, addresses: addresses.map(withoutPeer) }
 }

@@ -1,65 +1,86 @@
-// Starts the HTTP gateway in the process of a node. @quorumlite/http is loaded only if the option
-// `http` is given.
+// The host's side of the option `http`. Requests never pass through the host thread: the gateway
+// has its own sockets, and its own way to the replica worker. So no client can delay the
+// application, and a synchronous client in the application gets its answer.
 
-import type { GatewayServer, GatewaySettings, ListenOptions } from '@quorumlite/http'
-import type { Logger, Node, NodeOptions } from '@quorumlite/node'
-import { checkOption, rule } from '@quorumlite/wire'
-import { toGatewayArchive } from '../archive/gateway-archive.ts'
-import type { ArchiveOptions } from '../archive/archive-options.ts'
-import { besideNode } from './beside-node.ts'
+import { LISTEN_RULES, limitsOf, SETTINGS_RULES } from '@quorumlite/http'
+import type { Node } from '@quorumlite/node'
+import { withResolvers } from '@quorumlite/runtime'
+import { checkOption, QuorumliteError, rule } from '@quorumlite/wire'
+import type { OpenOptions } from '../open-types.ts'
+import { keepRunning, runService } from '../process/run-service.ts'
+import type { NodeService, ServiceStop } from '../process/service.ts'
 import { toGatewayLogger } from './gateway-logger.ts'
-import { GatewayThread } from './gateway-thread.ts'
+import type { GatewayReport, HttpOptions } from './run-gateway.ts'
 
-/** The option `http` of `open`. */
-export interface HttpOptions extends ListenOptions, Omit<GatewaySettings, 'logger'> {}
-
-/** The options of the node that its gateway shares. */
-interface NodeSettings extends Pick<NodeOptions, 'threads'> {
-  readonly database?: string
-  readonly logger?: Logger | undefined
-  readonly archive?: ArchiveOptions | undefined
-}
-
-export interface NodeGateway {
-  readonly server: GatewayServer
-  /**
-   * Connects the gateway to the started node. Until this has resolved, requests get status 503.
-   * Never rejects.
-   */
-  attach(node: Node): Promise<void>
-}
+/** After the requests have drained, the gateway's clients (one for each token) take this long to close. */
+const EXIT_MS = 8000
+/** The part of the thread's heap limit for its code, and for the clients, which its budget does not count. */
+const HEAP_BASE_MIB = 128
+/** The gateway's memory budget counts estimates, so the heap limit allows this multiple of it. */
+const HEAP_PER_BUDGET = 1.5
+const YOUNG_GENERATION_MIB = 24
 
 /**
- * Listens before the node starts, so that a wrong option or a port in use creates no directory.
- * The gateway has a thread of its own, unless the node has none.
+ * Resolves when the gateway listens. If its thread ends, it starts again on the same port.
  *
  * @throws as `serveGateway`
  */
 export async function serveNodeGateway(
   options: HttpOptions,
-  { database, logger, archive, threads }: NodeSettings,
-): Promise<NodeGateway> {
-  const { LISTEN_RULES, limitsOf, SETTINGS_RULES, serveGateway } = await import('@quorumlite/http')
-  const { logger: _logger, ...settingsRules } = SETTINGS_RULES
+  { database, logger, archive, threads }: Omit<OpenOptions, 'dataDir'>,
+): Promise<NodeService & { readonly url: string }> {
+  const { logger: _logger, archive: _archive, ...settingsRules } = SETTINGS_RULES
   checkOption('http', options, rule.object<HttpOptions>({ ...LISTEN_RULES, ...settingsRules }))
-  const { archive: ownArchive, ...rest } = { ...options, database: options.database ?? database }
-  const gatewayLogger = logger && toGatewayLogger(logger)
-  if (threads !== 'inline') {
-    const server = await GatewayThread.start({
-      options: rest,
-      budgetBytes: limitsOf(options).memoryBytesMax,
-      ownArchive,
-      nodeArchive: archive,
-      logger: gatewayLogger,
-    })
-    return { server, attach: (node) => server.attach(node) }
+  const log = logger && toGatewayLogger(logger)
+  const stopping = new AbortController()
+  const { signal } = stopping
+  const node = withResolvers<Node>()
+  const listening = withResolvers<string>()
+  const attached = withResolvers<void>()
+  let http = { ...options, database: options.database ?? database }
+  let hasListened = false
+  const report = (it: GatewayReport): void => {
+    if (it.kind === 'log') return log?.[it.level](it.fields, it.message)
+    if (it.kind === 'attached') return attached.resolve()
+    hasListened = true
+    http = { ...http, listen: http.listen.replace(/\d+$/, it.url.split(':').at(-1)!) }
+    listening.resolve(it.url)
   }
-  let attached: Node | undefined
-  const server = await serveGateway({
-    ...rest,
-    ...besideNode(() => attached),
-    archive: ownArchive ?? (archive && toGatewayArchive(archive)),
-    logger: gatewayLogger,
-  })
-  return { server, attach: async (started) => void (attached = started) }
+  const budgetMib = limitsOf(options).memoryBytesMax / 2 ** 20
+  const resourceLimits = {
+    maxOldGenerationSizeMb: HEAP_BASE_MIB + Math.ceil(HEAP_PER_BUDGET * budgetMib),
+    maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB,
+  }
+  const isInline = threads === 'inline'
+  const run = async (): Promise<void> => {
+    if (signal.aborted) return
+    const context = { node: node.promise, signal, report, resourceLimits }
+    const task = { http, archive, hasOwnThread: !isInline }
+    await runService('gateway', task, { ...context, isInline, exitMs: EXIT_MS })
+  }
+  const running = keepRunning(run, signal, (err) => {
+    if (!hasListened) throw err
+    // The start of the node does not wait for a gateway that may never return.
+    attached.resolve()
+    log?.error({ err }, 'the thread of the gateway has ended, and starts again')
+  }).catch((cause: Error) =>
+    listening.reject(cause instanceof QuorumliteError ? cause : notStarted(cause)),
+  )
+  return {
+    url: await listening.promise,
+    attach(started) {
+      node.resolve(started)
+      return attached.promise
+    },
+    close(drainMs) {
+      stopping.abort({ drainMs } satisfies ServiceStop)
+      return running
+    },
+  }
+}
+
+function notStarted(cause: Error): QuorumliteError {
+  const message = `the thread of the gateway has not started: ${cause.message}`
+  const hint = 'If the service is bundled, keep the package quorumlite outside of the bundle.'
+  return new QuorumliteError('LISTEN_FAILED', message, { cause, hint })
 }

@@ -24,6 +24,7 @@ import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connectToNode } from '../open-embedded.ts'
+import { NodeProcess } from '../process/node-process.ts'
 import type { OpenOptions, Quorumlite } from '../open-types.ts'
 import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
 
@@ -109,7 +110,12 @@ export class MemoryMachine {
       const transport = Object.assign(links.createTransport(clientId, { listen: false }), {
         inProcessNodeId: node.info.nodeId,
       })
-      return (this.#service = await connectToNode(node, transport, this.#options, life.signal))
+      return (this.#service = await connectToNode(
+        new NodeProcess(node),
+        transport,
+        this.#options,
+        life.signal,
+      ))
     } catch (error) {
       life.abort()
       throw error

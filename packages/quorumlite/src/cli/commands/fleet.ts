@@ -1,3 +1,4 @@
+import { reachesFleet } from '@quorumlite/client/internal'
 import type { DrainProgress, Fleet, FleetOverview, FleetPlan, MoveStatus } from '@quorumlite/fleet'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { DefineCommand } from '../command-types.ts'
@@ -20,7 +21,7 @@ cluster of that address. See docs/guides/fleet.md.`)
   const { signal } = io
   const run = async (action: (fleet: Fleet) => Promise<Output>): Promise<void> => {
     await using client = await connectToAllBy(parent.opts(), { signal })
-    if (!('overview' in client)) {
+    if (!reachesFleet(client)) {
       const hint = 'Start its nodes with --fleet-peers, or with the option `fleet` of open().'
       throw new QuorumliteError('INVALID_ARGUMENT', 'the cluster is not a part of a fleet', {
         hint,

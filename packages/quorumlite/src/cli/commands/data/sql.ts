@@ -3,7 +3,7 @@ import { type AttachOptions, type ConnectOptions, type ConsistencyLevel } from '
 import { parseSql } from '@quorumlite/client/internal'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { type Attachment, QuorumliteError, writeWithAttachments } from '@quorumlite/wire'
-import { connectToAll } from '../../../connect-to-all.ts'
+import { connect } from '../../../connect.ts'
 import { keyFile, KEYS_HELP, withPointFlags } from '../../archive-flags.ts'
 import { usage, type CommandIo, type DefineCommand } from '../../command-types.ts'
 import {
@@ -74,7 +74,7 @@ async function executeStatement(
   options: SqlFlags,
   io: CommandIo,
 ): Promise<void> {
-  await using client = await connectToAll({ ...target, database: options.db })
+  await using client = await connect({ ...target, database: options.db })
   const { signal } = io
   const attach = attachOf(options)
   const read = { values: true, consistency: options.consistency, attach, signal } as const
@@ -117,7 +117,7 @@ function openShell(target: ConnectOptions, options: SqlFlags, io: CommandIo): Pr
   const { streams } = io
   if (!streams) throw usage('give the SQL as an argument')
   return runShell({
-    connect: (signal) => connectToAll({ ...target, signal: AbortSignal.any([signal, io.signal]) }),
+    connect: (signal) => connect({ ...target, signal: AbortSignal.any([signal, io.signal]) }),
     database: options.db,
     attach: attachOf(options),
     consistency: options.consistency,

@@ -1,7 +1,6 @@
 import { type Command, Option } from '@commander-js/extra-typings'
 import {
   LOG_LEVELS,
-  openNode,
   resolveStopOptions,
   type LimitOptions,
   type NodeOptions,
@@ -11,7 +10,7 @@ import { whenAborted } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ArchiveOptions } from '../../../archive/archive-options.ts'
 import type { FleetOptions } from '../../../fleet/fleet-layout.ts'
-import { serveNodeGateway } from '../../../gateway/node-gateway.ts'
+import { startNodeProcess } from '../../../process/node-process.ts'
 import {
   EVERY_HELP,
   KEEP_HELP,
@@ -67,45 +66,22 @@ export const define: DefineCommand = (command, io) => {
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
     }
-    const given = { archive: toArchiveOptions(options), http: toHttpOptions(options.http, options) }
-    const fleetOptions = toFleetOptions(options)
-    const fleet = await (fleetOptions && import('../../../fleet/prepare-fleet-node.ts'))
-      ?.then((it) => it.prepareFleetNode(fleetOptions!, { ...nodeOptions, ...given }))
-      .catch(unlessAborted)
-    if (fleetOptions && !fleet) return
-    const { archive, http } = fleet ?? given
-    const nodeArchive =
-      archive &&
-      (await import('../../../archive/prepare-node-archive.ts')).prepareNodeArchive(
-        archive,
-        nodeOptions,
-      )
-    const gateway = http && (await serveNodeGateway(http, { logger, archive: given.archive }))
-    await using server = gateway?.server
-    const opening = openNode({ ...nodeOptions, ...fleet?.layout.node }, nodeArchive?.beforeFounding)
-    const node = await opening.catch(unlessAborted)
-    if (!node) return
-    await gateway?.attach(node)
-    const archiver = nodeArchive?.startArchiver(node)
-    const stopping = new AbortController()
-    const agent = fleet?.runAgent(node, stopping.signal)
+    const started = await startNodeProcess({
+      ...nodeOptions,
+      archive: toArchiveOptions(options),
+      http: toHttpOptions(options.http, options),
+      fleet: toFleetOptions(options),
+    }).catch(unlessAborted)
+    if (!started) return
+    const { node, httpUrl: http } = started
     const { nodeId, peerId, addresses, clusterId } = node.info
-    io.out(
-      toJson({
-        started: true,
-        nodeId,
-        peerId,
-        addresses,
-        clusterId,
-        http: server?.url,
-        pid: process.pid,
-      }),
+    io.out(toJson({ started: true, nodeId, peerId, addresses, clusterId, http, pid: process.pid }))
+    const failed = started.whenReady().then(
+      () => node.failed,
+      (cause: Error) => cause,
     )
-    const failure = await Promise.race([node.failed, whenAborted(io.signal)])
-    stopping.abort()
-    await Promise.all([agent, server?.close({ drainMs })])
-    await archiver?.close(resolveStopOptions({ drainMs }).drainMs)
-    await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
+    const failure = await Promise.race([failed, whenAborted(io.signal)])
+    await started.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
     if (failure) throw failure
   })
 }

@@ -9,7 +9,7 @@ import { checkArchive, checkArchiveOptions, describeMoment } from '@quorumlite/a
 import { QuorumliteError } from '@quorumlite/wire'
 import { openArchive, runArchiver } from '../../../archive/lazy-exports.ts'
 import { describeFailure } from '../../../archive/reporting-archiver.ts'
-import { connectToAll } from '../../../connect-to-all.ts'
+import { connect } from '../../../connect.ts'
 import {
   EVERY_HELP,
   KEEP_HELP,
@@ -154,7 +154,7 @@ it is stopped, it uploads the last commits; the exit code is 1 if the archive st
       await checkArchive(url, { keys, singleArchiver, signal }).catch((error: unknown) => {
         if (!(error instanceof QuorumliteError) || error.code !== 'ARCHIVE_UNAVAILABLE') throw error
       })
-      await using client = await connectToAll(settings)
+      await using client = await connect(settings)
       const onStatus = logChanges(isJson(), io)
       await runArchiver(client, { ...archive, startAnew, signal, onStatus })
     })

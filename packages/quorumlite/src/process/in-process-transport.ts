@@ -1,7 +1,9 @@
-import type { Node } from '@quorumlite/node'
+import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
+import type { Node, NodeInfo } from '@quorumlite/node'
 import {
   CLIENT_PROTOCOL,
   type Channel,
+  createIdentity,
   type Dialer,
   type Identity,
   openLibp2pTransport,
@@ -68,5 +70,34 @@ export class InProcessTransport implements Dialer {
     this.#isClosed = true
     const network = await this.#network?.catch(() => undefined)
     await network?.close()
+  }
+}
+
+/**
+ * Returns the addresses at which a client in the process of a node begins. The node's own come first,
+ * because only they are sure to be current: `members` is from its start, and all may have moved.
+ */
+export function knownAddresses({ nodeId, addresses, members }: NodeInfo): string[] {
+  const others = members.filter((member) => member.nodeId !== nodeId)
+  return [...addresses, ...others.flatMap((member) => member.addresses)]
+}
+
+/**
+ * Runs `use` with a client of the node's cluster, and closes that afterwards. It never reaches the
+ * node over the network: a copy of a node's disk has its key and its address, so the services of the
+ * copy could reach the original there.
+ */
+export async function withLocalClient<Result>(
+  node: LocalNode,
+  options: Omit<ConnectOptions, 'addresses'>,
+  use: (client: Client) => Result | Promise<Result>,
+): Promise<Result> {
+  const transport = new InProcessTransport(node, await createIdentity())
+  try {
+    const addresses = knownAddresses(node.info)
+    await using client = await connect({ ...options, addresses, transport, tracing: false })
+    return await use(client)
+  } finally {
+    await transport.close()
   }
 }

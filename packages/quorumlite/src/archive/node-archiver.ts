@@ -1,0 +1,88 @@
+// The host's side of the option `archive`.
+
+import { checkArchiveOptions } from '@quorumlite/archive'
+import type { BeforeFounding, MonitoredNode, NodeOptions } from '@quorumlite/node'
+import { type LogPosition, parseDuration, QuorumliteError } from '@quorumlite/wire'
+import { keepRunning, runService } from '../process/run-service.ts'
+import { secretOf, type ServiceStop } from '../process/service.ts'
+import type { NodeArchiveOptions } from './archive-options.ts'
+import { checkArchiveBeforeFounding } from './check-before-founding.ts'
+import type { ArchiverTask } from './leader-archiver.ts'
+
+const CLOSE_TIMEOUT = '10s'
+/** Besides its time for the drain, the thread gets this much to end a handover and close its client. */
+const EXIT_MS = 5_000
+
+/** Runs the archiver beside a node, and restarts it whenever it fails. */
+export class NodeArchiver {
+  readonly beforeFounding: BeforeFounding
+  readonly #task: ArchiverTask
+  readonly #stopping = new AbortController()
+  #node: MonitoredNode | undefined
+  #running: Promise<QuorumliteError | undefined> | undefined
+
+  /**
+   * Checks the option, and starts nothing yet. A wrong URL is no error here: like a store that is
+   * down, it must not keep the node from serving.
+   *
+   * @throws OptionError
+   */
+  constructor(
+    archive: NodeArchiveOptions,
+    options: Pick<NodeOptions, 'dataDir' | 'secret' | 'signal'>,
+  ) {
+    const { url, member: _member, ...settings } = archive
+    checkArchiveOptions({ ...settings, url: typeof url === 'string' ? '.' : url })
+    this.beforeFounding = checkArchiveBeforeFounding(archive, options)
+    this.#task = { archive, secret: secretOf(options) }
+  }
+
+  attach(node: MonitoredNode): void {
+    const { signal } = this.#stopping
+    const context = { node: Promise.resolve(node), signal, report: () => undefined }
+    const options = { ...context, isInline: !node.acceptConnections, exitMs: EXIT_MS }
+    const onFailure = (cause: Error): void => {
+      const message = `the archiver has failed, and starts again: ${cause.message}`
+      node.emit({ kind: 'archiveFailed', message })
+    }
+    const running = keepRunning(
+      () => runService('archiver', this.#task, options),
+      signal,
+      onFailure,
+    )
+    this.#node = node
+    this.#running = running.then(() => undefined, toIncomplete)
+    // After a failure of the node there is no drain. The other nodes archive what it has
+    // acknowledged, or it does so itself after its restart.
+    void node.failed.then(() => this.abort())
+  }
+
+  /**
+   * Waits until the archive has the commits of the node and those up to `position`, for at most the
+   * `closeTimeout` of the archive, and stops the thread. If the archive still lacks any, it reports
+   * that as the event `archiveFailed`, and resolves with the error ARCHIVE_INCOMPLETE.
+   */
+  async close(drainMs: number, position?: LogPosition): Promise<QuorumliteError | undefined> {
+    const node = this.#node!
+    const { signal } = this.#stopping
+    if (!signal.aborted) await node.endRemoteWrites(drainMs)
+    const hasFailed = signal.aborted
+    const timeoutMs = parseDuration(this.#task.archive.closeTimeout ?? CLOSE_TIMEOUT)
+    this.#stopping.abort({ drainMs: timeoutMs, position } satisfies ServiceStop)
+    const error = (await this.#running) ?? (hasFailed ? toIncomplete(await node.failed) : undefined)
+    if (error) node.emit({ kind: 'archiveFailed', message: `${error.message}. ${error.hint}` })
+    return error
+  }
+
+  /** Stops the thread without waiting for the archive. */
+  async abort(): Promise<void> {
+    this.#stopping.abort()
+    await this.#running
+  }
+}
+
+function toIncomplete(cause: unknown): QuorumliteError {
+  if (cause instanceof QuorumliteError && cause.code === 'ARCHIVE_INCOMPLETE') return cause
+  const message = `the archive may lack the last commits: ${(cause as Error).message}`
+  return new QuorumliteError('ARCHIVE_INCOMPLETE', message, { cause })
+}

@@ -1,0 +1,133 @@
+// The host's side of a service: it starts its thread, restarts it, and ends it.
+
+import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from 'node:worker_threads'
+import type { Node } from '@quorumlite/node'
+import {
+  backoffMs,
+  onAbort,
+  sleep,
+  systemClock,
+  type Timer,
+  workerEntry,
+} from '@quorumlite/runtime'
+import { type ServiceContext, type ServiceTask, stopOf } from './service.ts'
+import {
+  type CredentialsAnswer,
+  fromSentError,
+  type HostMessage,
+  type ServiceThreadData,
+  type ThreadMessage,
+  toSentError,
+} from './service-messages.ts'
+import { type ServiceName, type ServiceReports, SERVICES, type ServiceTasks } from './services.ts'
+
+export interface RunServiceOptions<Report> extends ServiceContext<Report, Node> {
+  /** Set beside a node with `threads: 'inline'`. The service then runs in the calling thread, too. */
+  readonly isInline: boolean
+  /** After its time for the drain, the thread gets this much to end. Then it is terminated. */
+  readonly exitMs: number
+  readonly resourceLimits?: ResourceLimits
+}
+
+const RESTART_BACKOFF = { firstMs: 100, maxMs: 5_000 }
+
+/**
+ * Runs a service once, in a thread of its own. That thread reaches the replica worker directly. So
+ * a service takes no time from the application, and a busy application does not delay it.
+ *
+ * @throws the error of the service, or of a thread that has ended in another way
+ */
+export async function runService<Name extends ServiceName>(
+  name: Name,
+  task: ServiceTasks[Name],
+  options: RunServiceOptions<ServiceReports[Name]>,
+): Promise<void> {
+  if (options.isInline) return (await SERVICES[name]())(task, options)
+  const { signal, exitMs } = options
+  const worker = startThread(name, task, options.resourceLimits)
+  const send = (message: HostMessage, ...ports: MessagePort[]): void =>
+    worker.postMessage(message, ports)
+  let outcome: { readonly error: Error | undefined } | undefined
+  let timer: Timer | undefined
+  worker.on('error', (error: Error) => (outcome ??= { error }))
+  worker.on('message', (message: ThreadMessage<ServiceReports[Name]>) => {
+    if (message.kind === 'report') options.report(message.report)
+    else if (message.kind === 'credentials') void sendCredentials(task, message.port)
+    else outcome = { error: message.error && fromSentError(message.error) }
+  })
+  void options.node.then(async (node) => {
+    const { port1, port2: connector } = new MessageChannel()
+    node.acceptConnections!(port1)
+    send({ kind: 'node', info: node.info, connector }, connector)
+    await node.failed
+    send({ kind: 'nodeFailed' })
+  })
+  using _listener = onAbort(signal, () => {
+    const stop = stopOf(signal)
+    send({ kind: 'stop', stop })
+    timer = systemClock.setTimer(stop.drainMs + exitMs, () => {
+      outcome ??= { error: new Error('its thread did not finish in time') }
+      void worker.terminate()
+    })
+  })
+  const code = await new Promise<number>((resolve) => worker.once('exit', resolve))
+  timer?.cancel()
+  if (!outcome) throw new Error(`the exit code of its thread is ${code}`)
+  if (outcome.error) throw outcome.error
+}
+
+/**
+ * Calls `run` again after each failure, with growing pauses. If `signal` aborts during a pause,
+ * `run` is called once more, so that it can finish its work.
+ *
+ * @param onFailure is told of each failure before the abort. It may throw to give up
+ * @throws the failure of `run` after the abort
+ */
+export async function keepRunning(
+  run: () => Promise<void>,
+  signal: AbortSignal,
+  onFailure: (cause: Error) => void,
+): Promise<void> {
+  for (let failures = 1; ; failures++) {
+    const beganMs = systemClock.nowMs()
+    try {
+      return await run()
+    } catch (cause) {
+      if (signal.aborted) throw cause
+      onFailure(cause as Error)
+    }
+    if (systemClock.nowMs() - beganMs > RESTART_BACKOFF.maxMs) failures = 1
+    await sleep(systemClock, backoffMs(failures, RESTART_BACKOFF), signal)
+  }
+}
+
+function startThread(name: ServiceName, task: ServiceTask, limits?: ResourceLimits): Worker {
+  const { archive } = task
+  const asksForCredentials = typeof archive?.credentials === 'function'
+  const workerData: ServiceThreadData = {
+    name,
+    task: asksForCredentials ? { ...task, archive: { ...archive, credentials: undefined } } : task,
+    asksForCredentials,
+  }
+  // Workers run built files, also if a test runs this file from its source. They must then not
+  // inherit the Node.js condition with which that test resolves packages to their sources.
+  const entry = new URL('../../dist/process/service-thread-entry.js', import.meta.url)
+  return new Worker(workerEntry(entry), {
+    workerData,
+    ...(limits && { resourceLimits: limits }),
+    ...(import.meta.url.endsWith('.ts') && { execArgv: [] }),
+  })
+}
+
+async function sendCredentials({ archive }: ServiceTask, port: MessagePort): Promise<void> {
+  const provide = archive!.credentials
+  if (typeof provide !== 'function') return
+  try {
+    // Other fields of the application's result may not be sendable.
+    const { accessKeyId, secretAccessKey, sessionToken } = await provide()
+    const value = { accessKeyId, secretAccessKey, sessionToken }
+    port.postMessage({ value } satisfies CredentialsAnswer)
+  } catch (error) {
+    port.postMessage({ error: toSentError(error) } satisfies CredentialsAnswer)
+  }
+}
