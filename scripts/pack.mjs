@@ -1,5 +1,5 @@
 // `npm run pack -- FOLDER`: writes the tarballs of `quorumlite` and of our packages that it needs
-// to FOLDER. Those of the adapters go to FOLDER/adapters, since each one installs its tool.
+// to FOLDER. Those of the optional packages go to FOLDER/adapters.
 // They replace the tarballs of other versions in these folders.
 
 import { execFileSync } from 'node:child_process'

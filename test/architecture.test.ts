@@ -212,7 +212,6 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/sql/src/writer/threads/write-thread-entry.ts': ['node:worker_threads', 'systemClock'],
   },
   '@quorumlite/client': {
-    'packages/client/src/adapters/migration-scope.ts': ['systemClock'],
     'packages/client/src/connect.ts': ['systemClock', 'systemRandom'],
     'packages/client/src/sql-session/sql-session.ts': ['systemClock'],
   },

@@ -24,8 +24,6 @@ import {
 import { homedir, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
-const ADAPTERS = new Set(['drizzle', 'kysely', 'prisma'])
-
 const root = join(import.meta.dirname, '../..')
 const isOrms = process.argv[2] === '--orms'
 const given = process.argv.slice(isOrms ? 3 : 2)
@@ -109,7 +107,7 @@ function installQuorumlite() {
   for (const name of readdirSync(join(root, 'packages'))) {
     const from = join(root, 'packages', name)
     const to = join(project, 'node_modules', name === 'quorumlite' ? '' : '@quorumlite', name)
-    if (!ADAPTERS.has(name)) symlinkSync(from, to)
+    if (name !== 'orms') symlinkSync(from, to)
     else
       for (const part of ['package.json', 'dist'])
         cpSync(join(from, part), join(to, part), { recursive: true })

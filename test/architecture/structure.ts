@@ -12,8 +12,6 @@ const FOLDER_ORDER: Readonly<Record<string, readonly (string | readonly string[]
   client: [
     'index.ts',
     'internal.ts',
-    'adapters',
-    'migrations',
     'sql-session',
     '.',
     'transactions',

@@ -13,6 +13,7 @@ const TOOLS = {
   next: 'next@16.5.3 react@19.3.1 react-dom@19.3.1',
   nodeTypes: '@types/node@20.19.25',
   oldestTypescript: 'typescript@5.7.3',
+  kysely: 'kysely@0.28.18',
   pnpm: 'pnpm@10.34.10',
   tsx: 'tsx@4.23.16',
   valibot: 'valibot@1.6.0',
@@ -51,7 +52,7 @@ export const CHECKS = {
     project.copyRepository('clone')
     // Packing has to remove the tarballs of an earlier release. npm would fail on these.
     project.run('mkdir -p my-service/vendor/quorumlite/adapters')
-    for (const name of ['quorumlite', 'quorumlite-wire', 'adapters/quorumlite-kysely'])
+    for (const name of ['quorumlite', 'quorumlite-wire', 'adapters/quorumlite-orms'])
       project.write(`my-service/vendor/quorumlite/${name}-0.1.0.tgz`, 'outdated')
     const commands = blocksOf('README.md', 'Install it').map(({ code }) => code)
     project.run(`set -e\ncd clone\n${commands.join('')}`)
@@ -61,8 +62,8 @@ export const CHECKS = {
     project.write('readme.js', code)
     assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
     assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
-    project.run(`node --eval "import('@quorumlite/kysely')"`)
-    assert.doesNotMatch(project.read('package-lock.json'), /drizzle|prisma|duckdb/)
+    project.run(`node --eval "import('@quorumlite/orms')"`)
+    assert.doesNotMatch(project.read('package-lock.json'), /modules\/.*(drizzle|prisma|duckdb)/)
   },
 
   npm(project) {
@@ -119,7 +120,7 @@ export const CHECKS = {
     works(project, 'node server.js')
   },
 
-  'yarn-pnp'(project) {
+  'yarn-pnp'(project, packages) {
     const yarn = `npx --yes --package ${TOOLS.yarn} -- yarn`
     const registry = project.run('npm config get registry').trim()
     const settings = {
@@ -133,6 +134,13 @@ export const CHECKS = {
     assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
     works(project, `${yarn} node server.js`)
     works(project, `${yarn} node services.js`)
+    // The adapters have optional peers, and each entry point needs only its own.
+    const { tarball } = packages.find(({ name }) => name === '@quorumlite/orms')
+    const added = project.run(`${yarn} add @quorumlite/orms@file:${tarball} ${TOOLS.kysely}`)
+    assert.doesNotMatch(added, /YN0002|YN0086/)
+    const imports = "await import('@quorumlite/orms'); await import('@quorumlite/orms/kysely')"
+    project.write('adapters.js', imports)
+    project.run(`${yarn} node adapters.js`)
   },
 
   esbuild(project) {

@@ -31,7 +31,7 @@ function prepare(published = '') {
   writeFileSync(join(directory, 'npm'), NPM, { mode: 0o755 })
   mkdirSync(join(directory, 'adapters'))
   for (const { name } of manifests) {
-    const folder = name === '@quorumlite/kysely' ? 'adapters' : ''
+    const folder = name === '@quorumlite/orms' ? 'adapters' : ''
     writeFileSync(join(directory, folder, tarballOf(name)), '')
   }
   // The real npm is not on this PATH.

@@ -11,7 +11,7 @@ import type { Archive } from 'quorumlite/archive'
 import type { ChangesetTarget, Cursor } from 'quorumlite/changes'
 import type { Fleet } from 'quorumlite/fleet'
 import type { DuckDBSync } from '@quorumlite/duckdb'
-import type { PrismaQuorumlite } from '@quorumlite/prisma'
+import type { PrismaQuorumlite } from '@quorumlite/orms/prisma'
 import type { MutationFunction, SyncedDatabase } from '@quorumlite/sync'
 import type { SyncHandler } from '@quorumlite/sync/server'
 
@@ -66,5 +66,5 @@ export const DRIZZLE_CONTEXT = [
   "import * as sqlite from 'drizzle-orm/sqlite-core'",
   "const users = sqlite.sqliteTable('users', { name: sqlite.text() })",
   'const schema = { users }',
-  "declare const db: import('@quorumlite/drizzle').QuorumliteDatabase<typeof schema>; ",
+  "declare const db: import('@quorumlite/orms/drizzle').QuorumliteDatabase<typeof schema>; ",
 ].join('; ')

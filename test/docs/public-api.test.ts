@@ -18,7 +18,7 @@ function withImports(code: string, { entryPoint }: PublicDeclaration): string {
       .filter((name) => words.delete(name))
       .map((name) => `import { ${name} } from '${from}'; `),
   )
-  const context = entryPoint === '@quorumlite/drizzle' ? DRIZZLE_CONTEXT : ''
+  const context = entryPoint === '@quorumlite/orms/drizzle' ? DRIZZLE_CONTEXT : ''
   // In a block, the example may declare a variable with the name of an import.
   const body = /^export /m.test(code) ? code : `{ ${code}\n}`
   return `${imports.join('')}${context}${body}\nexport {}\n`

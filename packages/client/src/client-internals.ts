@@ -5,7 +5,7 @@ import { type FleetState, QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Client, DatabaseInfo } from './api/client.ts'
 import type { Database } from './api/database.ts'
-import type { OperationOptions } from './api/options.ts'
+import type { BeginOptions, OperationOptions } from './api/options.ts'
 import {
   type AdminRequest,
   type BackgroundReads,
@@ -14,6 +14,7 @@ import {
 } from './remote-client.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import type { Deadline } from './timing/deadline.ts'
+import { isConcurrent } from './transactions/transaction-runner.ts'
 
 /**
  * Sends an administrative request to the leader, and repeats it until it is answered. The package
@@ -136,6 +137,24 @@ export function originOf(database: Database): DatabaseOrigin {
     timeoutMs,
     fleet,
   }
+}
+
+/**
+ * Checks that a function was given a database.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT otherwise, for example for the result of `open()` or for
+ * a promise
+ */
+export function checkDatabase(database: Database): void {
+  if (typeof database?.execute === 'function' && typeof database.batch === 'function') return
+  throw new QuorumliteError('INVALID_ARGUMENT', 'the argument is not a database of quorumlite', {
+    hint: 'Give `db` of `await open()`, or the result of `await connect()`.',
+  })
+}
+
+/** Whether a transaction with these options is a concurrent one, which the client may set as its default. */
+export function beginsConcurrent(database: Database, options: BeginOptions): boolean {
+  return isConcurrent(options, RemoteDatabase.contextOf(database)?.concurrent ?? false)
 }
 
 function asRemote(client: Client): RemoteClient {

@@ -9,10 +9,12 @@ export { toRow, toRows } from './encoding/decode-result.ts'
 export { encodeQuery } from './encoding/encode-statement.ts'
 export { connectEmbedded, connectWithHooks } from './connect.ts'
 export type { ResultMeter } from './gateway-hooks.ts'
-export { MIGRATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'
+export { MIGRATION_TIMEOUT_MS, OPERATION_TIMEOUT_MS, UPLOAD_KEPT_BYTES_MAX } from './limits.ts'
 export {
   accessRequestsOf,
   administer,
+  beginsConcurrent,
+  checkDatabase,
   type DatabaseOrigin,
   fleetStateOf,
   surveyDatabases,
@@ -38,18 +40,6 @@ export {
   sendCaptureRequest,
 } from './remote-database.ts'
 export {
-  type AdapterOptions,
-  type AdapterSettings,
-  checkDatabase,
-  isRead,
-  runStatement,
-  toAdapterSettings,
-} from './adapters/run-statement.ts'
-export { fromDriverRows, toDriverParameters } from './adapters/adapter-values.ts'
-export { MigrationScope } from './adapters/migration-scope.ts'
-export { MigratorRun } from './adapters/migrator-run.ts'
-export { applyMigration, type Migration, readAppliedNames } from './migrations/apply-migration.ts'
-export {
   type SplitStatement,
   splitStatements,
   StatementSplitter,
@@ -58,6 +48,7 @@ export { Deadline } from './timing/deadline.ts'
 export { Semaphore } from './timing/semaphore.ts'
 export { trackAsyncContext } from '@quorumlite/runtime'
 export { TransactionGuard } from './transactions/transaction-guard.ts'
+export { TransactionLevel } from './transactions/transaction-level.ts'
 export { findOpenTelemetryProvider } from './tracing/open-telemetry-tracer.ts'
 export { mayBeCommitted } from './api/write-error.ts'
 export {
@@ -80,4 +71,4 @@ export {
   parseStatement,
   type SettingChange,
 } from './sql-text/parse-sql.ts'
-export type { HandleSettings } from './sql-text/handle-settings.ts'
+export { HANDLE_SETTINGS, HandleSettings, keepingForeignKeys } from './sql-text/handle-settings.ts'

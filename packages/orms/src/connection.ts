@@ -1,19 +1,22 @@
 import type { Database } from '@quorumlite/client'
 import {
-  type AdapterOptions,
-  type AdapterSettings,
+  beginsConcurrent,
   checkDatabase,
-  fromDriverRows,
-  MigrationScope,
   NO_RESULT,
   type ParsedSql,
   parseScript,
   type RunResult,
   type SettingChange,
   SqlSession,
-  toAdapterSettings,
 } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { fromDriverRows } from './shared/adapter-values.ts'
+import { MigrationScope } from './shared/migration-scope.ts'
+import {
+  type AdapterOptions,
+  type AdapterSettings,
+  toAdapterSettings,
+} from './shared/run-statement.ts'
 
 /** What all connections of one tool have in common. */
 export interface Target extends AdapterSettings {
@@ -28,7 +31,8 @@ export interface Target extends AdapterSettings {
 /** @throws QuorumliteError INVALID_ARGUMENT if `database` is not a quorumlite database */
 export function toTarget(database: Database, options: AdapterOptions): Target {
   checkDatabase(database)
-  return { database, ...toAdapterSettings(database, options) }
+  const concurrent = beginsConcurrent(database, options)
+  return { database, ...toAdapterSettings(database, { ...options, concurrent }) }
 }
 
 /**

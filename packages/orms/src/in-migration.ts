@@ -1,5 +1,6 @@
 import type { Database, OperationOptions } from '@quorumlite/client'
-import { checkDatabase, MigrationScope } from '@quorumlite/client/internal'
+import { checkDatabase } from '@quorumlite/client/internal'
+import { MigrationScope } from './shared/migration-scope.ts'
 
 /**
  * Runs the migrator of Knex, Sequelize, TypeORM or MikroORM in one transaction, so that several

@@ -1,7 +1,7 @@
 import type { Database } from '@quorumlite/client'
-import type { AdapterOptions } from '@quorumlite/client/internal'
-import { createSqlite3 } from './sqlite3.ts'
+import type { AdapterOptions } from './shared/run-statement.ts'
 import type { Sqlite3Module } from './sqlite3-types.ts'
+import { createSqlite3 } from './sqlite3.ts'
 
 /** The options of Knex that choose its database. */
 export interface KnexOptions {

@@ -1,9 +1,9 @@
 import type { Database } from '@quorumlite/client'
-import type { AdapterOptions } from '@quorumlite/client/internal'
 import { toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
-import { createModule } from './sqlite3.ts'
+import type { AdapterOptions } from './shared/run-statement.ts'
 import type { Sqlite3Module } from './sqlite3-types.ts'
+import { createModule } from './sqlite3.ts'
 
 /** The options of `new Sequelize()` that choose its database. */
 export interface SequelizeOptions {

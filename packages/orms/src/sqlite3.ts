@@ -4,17 +4,12 @@
 import { EventEmitter } from 'node:events'
 import { isDate, isRegExp } from 'node:util/types'
 import type { Database } from '@quorumlite/client'
-import {
-  type AdapterOptions,
-  type ParsedSql,
-  parseScript,
-  parseSql,
-  type RunResult,
-  toDriverParameters,
-} from '@quorumlite/client/internal'
+import { type ParsedSql, parseScript, parseSql, type RunResult } from '@quorumlite/client/internal'
 import type { SqlParameter, SqlParameters } from '@quorumlite/wire'
 import { Connection, type Target, toTarget } from './connection.ts'
 import { toSqlite3Error } from './native-errors.ts'
+import { toDriverParameters } from './shared/adapter-values.ts'
+import type { AdapterOptions } from './shared/run-statement.ts'
 import type {
   Sqlite3Callback,
   Sqlite3Database,

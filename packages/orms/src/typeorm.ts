@@ -3,17 +3,14 @@
 // the few methods that touch the file.
 
 import type { Database } from '@quorumlite/client'
-import {
-  type AdapterOptions,
-  MigrationScope,
-  parseSql,
-  type SettingChange,
-  toDriverParameters,
-} from '@quorumlite/client/internal'
+import { parseSql, type SettingChange } from '@quorumlite/client/internal'
 import { quoteName } from '@quorumlite/wire'
 import { Connection, type Target, toTarget } from './connection.ts'
 import { inMigration } from './in-migration.ts'
 import { toBetterSqlite3Error } from './native-errors.ts'
+import { toDriverParameters } from './shared/adapter-values.ts'
+import { MigrationScope } from './shared/migration-scope.ts'
+import type { AdapterOptions } from './shared/run-statement.ts'
 
 /**
  * Creates a data source of TypeORM 1 that uses `database`. `DataSource` is the class of `typeorm`,

@@ -56,7 +56,6 @@ export {
   type WriteHandle,
   type WriteOutcome,
 } from '@quorumlite/client'
-export type { Migration } from '@quorumlite/client/internal'
 export type {
   LimitOptions,
   LogFields,
@@ -82,6 +81,7 @@ export type { ArchiveOptions } from './archive/archive-options.ts'
 export { connect } from './connect.ts'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local/local-database.ts'
+export type { Migration } from './migrations/apply-migration.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
 export {
   type FailedDatabase,

@@ -3,7 +3,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createDataSource, createSqlite3, inMigration, sequelizeOptions } from '@quorumlite/orms'
+import {
+  createDataSource,
+  createSqlite3,
+  inMigration,
+  knexOptions,
+  sequelizeOptions,
+} from '@quorumlite/orms'
+import createKnex from 'knex'
 import { createTestCluster } from 'quorumlite/testing'
 import { DataTypes, Sequelize } from 'sequelize'
 import sqlite3 from 'sqlite3'
@@ -24,6 +31,39 @@ function openSequelize(db) {
   const Port = sequelize.define('port', { name: DataTypes.TEXT })
   Port.hasMany(sequelize.define('ship', {}), { onDelete: 'cascade' })
   return sequelize
+}
+
+/** Each runs `work` in a transaction, and gives it a function that sends SQL. */
+const TRANSACTIONS = {
+  async knex(db, options, work) {
+    const knex = createKnex(knexOptions(createKnex, db, options))
+    await knex.transaction((tx) => work((sql) => tx.raw(sql)))
+    await knex.destroy()
+  },
+  async sequelize(db, options, work) {
+    const sequelize = new Sequelize({ ...sequelizeOptions(db, options), logging: false })
+    await sequelize.transaction((transaction) =>
+      work((sql) => sequelize.query(sql, { transaction })),
+    )
+  },
+  async typeorm(db, options, work) {
+    const source = await createDataSource(DataSource, db, {}, options).initialize()
+    await source.transaction((manager) => work((sql) => manager.query(sql)))
+  },
+}
+
+for (const [tool, transaction] of Object.entries(TRANSACTIONS)) {
+  await test(`${tool}: with the option concurrent, a transaction lets others write`, async () => {
+    const [db, other] = await createDatabase(`concurrent-${tool}`)
+    await db.execute(
+      'create table t (id integer primary key, n); insert into t values (1, 0), (2, 0)',
+    )
+    await transaction(db, { concurrent: true }, async (run) => {
+      await run('update t set n = 1 where id = 1')
+      await other.execute('update t set n = 2 where id = 2', [], { timeoutMs: 10_000 })
+    })
+    assert.deepEqual(await db.query('select sum(n) as n from t'), [{ n: 3 }])
+  })
 }
 
 await test('sequelize: rebuilds without inMigration lose no row, also in two processes at once', async () => {

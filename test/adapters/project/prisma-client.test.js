@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Prisma, PrismaClient } from '@prisma/client'
-import { migrate, PrismaQuorumlite } from '@quorumlite/prisma'
+import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
 import { openLibp2pTransport } from '@quorumlite/transport'
-import { connect, freeAddresses, open, generateSecret } from 'quorumlite'
+import { connect, freeAddresses, migrate, open, generateSecret } from 'quorumlite'
 import { writeMigration } from './schema-engine.js'
 
 const peers = await freeAddresses(3)
@@ -52,8 +52,6 @@ await test("migrations of Prisma's engine run once for three processes, and keep
   assert.deepEqual(await prisma.port.findMany({ include: { ships: true } }), [
     { id: 1, name: 'Oslo', depth: 10, ships: [{ name: 'Fram', homeId: 1 }] },
   ])
-  await client.execute('update _prisma_migrations set finished_at = null')
-  await assert.rejects(migrateAll(), /was not finished/)
 })
 
 await check('creates, reads, updates and deletes', async () => {

@@ -1,8 +1,5 @@
 import { AsyncResource } from 'node:async_hooks'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { drizzle, migrate, type QuorumliteDatabase } from '@quorumlite/drizzle'
+import { drizzle, type QuorumliteDatabase } from '@quorumlite/orms/drizzle'
 import { eq, gt, relations, sql, sum, TransactionRollbackError } from 'drizzle-orm'
 import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
 import { describe, expect, expectTypeOf, onTestFinished, test } from 'vitest'
@@ -231,65 +228,3 @@ describe('transactions', () => {
       expect(await addedPorts(db)).toEqual(['attempt 2', 'Kiel'])
     }))
 })
-
-test('the migrator runs each migration once for three processes, and keeps the children of a rebuilt table', () =>
-  run(async (db) => {
-    const rebuild = [
-      'PRAGMA foreign_keys=OFF;',
-      'create table copy (id integer primary key, name text);',
-      'insert into copy select * from port;',
-      'drop table port;',
-      'alter table copy rename to port;',
-      'PRAGMA foreign_keys=ON;',
-    ].join('--> statement-breakpoint\n')
-    const scripts = [rebuild, "insert into port (name) values ('Kiel')"]
-    await Promise.all([1, 2, 3].map(() => migrate(db, writeMigrations(scripts))))
-    const failing = writeMigrations([...scripts, 'delete from ship;\nnonsense'])
-    await expect(migrate(db, failing)).rejects.toThrow('migration 0002_step failed at line 2')
-    expect(await addedPorts(db)).toEqual(['Kiel'])
-    expect(await db.$count(ship)).toBe(2)
-  }))
-
-describe('an entry of the journal with an older timestamp', () => {
-  const add = (name: string): string => `insert into port (name) values ('${name}')`
-
-  test('is applied once after a merge', () =>
-    run(async (db) => {
-      await migrate(db, writeMigrations([add('a')], [20]))
-      const merged = writeMigrations([add('a'), add('b'), add('c')], [20, 10, 20])
-      await Promise.all([migrate(db, merged), migrate(db, merged)])
-      // An edited file and an edited timestamp.
-      await migrate(db, writeMigrations([`${add('a')};`, add('b'), add('c')], [20, 15, 20]))
-      expect(await addedPorts(db)).toEqual(['a', 'b', 'c'])
-    }))
-
-  test('is named if later entries have run without it', () =>
-    run(async (db) => {
-      await migrate(db, writeMigrations([add('b')], [20]))
-      const scripts = [add('a'), add('b'), add('c')]
-      await expect(migrate(db, writeMigrations(scripts, [10, 20, 30]))).rejects.toMatchObject({
-        code: 'INVALID_MIGRATIONS',
-        message: expect.stringContaining('0000_step was never applied'),
-      })
-      await migrate(db, writeMigrations(scripts, [40, 20, 30]))
-      expect(await addedPorts(db)).toEqual(['b', 'a', 'c'])
-    }))
-})
-
-/** A folder as drizzle-kit writes it. */
-function writeMigrations(
-  scripts: readonly string[],
-  times: readonly number[] = [],
-): { migrationsFolder: string } {
-  const folder = mkdtempSync(join(tmpdir(), 'quorumlite-drizzle-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const entries = scripts.map((_, idx) => ({
-    idx,
-    when: 1e12 + (times[idx] ?? idx),
-    tag: `000${idx}_step`,
-  }))
-  for (const { idx, tag } of entries) writeFileSync(join(folder, `${tag}.sql`), scripts[idx]!)
-  mkdirSync(join(folder, 'meta'))
-  writeFileSync(join(folder, 'meta/_journal.json'), JSON.stringify({ entries }))
-  return { migrationsFolder: folder }
-}

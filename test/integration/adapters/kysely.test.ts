@@ -1,6 +1,5 @@
 import type { Database } from '@quorumlite/client'
-import { toAdapterSettings } from '@quorumlite/client/internal'
-import { QuorumliteDialect, type QuorumliteDialectConfig } from '@quorumlite/kysely'
+import { QuorumliteDialect, type QuorumliteDialectConfig } from '@quorumlite/orms/kysely'
 import {
   CompiledQuery,
   type Generated,
@@ -11,8 +10,9 @@ import {
 } from 'kysely'
 import { jsonArrayFrom } from 'kysely/helpers/sqlite'
 import { describe, expect, test } from 'vitest'
-import { QuorumliteConnection } from '../../../packages/kysely/src/connection.ts'
-import { TableRebuilds } from '../../../packages/kysely/src/table-rebuilds.ts'
+import { QuorumliteConnection } from '../../../packages/orms/src/kysely/connection.ts'
+import { TableRebuilds } from '../../../packages/orms/src/kysely/table-rebuilds.ts'
+import { toAdapterSettings } from '../../../packages/orms/src/shared/run-statement.ts'
 import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
 
 interface Tables {

@@ -1,6 +1,6 @@
 // The calls of Prisma's driver interface that test/adapters does not make through Prisma's client.
 
-import { PrismaQuorumlite } from '@quorumlite/prisma'
+import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
 import { expect, onTestFinished, test } from 'vitest'
 import { useSharedCluster } from '../../support/shared-cluster.ts'
 

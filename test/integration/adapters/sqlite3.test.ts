@@ -1,7 +1,7 @@
 // Knex, Sequelize, TypeORM and MikroORM themselves are tested by `node test/adapters/run.mjs --orms`.
 
 import { setImmediate } from 'node:timers/promises'
-import { QuorumliteDialect } from '@quorumlite/kysely'
+import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { createSqlite3, inMigration, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
 import { systemClock } from '@quorumlite/runtime'
 import { Kysely, sql as kyselySql } from 'kysely'

@@ -5,9 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Database } from '@quorumlite/client'
 import { splitStatements } from '@quorumlite/client/internal'
-import { drizzle, migrate as migrateDrizzle } from '@quorumlite/drizzle'
-import { QuorumliteDialect } from '@quorumlite/kysely'
-import { migrate as migratePrisma } from '@quorumlite/prisma'
+import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { QuorumliteError } from '@quorumlite/wire'
 import { Kysely, Migrator, sql } from 'kysely'
 import { migrate } from 'quorumlite'
@@ -58,17 +56,8 @@ async function migrateKysely(
 }
 
 const own = (db: Database, script: string) => migrate(db, [{ name: '1', sql: script }])
-const JOURNAL = JSON.stringify({ entries: [{ idx: 0, when: 1, tag: 'step' }] })
 const MIGRATORS: [string, (db: Database, script: string) => Promise<unknown>][] = [
   ['quorumlite', own],
-  ['Prisma', (db, script) => migratePrisma(db, folderWith({ '1/migration.sql': script }))],
-  [
-    'Drizzle',
-    (db, script) =>
-      migrateDrizzle(drizzle(db), {
-        migrationsFolder: folderWith({ 'meta/_journal.json': JOURNAL, 'step.sql': script }),
-      }),
-  ],
   ['Kysely', migrateKysely],
 ]
 
@@ -167,7 +156,7 @@ describe.each(MIGRATORS)('the transaction of %s', (_, run) => {
   })
 })
 
-describe.each(MIGRATORS.filter(([name]) => /quorumlite|Kysely/.test(name)))('%s', (_, run) => {
+describe.each(MIGRATORS)('%s', (_, run) => {
   const MISMATCH = `create table loose (name); insert into loose values ('a');
     create table tied (name references loose (name), parent references parent);
     insert into tied values ('a', 1);`
@@ -210,32 +199,13 @@ describe.each(MIGRATORS.filter(([name]) => /quorumlite|Kysely/.test(name)))('%s'
   })
 })
 
-test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>([
-  ['Prisma', migratePrisma, '/migration.sql'],
-  ['Drizzle', (db, migrationsFolder) => migrateDrizzle(drizzle(db), { migrationsFolder }), '.sql'],
-])('%s and quorumlite take turns, and repeat no migration', async (tool, run, suffix) => {
-  const db = await databaseWith('create table step (number)')
-  const files: Record<string, string> = {}
-  const entries: { when: number; tag: string }[] = []
-  for (const number of [1, 2, 3, 4, 5]) {
-    const tag = `${number}_step`
-    entries.push({ when: number, tag })
-    files[tag + suffix] = `insert into step values (${number})`
-    if (tool === 'Drizzle') files['meta/_journal.json'] = JSON.stringify({ entries })
-    if (number % 2 === 1) await run(db, folderWith(files))
-    else expect((await migrate(db, folderWith(files))).applied).toHaveLength(1)
-  }
-  const steps = await db.query('select number from step', [], { values: true })
-  expect(steps.flat()).toEqual([1, 2, 3, 4, 5])
-})
-
-test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>([
-  ['quorumlite', migrate, '.sql'],
-  ['Prisma', migratePrisma, '/migration.sql'],
-  ['Drizzle', (db, migrationsFolder) => migrateDrizzle(drizzle(db), { migrationsFolder }), '.sql'],
+test.each([
+  ['plain files', '.sql'],
+  ['Prisma', '/migration.sql'],
+  ['Drizzle', '.sql'],
 ])(
-  '%s commits a violation together with the migration that repairs it',
-  async (tool, run, suffix) => {
+  'with %s, a violation is committed together with the migration that repairs it',
+  async (tool, suffix) => {
     const scripts = [
       // The children follow the renamed table.
       `alter table parent rename to old; create table parent (id integer primary key);
@@ -252,9 +222,9 @@ test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>(
       return folderWith(files)
     }
     const db = await databaseWith(FAMILY)
-    await expect(run(db, folder(2))).rejects.toThrow(/0_step.* has no parent in old/)
+    await expect(migrate(db, folder(2))).rejects.toThrow(/0_step.* has no parent in old/)
     expect(await keysOf(db, 'child')).toEqual([1, 2])
-    await Promise.all([run(db, folder(5)), run(db, folder(5))])
+    await Promise.all([migrate(db, folder(5)), migrate(db, folder(5))])
     expect(await keysOf(db, 'child')).toEqual([2, 1, 2])
   },
 )
@@ -385,19 +355,24 @@ describe('the files of other tools', () => {
       },
       table(
         '_prisma_migrations',
-        'migration_name, finished_at, rolled_back_at',
-        "('0_init', 1, null), ('20240102000000_b', null, 1)",
+        'migration_name, finished_at, rolled_back_at, id not null default 0, checksum, started_at, applied_steps_count',
+        "('0_init', 1, null, 1, '', 0, 1), ('20240102000000_b', null, 1, 2, '', 0, 0)",
       ),
     ],
     [
       'Drizzle',
       {
-        'meta/_journal.json': JSON.stringify({ entries: [{ tag: '0001_z' }, { tag: '0001_b' }] }),
+        'meta/_journal.json': JSON.stringify({
+          entries: [
+            { tag: '0001_z', when: 1 },
+            { tag: '0001_b', when: 2 },
+          ],
+        }),
         '0000_stale.sql': DOWN,
         '0001_z.sql': step(1),
         '0001_b.sql': `select 1\n--> statement-breakpoint\n${TWO}`,
       },
-      table('__drizzle_migrations', 'hash', `('${hashOfOne}')`),
+      table('__drizzle_migrations', 'hash not null, created_at', `('${hashOfOne}', 1)`),
     ],
     [
       'Atlas',

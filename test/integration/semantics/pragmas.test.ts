@@ -1,8 +1,8 @@
 // Runs the table of docs/reference/pragmas.md.
 import { readFileSync } from 'node:fs'
 import type { Database } from '@quorumlite/client'
-import { drizzle } from '@quorumlite/drizzle'
-import { QuorumliteDialect } from '@quorumlite/kysely'
+import { drizzle } from '@quorumlite/orms/drizzle'
+import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { CompiledQuery, Kysely } from 'kysely'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { useCluster } from './support.ts'

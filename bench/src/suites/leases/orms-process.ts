@@ -2,8 +2,8 @@
 
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { drizzle } from '@quorumlite/drizzle'
-import { QuorumliteDialect } from '@quorumlite/kysely'
+import { drizzle } from '@quorumlite/orms/drizzle'
+import { QuorumliteDialect } from '@quorumlite/orms/kysely'
 import { eq } from 'drizzle-orm'
 import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
 import {

@@ -20,7 +20,7 @@ export interface SqlSessionOptions {
    * the session begins with the adapter's settings.
    */
   readonly statementOptions?: QueryOptions
-  /** The options of each transaction, such as its duration. */
+  /** The options of each transaction, such as its duration. `concurrent` applies to a plain BEGIN. */
   readonly beginOptions?: BeginOptions
   /** The initial settings, for example the `settings` of an earlier session. */
   readonly settings?: readonly SettingChange[]

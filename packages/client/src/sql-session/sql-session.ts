@@ -470,7 +470,9 @@ export class SqlSession<T = Row> {
     }
   }
 
-  async #openTransaction(mode: BeginMode | 'long', call: SessionCall): Promise<Open> {
+  async #openTransaction(given: BeginMode | 'long', call: SessionCall): Promise<Open> {
+    const { concurrent, long } = this.#options.beginOptions ?? {}
+    const mode = given === 'deferred' && concurrent && !long ? 'concurrent' : given
     const controller = new AbortController()
     const isReadOnly = mode === 'readOnly'
     const options: BeginOptions = {

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { Migration } from './apply-migration.ts'
 import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
-import { readDirectory } from './read-directory.ts'
+import { readDirectory, type StoredMigration } from './read-directory.ts'
 
 /**
  * A directory with files like `001-create-accounts.sql`, or a list with such names. The names and
@@ -11,7 +11,7 @@ import { readDirectory } from './read-directory.ts'
  */
 export type MigrationSource = string | URL | readonly Migration[]
 
-export interface LoadedMigration extends Migration {
+export interface LoadedMigration extends StoredMigration {
   /**
    * The groups of digits in the migration's name, by which it is ordered. Empty for a repeatable
    * migration.
@@ -33,7 +33,7 @@ export async function loadMigrations(source: MigrationSource): Promise<LoadedMig
   const { migrations, isOrdered } = isList(source)
     ? { migrations: source, isOrdered: false }
     : await readDirectory(source)
-  const loaded = migrations.map(toLoaded)
+  const loaded = migrations.map((migration) => toLoaded(migration, isOrdered))
   if (!isOrdered) loaded.sort(compare)
   for (const [i, { name, number, hash }] of loaded.entries()) {
     const previous = loaded[i - 1]
@@ -49,20 +49,20 @@ export async function loadMigrations(source: MigrationSource): Promise<LoadedMig
   return loaded
 }
 
-function toLoaded(migration: Migration): LoadedMigration {
+function toLoaded(migration: StoredMigration, isOrdered: boolean): LoadedMigration {
   if (typeof migration?.name !== 'string' || typeof migration.sql !== 'string') {
     throw invalid('a migration is an object with the strings `name` and `sql`')
   }
   const { name, sql } = migration
   const number = numberOf(name)
-  if (number.length === 0 && !isRepeatable(name)) {
+  if (number.length === 0 && !isOrdered && !isRepeatable(name)) {
     throw invalid(`the name ${name} does not begin with a number`)
   }
   // Line endings are normalized for the hash, because Git may check out the same file with other
   // ones.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
   const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
-  return { name, sql, number, hash, isSummary }
+  return { ...(isOrdered && migration), name, sql, number, hash, isSummary }
 }
 
 function compare(a: LoadedMigration, b: LoadedMigration): number {

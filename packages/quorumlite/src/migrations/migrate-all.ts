@@ -27,6 +27,8 @@ export interface MigrateAllOptions extends OperationOptions {
    * which gets all migrations.
    */
   readonly baseline?: string
+  /** The same as the option `migrationsTable` of `migrate`. */
+  readonly migrationsTable?: string
   /** Migrates a copy of each database, and drops it, as `dryRunMigrations` does. */
   readonly dryRun?: boolean
   /** Called when a database is done, has failed, or was dropped meanwhile. */
@@ -74,6 +76,7 @@ const OPTIONS_RULE = rule.object<MigrateAllOptions>({
   concurrency: rule.integer(1, 256),
   stopAfterFailures: rule.integer(1),
   baseline: rule.text,
+  migrationsTable: rule.text,
   dryRun: rule.boolean,
   onProgress: rule.callback,
   timeoutMs: rule.number(0),
@@ -196,8 +199,10 @@ async function migrateOne(
   client: Client,
   database: string,
   migrations: readonly LoadedMigration[],
-  { databases, baseline, dryRun, timeoutMs = MIGRATION_TIMEOUT_MS, signal }: MigrateAllOptions,
+  all: MigrateAllOptions,
 ): Promise<MigratedDatabase | FailedDatabase | undefined> {
+  const { databases, baseline, migrationsTable, dryRun } = all
+  const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = all
   const db = client.database(database)
   const call = { timeoutMs, ...(signal && { signal }) }
   const applied: string[] = []
@@ -206,6 +211,7 @@ async function migrateOne(
     const options = {
       ...call,
       ...(hasBaseline && { baseline }),
+      ...(migrationsTable && { migrationsTable }),
       onApplied: (name: string) => void applied.push(name),
     }
     const result = dryRun

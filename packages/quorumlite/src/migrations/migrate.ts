@@ -1,9 +1,11 @@
 import { type Database, type OperationOptions, sql } from '@quorumlite/client'
-import { applyMigration, checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
+import { checkDatabase, MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
+import { applyMigration, type PendingMigration } from './apply-migration.ts'
 import { type LoadedMigration, loadMigrations, type MigrationSource } from './load-migrations.ts'
-import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
 import { isRepeatable } from './migration-name.ts'
+import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
+import { DRIZZLE_TABLE, ormTableOf, readAppliedByOrm } from './orm-records.ts'
 import { readAppliedByOtherTool } from './other-tool-records.ts'
 import { upSection } from './up-section.ts'
 
@@ -17,6 +19,8 @@ export interface MigrateOptions extends OperationOptions {
    * has none of them. Default: what the table of another migration tool lists, if there is one.
    */
   readonly baseline?: string
+  /** The table in which Drizzle records its migrations. Default: `__drizzle_migrations`. */
+  readonly migrationsTable?: string
 }
 
 export interface MigrateResult {
@@ -32,7 +36,8 @@ export interface MigrateResult {
 /**
  * Applies the migrations that the database does not have yet, each as one transaction. All
  * processes of a service may call it at once: each migration runs once, and each call resolves when
- * all are applied. After any error it can be called again.
+ * all are applied. After any error it can be called again. For a directory of Drizzle or Prisma, it
+ * also keeps the table of that ORM current.
  *
  * @throws QuorumliteError INVALID_MIGRATIONS if a name has no number, or an applied
  *   migration was changed; the error of a failed statement, with file and line; the errors of any
@@ -53,47 +58,57 @@ export async function migrate(
 export async function applyMissing(
   db: Database,
   migrations: readonly LoadedMigration[],
-  { onApplied, baseline, ...given }: MigrateOptions,
+  { onApplied, baseline, migrationsTable = DRIZZLE_TABLE, ...given }: MigrateOptions,
 ): Promise<MigrateResult> {
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
   const applied: string[] = []
   let records = await readRecords(db, options)
-  let done: readonly LoadedMigration[] = []
+  let pending = findPending(migrations, records)
+  const readDone = async (): Promise<ReadonlySet<LoadedMigration>> =>
+    baseline === undefined && pending.length > 0
+      ? readAppliedByOrm(db, migrations, pending, migrationsTable, options)
+      : new Set()
+  /** The migrations that have run without `migrate`. They are only recorded. */
+  let done = await readDone()
   if (records.length === 0) {
     const earlier =
       baseline === undefined
-        ? await readAppliedByOtherTool(db, migrations, options)
+        ? await readAppliedByOtherTool(db, migrations, done, options)
         : upTo(baseline, migrations)
     if (earlier.length > 0) records = await recordBaseline(db, earlier, options)
-  } else if (baseline === undefined && findPending(migrations, records).length > 0) {
-    // The migrator of an adapter may have applied some since the last call. They are only recorded.
-    done = await readAppliedByOtherTool(db, migrations, options, true)
+    pending = findPending(migrations, records)
   }
-  const isDone = (name: string): boolean => done.some((it) => it.name === name)
-  const readPending = (): LoadedMigration[] =>
-    findPending(migrations, records).map((it) => ({
-      ...it,
-      sql: isDone(it.name) ? '' : upSection(it),
-    }))
-  let pending = readPending()
+  const orm = ormTableOf(migrations, migrationsTable)
+  const notInOrm = migrations.filter((it) => !pending.includes(it) && !done.has(it))
+  if (orm && pending.length > 0 && notInOrm.length > 0)
+    await db.batch([orm.create, orm.insert(notInOrm, 'ignore')], options)
+  const createTables = orm ? `${CREATE_TABLE}; ${orm.create}` : CREATE_TABLE
+  const toBatch = (migration: LoadedMigration, i: number): PendingMigration => {
+    const { name, hash } = migration
+    // The version is the primary key, so this fails if another process has applied any migration.
+    const insert = sql`insert into quorumlite_migrations (version, name, hash) values (${records.length + 1 + i}, ${name}, ${hash})`
+    if (done.has(migration)) return { name, sql: '', inserts: [insert] }
+    // With a baseline, the caller overrules what the table of the ORM says.
+    const ofOrm = orm?.insert([migration], baseline === undefined ? 'abort' : 'ignore')
+    return { name, sql: upSection(migration), inserts: ofOrm ? [insert, ofOrm] : [insert] }
+  }
   while (pending.length > 0) {
-    // The version is the primary key, so an insert fails if another process has applied any
-    // migration.
-    const withInserts = pending.map(({ name, sql: text, hash }, i) => ({
-      name,
-      sql: text,
-      insert: sql`insert into quorumlite_migrations (version, name, hash) values (${records.length + 1 + i}, ${name}, ${hash})`,
-    }))
-    const count = await applyMigration(db, CREATE_TABLE, withInserts, options)
-    for (const { name, hash } of pending.splice(0, count)) {
-      records.push({ name, hash })
-      if (isDone(name)) continue
-      applied.push(name)
-      onApplied?.(name)
+    const count = await applyMigration(db, createTables, pending.map(toBatch), options)
+    for (const migration of pending.splice(0, count)) {
+      records.push(migration)
+      if (done.has(migration)) continue
+      applied.push(migration.name)
+      onApplied?.(migration.name)
     }
     if (count > 0) continue
+    // Another process, or the ORM's own migrator, has been faster.
+    const [first, before, wasDone] = [pending[0]!, records.length, done.has(pending[0]!)]
     records = await readRecords(db, options)
-    pending = readPending()
+    pending = findPending(migrations, records)
+    done = await readDone()
+    if (records.length > before || done.has(first) !== wasDone) continue
+    const hint = 'Remove the trigger or the constraint from the table of the records.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', `${first.name} cannot be recorded`, { hint })
   }
   return { applied, version: records.filter(({ name }) => !isRepeatable(name)).length }
 }

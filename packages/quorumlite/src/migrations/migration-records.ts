@@ -82,7 +82,9 @@ export function findPending(
     if (isRepeatable(name)) return latest.get(name)?.hash !== hash
     const sameNumber = latest.has(name)
       ? [latest.get(name)!]
-      : others.filter((other) => compareNumbers(numberOf(other.name), number) === 0)
+      : others.filter(
+          (other) => number.length > 0 && compareNumbers(numberOf(other.name), number) === 0,
+        )
     if (sameNumber.some((record) => record.hash === hash)) return false
     if (sameNumber[0]) {
       const message = `${name} differs from the migration ${sameNumber[0].name} that was applied`

@@ -9,7 +9,7 @@ interface ToolTable {
   readonly table: string
   /** Columns that the table must have, which tell it from other tools' tables of the same name. */
   readonly columns: readonly string[]
-  /** The SQL expression for the name, the number or the hash of a migration. */
+  /** The SQL expression for the name or the number of a migration. */
   readonly id: string
   /**
    * SQL conditions on a row. `counts`: the row is to be considered. `failed`: its migration has
@@ -55,14 +55,6 @@ const TOOL_TABLES: readonly ToolTable[] = [
   },
   { table: '__diesel_schema_migrations', columns: ['version'], id: 'version' },
   {
-    table: '_prisma_migrations',
-    columns: ['migration_name'],
-    id: 'migration_name',
-    counts: 'rolled_back_at is null',
-    failed: 'finished_at is null',
-  },
-  { table: '__drizzle_migrations', columns: ['hash'], id: 'hash' },
-  {
     table: 'atlas_schema_revisions',
     columns: ['version', 'applied', 'total'],
     id: 'version',
@@ -80,24 +72,19 @@ const TOOL_TABLES: readonly ToolTable[] = [
   { table: 'migrations', columns: ['id', 'up', 'down'], id: 'id' },
 ]
 
-/** The tables that the migrators of our adapters write, between the runs of `migrate`. */
-const ADAPTER_TABLES = ['_prisma_migrations', '__drizzle_migrations']
-
 /**
  * The migrations that the table of another tool lists as applied. Empty if there is no such table.
  *
- * @param hasOwnRecords whether `migrate` has run before. Only the tables of the adapters count then,
- *   and they may list unknown migrations, as they do after a newer release has run.
+ * @param known the migrations that the table of an ORM lists, which are returned as well
  * @throws QuorumliteError INVALID_MIGRATIONS if the table lists an incomplete or unknown migration
  */
 export async function readAppliedByOtherTool(
   db: Database,
   migrations: readonly LoadedMigration[],
+  known: ReadonlySet<LoadedMigration>,
   options: OperationOptions,
-  hasOwnRecords: boolean = false,
 ): Promise<LoadedMigration[]> {
-  const tables = hasOwnRecords ? ADAPTER_TABLES : TOOL_TABLES.map(({ table }) => table)
-  const names = tables.map((table) => `'${table}'`).join()
+  const names = TOOL_TABLES.map(({ table }) => `'${table}'`).join()
   const present = await db.query<{ tbl: string; col: string }>(
     `select t.name as tbl, c.name as col from sqlite_schema t, temp.pragma_table_info(t.name) c
       where t.type = 'table' and t.name in (${names})`,
@@ -108,7 +95,7 @@ export async function readAppliedByOtherTool(
     columns.every((column) => present.some(({ tbl, col }) => tbl === table && col === column)),
   )
   // An application that has switched tools has the tables of several, whose migrations are united.
-  const applied = new Set<LoadedMigration>()
+  const applied = new Set(known)
   let unknown: QuorumliteError | undefined
   for (const tool of tools.filter((it) => it === tools.find(({ table }) => table === it.table))) {
     const { table, id, counts = 'true', failed = 'false', includesEarlier = 'false' } = tool
@@ -120,21 +107,15 @@ export async function readAppliedByOtherTool(
     const listed = new Set<LoadedMigration>()
     let missing: string | undefined
     for (const row of rows) {
-      if (row.failed && hasOwnRecords) continue
       if (row.failed) throw refused(`${table} says that migration ${row.id} was not completed`)
-      const found = migrations.filter((it) => isListed(it, row.id, id, Boolean(row.earlier)))
-      // Two migrations may have the same text, and so the same hash.
-      for (const it of id === 'hash'
-        ? found.filter((each) => !listed.has(each)).slice(0, 1)
-        : found)
-        listed.add(it)
+      const found = migrations.filter((it) => isListed(it, row.id, Boolean(row.earlier)))
+      for (const it of found) listed.add(it)
       // If the listed migration itself is not among the files, files with lower numbers may belong
       // to another series, and do not count as a match.
-      const isKnown = found.some((it) => isListed(it, row.id, id, false))
+      const isKnown = found.some((it) => isListed(it, row.id, false))
       if (!isKnown && (found.length > 0 || !row.earlier)) missing ??= row.id
     }
-    if (missing === undefined || hasOwnRecords)
-      for (const migration of listed) applied.add(migration)
+    if (missing === undefined) for (const migration of listed) applied.add(migration)
     else if (listed.size > 0) throw unlisted(table, missing)
     else unknown ??= unlisted(table, missing)
   }
@@ -143,12 +124,10 @@ export async function readAppliedByOtherTool(
 }
 
 function isListed(
-  { name, number, hash }: LoadedMigration,
+  { name, number }: LoadedMigration,
   id: string,
-  column: string,
   includesEarlier: boolean,
 ): boolean {
-  if (column === 'hash') return hash === id
   if (/[a-z]/i.test(id)) return name === id
   const listed = numberOf(id)
   if (number.length === 0 || listed.length === 0) return false
@@ -160,11 +139,11 @@ function isListed(
   return order === 0 || (includesEarlier && order < 0)
 }
 
-function unlisted(table: string, id: string): QuorumliteError {
+export function unlisted(table: string, id: string): QuorumliteError {
   return refused(`${table} lists the migration ${id}, which is not among the given ones`)
 }
 
-function refused(message: string): QuorumliteError {
+export function refused(message: string): QuorumliteError {
   return new QuorumliteError('INVALID_MIGRATIONS', message, {
     hint: 'Find the last migration that the database has completely, and give its name as `baseline` (--baseline), or `none`.',
   })

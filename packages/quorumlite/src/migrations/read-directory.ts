@@ -1,18 +1,25 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { Migration } from './apply-migration.ts'
 import { isDownFile, isFlywayFile, isUndoFile, numberOf, undoes } from './migration-name.ts'
 
 export interface MigrationDirectory {
   /** The migrations. The name of each is its path in the directory, with slashes. */
-  readonly migrations: readonly Migration[]
+  readonly migrations: readonly StoredMigration[]
   /**
-   * True if the migrations are in the order of Drizzle's journal, which applies whatever their
-   * numbers are.
+   * True if the migrations are in the order of their ORM, which applies whatever their numbers are:
+   * that of Drizzle's journal, or the alphabetical one of Prisma.
    */
   readonly isOrdered: boolean
+}
+
+export interface StoredMigration extends Migration {
+  /** The ORM whose command line has written the directory, and keeps records of its own. */
+  readonly orm?: 'drizzle' | 'prisma'
+  /** The timestamp of the migration in Drizzle's journal, in milliseconds. */
+  readonly when?: number
 }
 
 /** Diesel and Prisma have a folder for each migration, with one of these files. */
@@ -27,17 +34,17 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
   let path = String(source)
   try {
     const directory = (path = typeof source === 'string' ? source : fileURLToPath(source))
-    const journal = await readJournal(directory)
-    const files = journal ?? withoutUndoFiles(await findFiles(directory, ''))
-    if (files.length === 0)
+    const ofOrm = (await readJournal(directory)) ?? (await findPrismaFiles(directory))
+    const files = ofOrm ?? withoutUndoFiles(await findFiles(directory, ''))
+    if (!ofOrm && files.length === 0)
       throw new QuorumliteError('INVALID_MIGRATIONS', `${path} has no .sql files`)
     const utf8 = new TextDecoder('utf-8', { fatal: true })
-    const migrations: Migration[] = []
-    for (const { name, file } of files) {
+    const migrations: StoredMigration[] = []
+    for (const { file, ...rest } of files) {
       path = join(directory, file)
-      migrations.push({ name, sql: utf8.decode(await readFile(path)) })
+      migrations.push({ ...rest, sql: utf8.decode(await readFile(path)) })
     }
-    return { migrations, isOrdered: journal !== undefined }
+    return { migrations, isOrdered: ofOrm !== undefined }
   } catch (cause) {
     if (cause instanceof QuorumliteError) throw cause
     const message = `${path} cannot be read: ${(cause as Error).message}`
@@ -46,8 +53,7 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
   }
 }
 
-interface MigrationFile {
-  readonly name: string
+interface MigrationFile extends Omit<StoredMigration, 'sql'> {
   readonly file: string
 }
 
@@ -59,8 +65,30 @@ async function readJournal(directory: string): Promise<MigrationFile[] | undefin
     if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined
     throw error
   }
-  const { entries } = JSON.parse(text) as { entries: { tag: string }[] }
-  return entries.map(({ tag }) => ({ name: `${tag}.sql`, file: `${tag}.sql` }))
+  const { entries } = JSON.parse(text) as { entries: { tag: string; when: number }[] }
+  return entries.map(({ tag, when }) => ({
+    name: `${tag}.sql`,
+    file: `${tag}.sql`,
+    orm: 'drizzle',
+    when,
+  }))
+}
+
+/**
+ * Returns undefined unless all SQL is in folders as Prisma writes them. Newer releases of Drizzle
+ * have the same folders, with a `snapshot.json` in each.
+ */
+async function findPrismaFiles(directory: string): Promise<MigrationFile[] | undefined> {
+  const entries = (await readdir(directory)).filter((name) => !name.startsWith('.')).toSorted()
+  const files: MigrationFile[] = []
+  for (const name of entries) {
+    if (/\.sql$/i.test(name) || (PROGRAM.test(name) && numberOf(name).length > 0)) return undefined
+    if (!(await stat(join(directory, name))).isDirectory()) continue
+    const inner = await readdir(join(directory, name))
+    if (!inner.includes('migration.sql') || inner.includes('snapshot.json')) return undefined
+    files.push({ name, file: `${name}/migration.sql`, orm: 'prisma' })
+  }
+  return files.length > 0 ? files : undefined
 }
 
 /**

@@ -1,5 +1,5 @@
-import type { Migration } from '@quorumlite/client/internal'
 import { QuorumliteError, tokenize } from '@quorumlite/wire'
+import type { Migration } from './apply-migration.ts'
 
 /** The comments with which migration tools begin the section that undoes a migration. */
 const DOWN: readonly RegExp[] = [

@@ -35,6 +35,7 @@ continues after a failure or an interruption.`)
       '--baseline <NAME>',
       'records the files up to NAME without running them, if none is recorded',
     )
+    .option('--migrations-table <NAME>', "Drizzle's table, if it is not __drizzle_migrations")
     .optionsGroup('Many databases:')
     .addOption(
       new Option('--all', 'all databases, also main, unless --prefix is given').conflicts('db'),
@@ -43,7 +44,7 @@ continues after a failure or an interruption.`)
     .option('--concurrency <N>', `databases at a time (default: ${CONCURRENCY})`, integer(1, 256))
     .option('--stop-after-failures <N>', 'begins no other database after N have failed', integer(1))
     .action(async (directory, { db: database, json, dryRun = false, baseline, ...flags }) => {
-      const { all, prefix, concurrency, stopAfterFailures } = flags
+      const { all, prefix, concurrency, stopAfterFailures, migrationsTable } = flags
       if (!all && (prefix ?? concurrency ?? stopAfterFailures) !== undefined) {
         throw usage('--prefix, --concurrency and --stop-after-failures need --all')
       }
@@ -54,6 +55,7 @@ continues after a failure or an interruption.`)
         timeoutMs: flags.timeoutMs ?? MIGRATION_TIMEOUT_MS,
         signal: io.signal,
         ...(baseline !== undefined && { baseline }),
+        ...(migrationsTable && { migrationsTable }),
       }
       if (!all) return await migrateOne(client, directory, call, { dryRun, json }, io)
 

@@ -10,15 +10,13 @@ import {
 } from '@prisma/driver-adapter-utils'
 import type { Database, OpenTransaction } from '@quorumlite/client'
 import {
-  type AdapterOptions,
   checkDatabase,
   type RunResult,
-  runStatement,
-  toAdapterSettings,
   trackAsyncContext,
   TransactionGuard,
 } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { type AdapterOptions, runStatement, toAdapterSettings } from '../shared/run-statement.ts'
 import { throwForPrisma } from './errors.ts'
 import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
 
@@ -31,7 +29,7 @@ export interface PrismaQuorumliteOptions extends Omit<AdapterOptions, 'integers'
   readonly timestampFormat?: TimestampFormat
 }
 
-const ADAPTER_NAME = '@quorumlite/prisma'
+const ADAPTER_NAME = '@quorumlite/orms/prisma'
 
 /**
  * The Prisma driver adapter for quorumlite. Prisma's `$disconnect()` does not close the database.

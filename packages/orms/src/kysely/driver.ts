@@ -1,7 +1,8 @@
 import type { Database } from '@quorumlite/client'
-import { type AdapterSettings, trackAsyncContext } from '@quorumlite/client/internal'
+import { trackAsyncContext } from '@quorumlite/client/internal'
 import { quoteName } from '@quorumlite/wire'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
+import type { AdapterSettings } from '../shared/run-statement.ts'
 import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 import { TableRebuilds } from './table-rebuilds.ts'
 

@@ -1,5 +1,5 @@
 import type { Database } from '@quorumlite/client'
-import { type AdapterOptions, checkDatabase, toAdapterSettings } from '@quorumlite/client/internal'
+import { checkDatabase } from '@quorumlite/client/internal'
 import {
   createTableRelationsHelpers,
   DefaultLogger,
@@ -12,6 +12,7 @@ import {
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch'
 import { NoopCache } from 'drizzle-orm/cache/core'
 import { BaseSQLiteDatabase, SQLiteAsyncDialect } from 'drizzle-orm/sqlite-core'
+import { type AdapterOptions, toAdapterSettings } from '../shared/run-statement.ts'
 import {
   type QuorumliteRunResult,
   QuorumliteSession,

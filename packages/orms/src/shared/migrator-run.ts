@@ -1,3 +1,12 @@
+import type { BeginOptions, Database, OpenTransaction, OperationOptions } from '@quorumlite/client'
+import {
+  MIGRATION_TIMEOUT_MS,
+  NO_RESULT,
+  parseSql,
+  type RunResult,
+  SqlSession,
+  type SqlSessionOptions,
+} from '@quorumlite/client/internal'
 import {
   findNewFault,
   type ForeignKeyFaults,
@@ -5,17 +14,6 @@ import {
   readForeignKeyFaults,
   type SqlParameters,
 } from '@quorumlite/wire'
-import type { Database } from '../api/database.ts'
-import type { BeginOptions, OperationOptions } from '../api/options.ts'
-import type { OpenTransaction } from '../api/transaction.ts'
-import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
-import {
-  NO_RESULT,
-  type RunResult,
-  type SqlSessionOptions,
-} from '../sql-session/session-options.ts'
-import { SqlSession } from '../sql-session/sql-session.ts'
-import { parseSql } from '../sql-text/parse-sql.ts'
 import { fromDriverRows } from './adapter-values.ts'
 import type { AdapterOptions } from './run-statement.ts'
 

@@ -1,14 +1,17 @@
 // The code that the adapters for Kysely, Drizzle and Prisma share. These tools use one method for
 // both reads and writes, so the adapter has to tell from the SQL which one it is.
 
-import { QuorumliteError } from '@quorumlite/wire'
-import type { Database } from '../api/database.ts'
-import type { BeginOptions, QueryOptions } from '../api/options.ts'
-import { RemoteDatabase } from '../remote-database.ts'
-import { TransactionLevel } from '../transactions/transaction-level.ts'
-import { NO_RESULT, type RunResult } from '../sql-session/session-options.ts'
-import { HANDLE_SETTINGS, HandleSettings, keepingForeignKeys } from '../sql-text/handle-settings.ts'
-import { parseSql } from '../sql-text/parse-sql.ts'
+import type { BeginOptions, Database, QueryOptions } from '@quorumlite/client'
+import {
+  HANDLE_SETTINGS,
+  HandleSettings,
+  keepingForeignKeys,
+  NO_RESULT,
+  parseSql,
+  RemoteDatabase,
+  type RunResult,
+  TransactionLevel,
+} from '@quorumlite/client/internal'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
 
 /**
@@ -55,19 +58,6 @@ export async function runStatement<T extends object>(
 export function isRead(sql: string): boolean {
   const { kind, verb } = parseSql(sql)
   return kind === 'read' && verb !== 'pragma'
-}
-
-/**
- * Checks that an adapter was given a database.
- *
- * @throws QuorumliteError INVALID_ARGUMENT otherwise, for example for the result of `open()` or for
- * a promise
- */
-export function checkDatabase(database: Database): void {
-  if (typeof database?.execute === 'function' && typeof database.batch === 'function') return
-  throw new QuorumliteError('INVALID_ARGUMENT', 'the argument is not a database of quorumlite', {
-    hint: 'Give `db` of `await open()`, or the result of `await connect()`.',
-  })
 }
 
 /**

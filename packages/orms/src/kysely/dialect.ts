@@ -1,10 +1,5 @@
 import type { Database } from '@quorumlite/client'
-import {
-  type AdapterOptions,
-  type AdapterSettings,
-  checkDatabase,
-  toAdapterSettings,
-} from '@quorumlite/client/internal'
+import { checkDatabase } from '@quorumlite/client/internal'
 import {
   type DatabaseIntrospector,
   type Dialect,
@@ -16,6 +11,11 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely'
+import {
+  type AdapterOptions,
+  type AdapterSettings,
+  toAdapterSettings,
+} from '../shared/run-statement.ts'
 import { BEGIN_MIGRATIONS, END_MIGRATIONS } from './connection.ts'
 import { QuorumliteDriver } from './driver.ts'
 import { allowNestedTransactions } from './nested-transactions.ts'

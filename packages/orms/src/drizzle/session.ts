@@ -1,13 +1,5 @@
 import type { Database, Row, Transaction, TransactionOptions } from '@quorumlite/client'
-import {
-  type AdapterSettings,
-  fromDriverRows,
-  type RunResult,
-  runStatement,
-  toDriverParameters,
-  toRow,
-  TransactionGuard,
-} from '@quorumlite/client/internal'
+import { type RunResult, toRow, TransactionGuard } from '@quorumlite/client/internal'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import {
   DrizzleQueryError,
@@ -25,6 +17,8 @@ import {
   type SQLiteTransactionConfig,
 } from 'drizzle-orm/sqlite-core'
 import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-proxy'
+import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
+import { type AdapterSettings, runStatement } from '../shared/run-statement.ts'
 
 /** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
 export type QuorumliteRunResult = RunResult<SqlValue[]>

@@ -3,14 +3,16 @@
 // transaction, whichever of the tool's connections they use, so that processes take turns.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Database, OpenTransaction, OperationOptions } from '@quorumlite/client'
+import {
+  NO_RESULT,
+  OPERATION_TIMEOUT_MS,
+  type ParsedSql,
+  parseSql,
+  type RunResult,
+} from '@quorumlite/client/internal'
 import { settlesWithin, systemClock } from '@quorumlite/runtime'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
-import type { Database } from '../api/database.ts'
-import type { OperationOptions } from '../api/options.ts'
-import type { OpenTransaction } from '../api/transaction.ts'
-import { OPERATION_TIMEOUT_MS } from '../limits.ts'
-import { NO_RESULT, type RunResult } from '../sql-session/session-options.ts'
-import { type ParsedSql, parseSql } from '../sql-text/parse-sql.ts'
 import { fromDriverRows } from './adapter-values.ts'
 import { MigratorRun } from './migrator-run.ts'
 import { toAdapterSettings } from './run-statement.ts'

@@ -1,19 +1,17 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Database, OpenTransaction } from '@quorumlite/client'
+import { type RunResult, TransactionGuard } from '@quorumlite/client/internal'
+import { QuorumliteError } from '@quorumlite/wire'
+import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
+import { fromDriverRows, toDriverParameters } from '../shared/adapter-values.ts'
+import { MigrationScope } from '../shared/migration-scope.ts'
+import { MigratorRun } from '../shared/migrator-run.ts'
 import {
   type AdapterOptions,
   type AdapterSettings,
-  fromDriverRows,
   isRead,
-  MigrationScope,
-  MigratorRun,
-  type RunResult,
   runStatement,
-  toDriverParameters,
-  TransactionGuard,
-} from '@quorumlite/client/internal'
-import { QuorumliteError } from '@quorumlite/wire'
-import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
+} from '../shared/run-statement.ts'
 import type { TableRebuilds } from './table-rebuilds.ts'
 
 // These queries mark the start and end of transactions and of migrations. They are passed through

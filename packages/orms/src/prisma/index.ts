@@ -1,9 +1,8 @@
 /**
  * A driver adapter that runs Prisma on quorumlite. See docs/guides/prisma.md.
  *
- * @module @quorumlite/prisma
+ * @module @quorumlite/orms/prisma
  */
 
 export { PrismaQuorumlite, type PrismaQuorumliteOptions } from './adapter.ts'
-export { migrate } from './migrate.ts'
 export type { TimestampFormat } from './values.ts'

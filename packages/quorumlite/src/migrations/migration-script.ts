@@ -1,12 +1,12 @@
 // Turns the text of a migration, as it was written for another tool, into the statements of one
 // batch.
+import { type ParsedSql, parseScript } from '@quorumlite/client/internal'
 import {
   BATCH_STATEMENTS_MAX,
   firstTokens,
   parsePragma,
   SQL_TEXT_BYTES_MAX,
 } from '@quorumlite/wire'
-import { type ParsedSql, parseScript } from '../sql-text/parse-sql.ts'
 
 /** One or several statements, and where they are in the script. */
 export interface ScriptPart {

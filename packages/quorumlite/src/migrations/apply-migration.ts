@@ -1,8 +1,6 @@
+import type { Database, OperationOptions, StatementInput } from '@quorumlite/client'
+import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client/internal'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { Database } from '../api/database.ts'
-import type { OperationOptions } from '../api/options.ts'
-import type { StatementInput } from '../api/sql-template.ts'
-import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
 import { parseMigration, type ScriptPart } from './migration-script.ts'
 
 export interface Migration {
@@ -14,10 +12,10 @@ export interface Migration {
 
 export interface PendingMigration extends Migration {
   /**
-   * The statement that records the migration as applied. It must violate a constraint if the
-   * migration is recorded already.
+   * The statements that record the migration as applied. One of them must violate a constraint if
+   * the migration is recorded already.
    */
-  readonly insert: StatementInput
+  readonly inserts: readonly StatementInput[]
 }
 
 const SQLITE_CONSTRAINT = 19
@@ -41,7 +39,7 @@ const LAST_STATEMENT = 'SELECT 1'
  * that was not there before is never committed. If later migrations repair it, they become part of
  * the batch. VACUUM runs after the commit.
  *
- * @param createTable creates the table of the records if it does not exist
+ * @param createTable creates the tables of the records if they do not exist
  * @returns how many migrations were applied; 0 if the first one was recorded already
  * @throws QuorumliteError the errors of any write; those of a statement name the migration and the
  * line
@@ -53,16 +51,16 @@ export async function applyMigration(
   { timeoutMs = MIGRATION_TIMEOUT_MS, signal }: OperationOptions = {},
 ): Promise<number> {
   const call = { timeoutMs, ...(signal && { signal }) }
-  const { name, sql } = pending[0]!
+  const { name, sql, inserts } = pending[0]!
   let firstFailure: QuorumliteError | undefined
   // Each attempt runs twice as many migrations, so that the work of all attempts stays proportional
   // to that of the last one.
   for (let count = 1; ; count *= 2) {
     const group = pending.slice(0, count)
     const scripts = group.map((migration) => parseMigration(migration.sql, group.length))
-    const statements = group.flatMap(({ insert }, i) => [
+    const statements = group.flatMap((migration, i) => [
       i === 0 ? createTable : INITIAL_SETTINGS,
-      insert,
+      ...migration.inserts,
       ...scripts[i]!.parts.map((part) => part.sql),
     ])
     try {
@@ -71,8 +69,9 @@ export async function applyMigration(
     } catch (error) {
       if (!(error instanceof QuorumliteError) || 'outcome' in error.details) throw error
       const { statementIndex = -1, sqliteCode = 0 } = error.details
-      if ((sqliteCode & 0xff) === SQLITE_CONSTRAINT && statementIndex === 1) return 0
-      const failed = scripts[0]!.parts[statementIndex - 2]
+      const isRecord = statementIndex >= 1 && statementIndex <= inserts.length
+      if ((sqliteCode & 0xff) === SQLITE_CONSTRAINT && isRecord) return 0
+      const failed = scripts[0]!.parts[statementIndex - 1 - inserts.length]
       firstFailure ??= explained(
         `migration ${name} failed${failed ? locate(sql, failed) : ''}`,
         error,
@@ -85,20 +84,6 @@ export async function applyMigration(
     if (withVacuum) await vacuum(db, withVacuum, call)
     return group.length
   }
-}
-
-/**
- * Returns the names of the migrations that `migrate` of the package `quorumlite` has applied. It
- * reads the folders of Drizzle and Prisma too, so their migrators must not run these again.
- */
-export async function readAppliedNames(
-  db: Database,
-  options: OperationOptions,
-): Promise<Set<string>> {
-  const findTable = "select 1 from sqlite_schema where name = 'quorumlite_migrations'"
-  if ((await db.query(findTable, [], options)).length === 0) return new Set()
-  const select = 'select name from quorumlite_migrations'
-  return new Set((await db.query<{ name: string }>(select, [], options)).map(({ name }) => name))
 }
 
 async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {

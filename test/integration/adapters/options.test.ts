@@ -1,0 +1,153 @@
+// Each option with every adapter. test/adapters/orms has the same for the real Knex, Sequelize and
+// TypeORM, which use the connections of `createSqlite3`.
+
+import { createSqlite3, type Sqlite3Module, sequelizeOptions } from '@quorumlite/orms'
+import { drizzle } from '@quorumlite/orms/drizzle'
+import { QuorumliteDialect } from '@quorumlite/orms/kysely'
+import { PrismaQuorumlite } from '@quorumlite/orms/prisma'
+import { withResolvers } from '@quorumlite/runtime'
+import { Kysely, sql } from 'kysely'
+import type { Database } from 'quorumlite'
+import { createTestDatabase } from 'quorumlite/testing'
+import { afterAll, describe, expect, test, vi } from 'vitest'
+
+type Options = NonNullable<Parameters<typeof createSqlite3>[1]>
+/** Resolves with the first value of the first row. */
+type Run = (text: string) => Promise<unknown>
+
+interface Adapter {
+  readonly run: Run
+  transaction(work: (run: Run) => Promise<void>): Promise<void>
+}
+
+const first = (rows: readonly unknown[]): unknown => Object.values(rows[0] ?? {})[0]
+
+function onConnections({ Database: Connection }: Sqlite3Module): Adapter {
+  const connect = (): Run => {
+    const connection = new Connection('main')
+    return (text) =>
+      new Promise((resolve, reject) => {
+        connection.all(text, [], (error, rows) => (error ? reject(error) : resolve(first(rows))))
+      })
+  }
+  return {
+    run: connect(),
+    async transaction(work) {
+      const run = connect()
+      await run('BEGIN')
+      await work(run)
+      await run('COMMIT')
+    },
+  }
+}
+
+const ADAPTERS: Record<string, (db: Database, options: Options) => Adapter | Promise<Adapter>> = {
+  Kysely(database, options) {
+    const db = new Kysely<unknown>({ dialect: new QuorumliteDialect({ database, ...options }) })
+    const on = (target: Kysely<unknown>) => async (text: string) =>
+      first((await sql.raw(text).execute(target)).rows)
+    return { run: on(db), transaction: (work) => db.transaction().execute((tx) => work(on(tx))) }
+  },
+  Drizzle(database, options) {
+    const db = drizzle(database, options)
+    const on = (target: Pick<typeof db, 'all'>) => async (text: string) =>
+      first(await target.all(text))
+    return { run: on(db), transaction: (work) => db.transaction((tx) => work(on(tx))) }
+  },
+  async Prisma(database, options) {
+    const db = await new PrismaQuorumlite(database, options).connect()
+    const on = (target: Pick<typeof db, 'queryRaw'>) => async (text: string) =>
+      first((await target.queryRaw({ sql: text, args: [], argTypes: [] })).rows)
+    return {
+      run: on(db),
+      async transaction(work) {
+        const tx = await db.startTransaction()
+        await work(on(tx))
+        await tx.commit()
+      },
+    }
+  },
+  sqlite3: (database, options) => onConnections(createSqlite3(database, options)),
+  Sequelize: (database, options) =>
+    onConnections(sequelizeOptions(database, options).dialectModule),
+}
+
+const node = await createTestDatabase()
+const concurrentNode = await createTestDatabase({ client: { concurrent: true } })
+for (const db of [node, concurrentNode])
+  await db.execute(
+    'create table wallet (id integer primary key, n); insert into wallet values (1, 0), (2, 0)',
+  )
+await node.client.createDatabase('other')
+await node.client.database('other').execute('create table t as select 7')
+
+afterAll(() => Promise.all([node.close(), concurrentNode.close()]))
+
+/** Prisma and Drizzle wrap the error of the driver. */
+const messagesOf = (error: Error): string =>
+  `${error.message} ${error.cause instanceof Error ? error.cause.message : JSON.stringify(error.cause)}`
+const failureOf = (call: Promise<unknown>): Promise<string> => call.then(() => 'none', messagesOf)
+
+describe.each(Object.entries(ADAPTERS))('%s', (_, open) => {
+  const run = async (options: Options, text: string): Promise<unknown> =>
+    (await open(node, options)).run(text)
+
+  test.each([
+    [{}, node, false],
+    [{ concurrent: true }, node, true],
+    [{}, concurrentNode, true],
+    [{ concurrent: false }, concurrentNode, false],
+  ])('concurrent: case %#, with %j', async (options, db, letsOthersWrite) => {
+    const { promise, resolve } = withResolvers<void>()
+    // A write from within the function would be refused as a mistake of the caller.
+    const written = promise.then(() =>
+      db.execute('update wallet set n = n + 1 where id = 2', [], {
+        timeoutMs: letsOthersWrite ? 60_000 : 50,
+      }),
+    )
+    await (
+      await open(db, options)
+    ).transaction(async (inTransaction) => {
+      await inTransaction('update wallet set n = n + 1 where id = 1')
+      resolve()
+      expect((await failureOf(written)) === 'none').toBe(letsOthersWrite)
+    })
+  })
+
+  test('consistency and readFrom', async () => {
+    using query = vi.spyOn(node, 'query')
+    await run({ consistency: 'stale' }, 'select 1')
+    await run({ consistency: 'session', readFrom: 1 }, 'select 1')
+    expect(query.mock.calls.map((call) => call[2])).toMatchObject([
+      { consistency: 'stale', readFrom: 'any' },
+      { consistency: 'session', readFrom: 1 },
+    ])
+  })
+
+  test('integers', async () => {
+    expect(String(await run({ integers: 'mixed' }, 'select 9007199254740993'))).toBe(
+      '9007199254740993',
+    )
+  })
+
+  test('attach', async () => {
+    expect(Number(await run({ attach: { o: 'other' } }, 'select * from o.t'))).toBe(7)
+  })
+
+  test('rowsBytesMax', async () => {
+    const large = 'select zeroblob(100000)'
+    expect(await failureOf(run({}, large))).toBe('none')
+    expect(await failureOf(run({ rowsBytesMax: 50_000 }, large))).toContain('50000 bytes')
+  })
+
+  test('signal', async () => {
+    expect(await failureOf(run({ signal: AbortSignal.abort() }, 'select 1'))).toContain('abort')
+  })
+
+  test('timeoutMs', async () => {
+    await using blocking = await node.begin()
+    await blocking.execute('update wallet set n = 0')
+    const failure = await failureOf(run({ timeoutMs: 50 }, 'update wallet set n = 1'))
+    expect(failure).toContain('50 ms')
+  })
+})
