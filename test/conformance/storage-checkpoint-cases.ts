@@ -20,7 +20,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(2, 1, 8) })
         await writeCheckpoint(group, checkpointAt(6, 2), [
           page(1, 1, 10),
@@ -29,7 +29,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
         ])
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         const { state, ...rest } = group.checkpoint ?? checkpointAt(0, 0)
         assert.deepEqual(rest, { index: 6, term: 2, confState: CONF_STATE })
         assert.equal(new TextDecoder().decode(state), 'state 6')
@@ -55,7 +55,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 9) })
         await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 1)])
         using writer = group.beginCheckpoint(7)
@@ -69,7 +69,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
         ])
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.checkpoint?.index, 3)
         assert.deepEqual(group.databasesWithPages(), [1])
         assert.deepEqual(await pagesOf(group, 1), [
@@ -79,7 +79,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
         await writeCheckpoint(group, checkpointAt(9, 1), [page(1, 2, 3)])
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.checkpoint?.index, 9)
         assert.deepEqual(await pagesOf(group, 1), [
           [1, 1],
@@ -93,7 +93,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 9) })
         await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 2)])
         const fork = { database: 2, pgno: 1, throughPgno: Infinity, source: 1 }
@@ -109,8 +109,8 @@ export const checkpointCases: readonly StorageContractCase[] = [
         await collectAll(group)
       })
       await session(fixture, async (storage) => {
-        assert.deepEqual(storage.group(1).databasesWithPages(), [2])
-        using pinned = storage.group(1).pinCheckpoint()!
+        assert.deepEqual(storage.replica.databasesWithPages(), [2])
+        using pinned = storage.replica.pinCheckpoint()!
         assert.deepEqual(await contentOf(pinned.mapOf(2)), [
           [1, 1, 3],
           [2, 7, 5],
@@ -124,7 +124,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       const count = 300
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 1) })
         const pages = Array.from({ length: count }, (_, i) => page(1, count - i, (count - i) % 256))
         await writeCheckpoint(group, checkpointAt(1, 1), pages)
@@ -132,7 +132,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
       })
       await session(fixture, async (storage) => {
         const expected = Array.from({ length: count }, (_, i) => [i + 1, (i + 1) % 256])
-        assert.deepEqual(await pagesOf(storage.group(1), 1), expected)
+        assert.deepEqual(await pagesOf(storage.replica, 1), expected)
       })
     },
   },
@@ -141,7 +141,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 1) })
         using writer = group.beginCheckpoint(1)
         const order: string[] = []
@@ -159,7 +159,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 1) })
         const many = Array.from({ length: 600 }, (_, i) => page(2, i + 1, 1))
         await writeCheckpoint(group, checkpointAt(1, 1), [page(1, 1, 1), ...many, page(3, 1, 3)])
@@ -171,7 +171,7 @@ export const checkpointCases: readonly StorageContractCase[] = [
         await collectAll(group)
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.deepEqual(await pagesOf(group, 2), [])
         assert.deepEqual(await pagesOf(group, 1), [[1, 1]])
         assert.deepEqual(await pagesOf(group, 3), [[1, 3]])

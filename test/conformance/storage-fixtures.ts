@@ -3,7 +3,7 @@
 import type { PageChange, PageMap, PageWrite, StoredPage } from '@quorumlite/pages'
 import { type ConfState, type Entry, EntryType } from '@quorumlite/raft'
 
-import type { Checkpoint, GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { Checkpoint, ReplicaStorage, NodeStorage } from '@quorumlite/storage'
 
 /** Durable state that is empty at first. */
 export interface StorageFixture extends AsyncDisposable {
@@ -39,7 +39,7 @@ export function entriesOf(term: number, from: number, to: number, dataBytes = 8)
   return entries
 }
 
-export function allEntries(group: GroupStorage): readonly Entry[] {
+export function allEntries(group: ReplicaStorage): readonly Entry[] {
   return group.entries(group.firstIndex(), group.lastIndex() + 1, UNLIMITED)
 }
 
@@ -66,7 +66,7 @@ export function deletedPage(database: number, pgno: number): PageWrite {
 }
 
 export async function writeCheckpoint(
-  group: GroupStorage,
+  group: ReplicaStorage,
   checkpoint: Checkpoint,
   changes: readonly PageChange[] = [],
 ): Promise<void> {
@@ -76,7 +76,7 @@ export async function writeCheckpoint(
 }
 
 /** Ends a pass of the garbage collection that is running, and runs a whole one. */
-export async function collectAll(group: GroupStorage): Promise<void> {
+export async function collectAll(group: ReplicaStorage): Promise<void> {
   group.requestCollection()
   while (await group.collectGarbage());
 }
@@ -89,7 +89,10 @@ export async function contentOf(map: PageMap): Promise<number[][]> {
 }
 
 /** Page number and first byte of every page. */
-export async function pagesOf(group: GroupStorage, database: number): Promise<[number, number][]> {
+export async function pagesOf(
+  group: ReplicaStorage,
+  database: number,
+): Promise<[number, number][]> {
   const found: StoredPage[] = []
   for await (const batch of group.readPages(database)) found.push(...batch)
   return found.map(({ pgno, data }) => [pgno, data[0] as number])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 
-import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { ReplicaStorage, NodeStorage } from '@quorumlite/storage'
 import {
   type StorageContractCase,
   allEntries,
@@ -17,8 +17,8 @@ import {
 } from './storage-fixtures.ts'
 
 /** Entries 1 to 5 of term 1, a checkpoint at 3 with pages 1 and 2. */
-async function prepare(storage: NodeStorage): Promise<GroupStorage> {
-  const group = storage.group(1)
+async function prepare(storage: NodeStorage): Promise<ReplicaStorage> {
+  const group = storage.replica
   await group.append({ hardState: { term: 1, vote: 1, commit: 3 }, entries: entriesOf(1, 1, 5) })
   await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 1)])
   return group
@@ -29,7 +29,7 @@ export const installCases: readonly StorageContractCase[] = [
     name: 'an installed snapshot replaces pages, checkpoint, log and hard state',
     async run(create) {
       await using fixture = await create()
-      const check = async (group: GroupStorage): Promise<void> => {
+      const check = async (group: ReplicaStorage): Promise<void> => {
         assert.equal(group.checkpoint?.index, 20)
         assert.equal(group.firstIndex(), 21)
         assert.equal(group.term(20), 4)
@@ -51,8 +51,8 @@ export const installCases: readonly StorageContractCase[] = [
         await group.append({ entries: entriesOf(4, 21, 22) })
       })
       await session(fixture, async (storage) => {
-        await check(storage.group(1))
-        assert.deepEqual(plain(allEntries(storage.group(1))), plain(entriesOf(4, 21, 22)))
+        await check(storage.replica)
+        assert.deepEqual(plain(allEntries(storage.replica)), plain(entriesOf(4, 21, 22)))
       })
     },
   },
@@ -60,7 +60,7 @@ export const installCases: readonly StorageContractCase[] = [
     name: 'an installation without hard state replaces only pages and checkpoint, while appends continue',
     async run(create) {
       await using fixture = await create()
-      const check = async (group: GroupStorage, commit: number): Promise<void> => {
+      const check = async (group: ReplicaStorage, commit: number): Promise<void> => {
         assert.equal(group.checkpoint?.index, 4)
         assert.equal(group.firstIndex(), 1)
         assert.equal(group.lastIndex(), 7)
@@ -84,7 +84,7 @@ export const installCases: readonly StorageContractCase[] = [
         await check(group, 5)
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.checkpoint?.index, 4)
         assert.deepEqual(plain(allEntries(group)).length, 7)
       })
@@ -123,7 +123,7 @@ export const installCases: readonly StorageContractCase[] = [
           if (abort) await staging.abort()
         })
         await session(fixture, async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           assert.equal(group.checkpoint?.index, 3)
           assert.deepEqual(group.databasesWithPages(), [1])
           // Its pages must not appear in the next snapshot.
@@ -134,7 +134,7 @@ export const installCases: readonly StorageContractCase[] = [
           assert.deepEqual(group.databasesWithPages(), [2])
         })
         await session(fixture, async (storage) => {
-          assert.deepEqual(storage.group(1).databasesWithPages(), [2])
+          assert.deepEqual(storage.replica.databasesWithPages(), [2])
         })
       }
     },
@@ -172,7 +172,7 @@ export const installCases: readonly StorageContractCase[] = [
         await storage.settled()
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.checkpoint?.index, 4)
         assert.equal(group.initialState().hardState.commit, 4)
         assert.deepEqual(plain(allEntries(group)), plain(entriesOf(1, 5, 6)))
@@ -185,11 +185,11 @@ export const installCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const staging = await storage.group(1).beginInstall()
+        const staging = await storage.replica.beginInstall()
         await staging.finish(checkpointAt(1, 1), { term: 1, vote: 0, commit: 1 })
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.firstIndex(), 2)
         assert.equal(group.lastIndex(), 1)
         assert.equal(group.term(1), 1)
@@ -245,7 +245,7 @@ export const installCases: readonly StorageContractCase[] = [
         await storage.settled()
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.equal(group.checkpoint?.index, 20)
         assert.deepEqual(await pagesOf(group, 1), [
           [2, 1],
@@ -270,7 +270,7 @@ export const installCases: readonly StorageContractCase[] = [
           assert.deepEqual(resumed?.coverage, staging.coverage)
         })
         await session(fixture, async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           const staging = await group.resumeInstall()
           assert(staging, 'the snapshot can be resumed')
           assert.equal(staging.merges, merge)
@@ -289,7 +289,7 @@ export const installCases: readonly StorageContractCase[] = [
           await storage.settled()
         })
         await session(fixture, async (storage) => {
-          assert.equal(await storage.group(1).resumeInstall(), undefined)
+          assert.equal(await storage.replica.resumeInstall(), undefined)
         })
       }
     },
@@ -319,7 +319,7 @@ export const installCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        assert.equal(storage.group(1).pinCheckpoint(), undefined)
+        assert.equal(storage.replica.pinCheckpoint(), undefined)
         const group = await prepare(storage)
         const writer = group.beginCheckpoint(5)
         await writer.write([page(1, 1, 9), page(2, 1, 9)])

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 
 import { CompactedError, UnavailableError } from '@quorumlite/raft'
 
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import {
   type StorageContractCase,
   allEntries,
@@ -14,7 +14,7 @@ import {
   writeCheckpoint,
 } from './storage-fixtures.ts'
 
-async function completeCheckpoint(group: GroupStorage, index: number): Promise<void> {
+async function completeCheckpoint(group: ReplicaStorage, index: number): Promise<void> {
   await writeCheckpoint(group, checkpointAt(index, group.term(index)))
 }
 
@@ -25,13 +25,13 @@ export const logCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       const hardState = { term: 3, vote: 2, commit: 4 }
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({ entries: entriesOf(1, 1, 4, 0) })
         await group.append({ hardState, entries: entriesOf(3, 5, 9, 300) })
         assert.equal(group.lastIndex(), 9)
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.deepEqual(group.initialState().hardState, hardState)
         const expected = [...entriesOf(1, 1, 4, 0), ...entriesOf(3, 5, 9, 300)]
         assert.deepEqual(plain(allEntries(group)), plain(expected))
@@ -50,7 +50,7 @@ export const logCases: readonly StorageContractCase[] = [
       await session(
         fixture,
         async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           await group.append({ entries: entriesOf(1, 1, 5, 100) })
           await group.append({ entries: entriesOf(1, 6, 7, 100) })
           await group.append({ entries: entriesOf(2, 8, 12, 100) })
@@ -75,7 +75,7 @@ export const logCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         const entries = entriesOf(1, 1, 3)
         const write = group.append({ entries })
         await write
@@ -96,7 +96,7 @@ export const logCases: readonly StorageContractCase[] = [
           ...entriesOf(4, conflict, conflict + 1),
           ...entriesOf(5, conflict + 2, conflict + 2),
         ]
-        const check = (group: GroupStorage): void => {
+        const check = (group: ReplicaStorage): void => {
           assert.deepEqual(plain(allEntries(group)), plain(expected))
           for (const { index, term } of expected) assert.equal(group.term(index), term)
           assert.throws(() => group.term(conflict + 3), UnavailableError)
@@ -104,7 +104,7 @@ export const logCases: readonly StorageContractCase[] = [
         await session(
           fixture,
           async (storage) => {
-            const group = storage.group(1)
+            const group = storage.replica
             await group.append({ entries: entriesOf(1, 1, 4) })
             await group.append({ entries: entriesOf(2, 5, 6) })
             await group.append({ entries: entriesOf(3, 7, 10) })
@@ -114,7 +114,7 @@ export const logCases: readonly StorageContractCase[] = [
           },
           { logCacheBytes },
         )
-        await session(fixture, async (storage) => check(storage.group(1)), { logCacheBytes })
+        await session(fixture, async (storage) => check(storage.replica), { logCacheBytes })
       }
     },
   })),
@@ -123,16 +123,16 @@ export const logCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       const entries = entriesOf(1, 1, 40, 100_000)
-      const check = (group: GroupStorage): void => {
+      const check = (group: ReplicaStorage): void => {
         assert.equal(group.lastIndex(), 40)
         assert.deepEqual(plain(group.entries(17, 18, 1)), plain(entries.slice(16, 17)))
         assert.equal(group.entries(1, 41, UNLIMITED).length, 40)
       }
       await session(fixture, async (storage) => {
-        await storage.group(1).append({ entries })
-        check(storage.group(1))
+        await storage.replica.append({ entries })
+        check(storage.replica)
       })
-      await session(fixture, async (storage) => check(storage.group(1)), { logCacheBytes: 0 })
+      await session(fixture, async (storage) => check(storage.replica), { logCacheBytes: 0 })
     },
   },
   {
@@ -140,7 +140,7 @@ export const logCases: readonly StorageContractCase[] = [
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         await group.append({
           hardState: { term: 1, vote: 1, commit: 0 },
           entries: entriesOf(1, 1, 3),
@@ -153,13 +153,13 @@ export const logCases: readonly StorageContractCase[] = [
         assert.equal(storage.counters.syncedWrites, before + 1)
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
+        const group = storage.replica
         assert.deepEqual(group.initialState().hardState, { term: 2, vote: 0, commit: 3 })
         await group.append({ entries: entriesOf(2, 4, 4) })
         await group.append({ hardState: { term: 2, vote: 0, commit: 4 } })
       })
       await session(fixture, async (storage) => {
-        assert.equal(storage.group(1).initialState().hardState.commit, 4)
+        assert.equal(storage.replica.initialState().hardState.commit, 4)
       })
     },
   },
@@ -169,7 +169,7 @@ export const logCases: readonly StorageContractCase[] = [
       // Between two records, inside one, and all of them.
       for (const through of [4, 5, 10]) {
         await using fixture = await create()
-        const check = (group: GroupStorage): void => {
+        const check = (group: ReplicaStorage): void => {
           assert.equal(group.firstIndex(), through + 1)
           assert.equal(group.lastIndex(), 10)
           assert.equal(group.term(through), through <= 4 ? 1 : 2)
@@ -179,7 +179,7 @@ export const logCases: readonly StorageContractCase[] = [
           assert.deepEqual(plain(group.entries(through + 1, 11, UNLIMITED)), plain(rest))
         }
         await session(fixture, async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           await group.append({ entries: entriesOf(1, 1, 4) })
           await group.append({ entries: entriesOf(2, 5, 6) })
           await group.append({ entries: entriesOf(2, 7, 10) })
@@ -188,7 +188,7 @@ export const logCases: readonly StorageContractCase[] = [
           await group.compact(2)
           check(group)
         })
-        await session(fixture, async (storage) => check(storage.group(1)))
+        await session(fixture, async (storage) => check(storage.replica))
       }
     },
   },
@@ -198,7 +198,7 @@ export const logCases: readonly StorageContractCase[] = [
       for (const compacted of [4, 5, 6]) {
         await using fixture = await create()
         await session(fixture, async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           await group.append({ entries: entriesOf(1, 1, 4) })
           await group.append({ entries: entriesOf(1, 5, 9) })
           await completeCheckpoint(group, compacted)
@@ -207,7 +207,7 @@ export const logCases: readonly StorageContractCase[] = [
           await group.append({ entries: entriesOf(2, compacted + 2, compacted + 4) })
         })
         await session(fixture, async (storage) => {
-          const group = storage.group(1)
+          const group = storage.replica
           const expected = entriesOf(2, compacted + 1, compacted + 4)
           assert.deepEqual(plain(allEntries(group)), plain(expected))
           assert.equal(group.term(compacted), 1)

@@ -31,9 +31,8 @@ export const nodeCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       const first = await session(fixture, async (storage) => {
         assert.equal(storage.identity, undefined)
-        assert.deepEqual(storage.groups(), [])
         assert.equal(storage.failed, undefined)
-        const group = storage.group(1)
+        const group = storage.replica
         assert.deepEqual(group.initialState().hardState, { term: 0, vote: 0, commit: 0 })
         assert.equal(group.firstIndex(), 1)
         assert.equal(group.lastIndex(), 0)
@@ -76,25 +75,6 @@ export const nodeCases: readonly StorageContractCase[] = [
     },
   },
   {
-    name: 'groups are separate, and the same id is the same object',
-    async run(create) {
-      await using fixture = await create()
-      await session(fixture, async (storage) => {
-        assert.equal(storage.group(1), storage.group(1))
-        await storage.group(1).append({ entries: entriesOf(1, 1, 3) })
-        await storage.group(2).append({ hardState: { term: 9, vote: 2, commit: 0 } })
-        await storage.group(256).append({ entries: entriesOf(5, 1, 1) })
-      })
-      await session(fixture, async (storage) => {
-        assert.deepEqual(storage.groups(), [1, 2, 256])
-        assert.deepEqual(plain(allEntries(storage.group(1))), plain(entriesOf(1, 1, 3)))
-        assert.equal(storage.group(2).lastIndex(), 0)
-        assert.equal(storage.group(2).initialState().hardState.term, 9)
-        assert.equal(storage.group(256).term(1), 5)
-      })
-    },
-  },
-  {
     name: 'a closed storage rejects writes with CLOSED, and can be closed again',
     async run(create) {
       await using fixture = await create()
@@ -102,7 +82,7 @@ export const nodeCases: readonly StorageContractCase[] = [
       await storage.close()
       await storage.close()
       const closed = { code: 'CLOSED' }
-      await assert.rejects(storage.group(1).append({ entries: entriesOf(1, 1, 1) }), closed)
+      await assert.rejects(storage.replica.append({ entries: entriesOf(1, 1, 1) }), closed)
       await assert.rejects(storage.writeIdentity(IDENTITY), closed)
     },
   },
@@ -112,7 +92,7 @@ export const nodeCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const before = storage.counters.syncedWrites
-        const group = storage.group(1)
+        const group = storage.replica
         for (let index = 1; index <= 20; index += 2) {
           await group.append({
             hardState: { term: 1, vote: 1, commit: index - 1 },

@@ -18,7 +18,7 @@ const HEADER = 'Every value begins with'
 const ROWS: Record<string, readonly number[]> = {
   Directory: [0x01],
   'Write numbers': [0x02],
-  'Superblock of a group': [0x10, 0, 0, 0, 1, 0],
+  Superblock: [0x10, 0, 0, 0, 1, 0],
   Checkpoint: [0x10, 0, 0, 0, 1, 5],
 }
 
@@ -65,7 +65,7 @@ describe('docs/reference/formats.md', () => {
     const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
     await using storage = await openStorage(disk.open())
     await liveThrough(storage)
-    using pinned = storage.group(1).pinCheckpoint()!
+    using pinned = storage.replica.pinCheckpoint()!
     const map = pinned.mapOf(1)
     const bytesOf = (block: number): number => disk.readDurable('blocks', blockKey(block))!.length
     const sizes = {

@@ -62,7 +62,7 @@ export async function blockKeysOf(
   database = 1,
 ): Promise<{ root: Uint8Array; pages: Uint8Array[] }> {
   await using storage = await openStorage({ location: join(dataDir, 'storage') })
-  using pinned = storage.group(1).pinCheckpoint()!
+  using pinned = storage.replica.pinCheckpoint()!
   const map = pinned.mapOf(database)
   const pages: Uint8Array[] = []
   for await (const entries of map.entries())

@@ -28,12 +28,12 @@ export function blockKey(block: number): Uint8Array {
 
 /** Those of the durable checkpoint. */
 export function rootsOnDisk(disk: SimulatedDisk): Roots {
-  const row = disk.readDurable('level', checkpointKey(1))
-  return row ? decodeCheckpoint(1, row).roots : new Map()
+  const row = disk.readDurable('level', checkpointKey())
+  return row ? decodeCheckpoint(row).roots : new Map()
 }
 
 export function checkpointIndexOnDisk(disk: SimulatedDisk): number {
-  return decodeCheckpoint(1, disk.readDurable('level', checkpointKey(1))!).checkpoint.index
+  return decodeCheckpoint(disk.readDurable('level', checkpointKey())!).checkpoint.index
 }
 
 /** The entries from the root of the durable checkpoint down to the page. Empty if it is not there. */

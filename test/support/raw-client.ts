@@ -89,13 +89,10 @@ export class RawClient {
   }
 
   /** Sends a request, with a new id by default. */
-  send(
-    body: ClientRequestBody,
-    options: { timeoutMs?: number; id?: number; group?: number } = {},
-  ): Exchange {
-    const { timeoutMs = 0, id = this.#nextId++, group = 1 } = options
+  send(body: ClientRequestBody, options: { timeoutMs?: number; id?: number } = {}): Exchange {
+    const { timeoutMs = 0, id = this.#nextId++ } = options
     const exchange = this.#await(id)
-    this.channel.send(encodeClientRequest({ id, group, timeoutMs, body }))
+    this.channel.send(encodeClientRequest({ id, timeoutMs, body }))
     return exchange
   }
 
@@ -118,18 +115,12 @@ export class RawClient {
     return exchange
   }
 
-  ask(
-    body: ClientRequestBody,
-    options: { timeoutMs?: number; group?: number } = {},
-  ): Promise<ClientResponseBody> {
+  ask(body: ClientRequestBody, options: { timeoutMs?: number } = {}): Promise<ClientResponseBody> {
     return this.#cluster.run(this.send(body, options).answer)
   }
 
   /** Returns the error code of a failed request, or the kind of its response. */
-  async codeOf(
-    body: ClientRequestBody,
-    options: { timeoutMs?: number; group?: number } = {},
-  ): Promise<string> {
+  async codeOf(body: ClientRequestBody, options: { timeoutMs?: number } = {}): Promise<string> {
     return this.ask(body, options).then(
       ({ kind }) => kind,
       (cause: unknown) => (cause instanceof QuorumliteError ? cause.code : String(cause)),

@@ -1,10 +1,10 @@
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 
 /**
  * Stages a complete snapshot over the checkpoint, as a transfer does that was interrupted after its
  * last page.
  */
-export async function stageAllPages(group: GroupStorage): Promise<void> {
+export async function stageAllPages(group: ReplicaStorage): Promise<void> {
   const { checkpoint } = group
   if (!checkpoint) throw new Error('there is no checkpoint to stage over')
   const staging = await group.beginInstall({ merge: true })

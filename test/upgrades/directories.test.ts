@@ -1,8 +1,6 @@
 // Opens the data directories that make-directory.mjs has recorded with each release.
 //
-// Three more stand for a cluster that is older than cluster version 3. `release-0.2` is as that release
-// has left it. Release 0.3.0 was started on it until the version had risen, and was then killed
-// (`risen-in-the-log`) or stopped gracefully (`risen`).
+// That of cluster version 3 is too old for this release.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -16,54 +14,49 @@ import { recover } from 'quorumlite/admin'
 import { changes } from 'quorumlite/changes'
 import { expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { type Rows, Scratch, seal, withBlocks, withRows } from '../support/node-directory.ts'
+import { type Rows, Scratch, withBlocks, withRows } from '../support/node-directory.ts'
 
 interface RecordedDirectory {
   readonly databases: DatabaseInfo[]
   readonly writes: WriteHandle[]
-  /** Of the change feed, before both writes. The older directories have none. */
-  readonly cursor?: string
+  /** Of the change feed, before both writes. */
+  readonly cursor: string
   /** By path: compressed with Brotli, in lines of base64. */
   readonly files: Record<string, string[]>
 }
 
-const TOO_OLD = {
-  code: 'FORMAT_VERSION',
-  hint: expect.stringContaining('once with release 0.3') as unknown,
-}
+const TOO_OLD = { code: 'FORMAT_VERSION' }
 
 const VERSIONS = Array.from(
   { length: CLUSTER_VERSION - CLUSTER_VERSION_MIN + 1 },
   (_, i) => CLUSTER_VERSION_MIN + i,
 )
 
-test.each<[string, number]>([
-  ...VERSIONS.map((version): [string, number] => [`cluster-version-${version}`, version]),
-  ['risen', 3],
-])('the directory %s has all its data and sessions', async (name, version) => {
-  await using scratch = await Scratch.create('upgrades')
-  const { databases, writes, cursor } = unpack(name, scratch.path)
-  expect((await verifyDirectory(scratch.path)).findings).toEqual([])
+test.each(VERSIONS)(
+  'a directory of cluster version %i has all its data and sessions',
+  async (version) => {
+    await using scratch = await Scratch.create('upgrades')
+    const { databases, writes, cursor } = unpack(`cluster-version-${version}`, scratch.path)
+    expect((await verifyDirectory(scratch.path)).findings).toEqual([])
 
-  await using opened = await open({
-    dataDir: scratch.path,
-    threads: 'inline',
-    limits: { clusterVersionMax: version },
-    client: { timeoutMs: 120_000 },
-  })
-  const { client, node } = opened
-  expect(await client.databases()).toMatchObject(databases)
-  expect((await client.status(node.nodeId)).clusterVersion.current).toBe(version)
-  expect(await client.database('copy').query('select text from notes')).toEqual([
-    { text: 'in the checkpoint' },
-    { text: 'in the log' },
-  ])
-  expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject([
-    { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
-    { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
-  ])
-  expect(await opened.cluster.access.tokens()).toMatchObject([{ principal: 'shop' }])
-  if (cursor) {
+    await using opened = await open({
+      dataDir: scratch.path,
+      threads: 'inline',
+      limits: { clusterVersionMax: version },
+      client: { timeoutMs: 120_000 },
+    })
+    const { client, node } = opened
+    expect(await client.databases()).toMatchObject(databases)
+    expect((await client.status(node.nodeId)).clusterVersion.current).toBe(version)
+    expect(await client.database('copy').query('select text from notes')).toEqual([
+      { text: 'in the checkpoint' },
+      { text: 'in the log' },
+    ])
+    expect(await Promise.all(writes.map((write) => client.outcomeOf(write)))).toMatchObject([
+      { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
+      { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
+    ])
+    expect(await opened.cluster.access.tokens()).toMatchObject([{ principal: 'shop' }])
     const fed = []
     for await (const batch of changes(client, { after: cursor, follow: false }))
       fed.push(...batch.changes)
@@ -71,51 +64,37 @@ test.each<[string, number]>([
       { op: 'insert', table: 'notes', after: { id: 1, text: 'in the checkpoint' } },
       { op: 'insert', table: 'notes', after: { id: 2, text: 'in the log' } },
     ])
-  }
-  await client.execute('delete from filler')
-  expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
-})
-
-test.each<[string, string, ((dataDir: string) => Promise<void>)?]>([
-  ['has the format of release 0.2', 'release-0.2'],
-  ['has its last checkpoint from before the rise', 'risen-in-the-log'],
-  ['still has a page row of release 0.2', 'risen', addPageRow],
-])(
-  'a directory that %s is refused with the way out, and keeps its content',
-  async (_, name, change) => {
-    await using scratch = await Scratch.create('upgrades')
-    const dataDir = scratch.path
-    unpack(name, dataDir)
-    await change?.(dataDir)
-    const before = await readContent(dataDir)
-    // The higher generation of the key would be the first thing that a start writes.
-    await expect(open({ dataDir, threads: 'inline', keyGeneration: 2 })).rejects.toMatchObject(
-      TOO_OLD,
-    )
-    await expect(recover([dataDir], { confirm: () => true })).rejects.toMatchObject(TOO_OLD)
-    expect((await verifyDirectory(dataDir)).findings).toMatchObject([TOO_OLD])
-    expect(await readContent(dataDir)).toEqual(before)
+    await client.execute('delete from filler')
+    expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
   },
 )
 
-test('a founder of a cluster below version 3 does not write its first checkpoint', async () => {
+test('a directory that is too old is refused, and keeps its content', async () => {
+  await using scratch = await Scratch.create('upgrades')
+  const dataDir = scratch.path
+  unpack('cluster-version-3', dataDir)
+  const before = await readContent(dataDir)
+  // The higher generation of the key would be the first thing that a start writes.
+  await expect(open({ dataDir, threads: 'inline', keyGeneration: 2 })).rejects.toMatchObject(
+    TOO_OLD,
+  )
+  await expect(recover([dataDir], { confirm: () => true })).rejects.toMatchObject(TOO_OLD)
+  expect((await verifyDirectory(dataDir)).findings).toMatchObject([TOO_OLD])
+  expect(await readContent(dataDir)).toEqual(before)
+})
+
+test('a founder of a cluster below the lowest version does not write its first checkpoint', async () => {
   await using scratch = await Scratch.create('upgrades')
   const dataDir = scratch.path
   {
     await using storage = await openStorage({ location: join(dataDir, 'storage') })
     const identity = { nodeId: 1, clusterId: '00', peerId: 'peer', members: [] }
-    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 2 })
+    await storage.writeIdentity({ ...identity, founders: [], foundingVersion: 3 })
   }
   const before = await readContent(dataDir)
   await expect(open({ dataDir, threads: 'inline' })).rejects.toMatchObject(TOO_OLD)
   expect(await readContent(dataDir)).toEqual(before)
 })
-
-/** Release 0.3 leaves such rows if it is stopped before it has deleted all of them. */
-function addPageRow(dataDir: string): Promise<void> {
-  const key = Uint8Array.of(0x10, 0, 0, 0, 1, 3, ...new Uint8Array(16))
-  return withRows(dataDir, (rows) => rows.put(key, seal(key, new Uint8Array(32).fill(3, 4, 5))))
-}
 
 function unpack(recording: string, dataDir: string): RecordedDirectory {
   const text = read(`test/upgrades/directories/${recording}.json`)

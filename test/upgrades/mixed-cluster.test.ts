@@ -46,7 +46,6 @@ const BEHIND = HAS_NEW_VERSION
 
 /** For each cluster version, a call that needs it. */
 const FEATURES: Record<number, () => Promise<unknown>> = {
-  4: () => clusterOf(client).purge(),
   // A cluster outside a fleet refuses this request for another reason, once it knows the request.
   5: async () => {
     const change = { kind: 'recordDrop', value: { identity: 'any', generation: 0 } } as const

@@ -72,7 +72,7 @@ export async function writeAgedArchive(
   const timelineId = Buffer.from(clusterId, 'hex')
   const now = (): Pick<Catalog, 'position' | 'timeMs'> => {
     const { sequence } = counter.database
-    const position = { group: 1, timelineId, index: TIMELINE_GAP + sequence, term: 1 }
+    const position = { timelineId, index: TIMELINE_GAP + sequence, term: 1 }
     return { position, timeMs: beganMs + sequence * 1000 }
   }
   const clock = { ...systemClock, wallMs: () => now().timeMs + 500 }

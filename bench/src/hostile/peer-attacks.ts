@@ -59,5 +59,5 @@ async function requestVote(target: Target): Promise<void> {
     ...createMessage(MessageType.vote, UNKNOWN_NODE, remote.nodeId, term),
     context: CAMPAIGN_TRANSFER,
   }))
-  channel.send(encodeRaftFrame({ group: 1, messages }))
+  channel.send(encodeRaftFrame({ messages }))
 }

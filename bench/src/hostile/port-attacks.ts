@@ -179,7 +179,7 @@ async function pipelineRequests(target: Target): Promise<void> {
   const addresses = await logInAtNodes(target, transport, token)
   const body = { kind: 'listDatabases', value: {} } as const
   const requests = Array.from({ length: 50_000 }, (_, i) =>
-    encodeClientRequest({ id: i + 1, group: 1, timeoutMs: 1000, body }),
+    encodeClientRequest({ id: i + 1, timeoutMs: 1000, body }),
   )
   await repeatAtNodes(target, STREAMS_PER_NODE, async (_, caller) => {
     const channel = await transport.open(addresses[caller % addresses.length]!, CLIENT_PROTOCOL)

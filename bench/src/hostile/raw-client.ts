@@ -61,7 +61,7 @@ export class RawClient {
   async request(body: ClientRequestBody): Promise<ClientResponseBody> {
     if (this.#closed) throw this.#closed
     const id = this.#nextId++
-    this.channel.send(encodeClientRequest({ id, group: 1, timeoutMs: TIMEOUT_MS, body }))
+    this.channel.send(encodeClientRequest({ id, timeoutMs: TIMEOUT_MS, body }))
     const response = await new Promise<ClientResponseBody>((resolve) =>
       this.#waiting.set(id, resolve),
     )

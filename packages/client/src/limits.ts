@@ -12,9 +12,6 @@ import {
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 
-/** The id of the only Raft group. */
-export const GROUP = 1
-
 export const OPERATION_TIMEOUT_MS = 10_000
 /** An import fails if it makes no progress for this long. It may have to wait for a long write. */
 export const IMPORT_TIMEOUT_MS = 600_000

@@ -183,7 +183,7 @@ export interface Cluster {
    *
    * @throws PurgeError PURGE_INCOMPLETE, with the members that have not purged and their reasons,
    *   if one has failed, has been unreachable for ten seconds, or has not finished in time;
-   *   QuorumliteError UPGRADE_REQUIRED below cluster version 4, PERMISSION_DENIED, ABORTED,
+   *   QuorumliteError PERMISSION_DENIED, ABORTED,
    *   FLEET_REQUIRED for a client that reaches only one cluster of a fleet, and the
    *   errors of a cluster without a leader. It is safe to call it again after any of them.
    * @example

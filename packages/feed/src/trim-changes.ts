@@ -26,7 +26,7 @@ const NEWEST = { history: 0, number: 0, tag: 0, offset: undefined }
  * the feed is off. It needs the role `admin`. See docs/guides/erase-data.md.
  *
  * @throws QuorumliteError CURSOR_DIVERGED if `through` is of another feed; INVALID_ARGUMENT;
- * UPGRADE_REQUIRED if the leader runs release 0.3; the errors of a write
+ * the errors of a write
  * @example
  * for await (const batch of changes(db, { after: cursor, follow: false })) {
  *   await send(batch.changes)

@@ -3,7 +3,7 @@
 export type {
   Checkpoint,
   CheckpointWriter,
-  GroupStorage,
+  ReplicaStorage,
   KnownMember,
   NodeEnd,
   NodeIdentity,

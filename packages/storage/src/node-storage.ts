@@ -1,4 +1,4 @@
-// All durable state of a node: the directory row, the journal, the blocks and the groups.
+// All durable state of a node: the directory row, the journal, the blocks and the replica.
 
 import assert from 'node:assert/strict'
 
@@ -7,11 +7,10 @@ import { BlockStore, GarbageCollector } from '@quorumlite/pages'
 import { BackgroundTasks } from './background-tasks.ts'
 import { DiskQueue } from './disk-queue.ts'
 import { readFailed } from './errors.ts'
-import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
-import { type SharedStorage, LevelGroupStorage } from './group-storage.ts'
+import { type SharedStorage, LevelReplicaStorage } from './replica-storage.ts'
 import type { JournalFiles } from './journal/journal-file-types.ts'
 import { Journal } from './journal/journal.ts'
-import { directoryKey, GROUP_ID_MAX } from './rows/keys.ts'
+import { directoryKey } from './rows/keys.ts'
 import { type RowStore, queuedRowStore } from './rows/row-store.ts'
 import { DIRECTORY_OWNER, encodeDirectory } from './rows/row-codec.ts'
 import {
@@ -20,13 +19,7 @@ import {
   type RecoveryOptions,
   recoverStorage,
 } from './storage-recovery.ts'
-import type {
-  GroupStorage,
-  NodeIdentity,
-  NodeStorage,
-  StorageCounters,
-  StorageLevel,
-} from './storage-types.ts'
+import type { NodeIdentity, NodeStorage, StorageCounters, StorageLevel } from './storage-types.ts'
 import { type NumberedBatch, WriteSequencer } from './write-sequencer.ts'
 
 /** Opens and cleans up the LevelDB that holds the blocks (pages and page maps). */
@@ -65,9 +58,9 @@ interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'block
 
 export class LevelNodeStorage implements NodeStorage {
   readonly disk: DiskQueue
+  readonly replica: LevelReplicaStorage
   readonly #shared: SharedStorage
   readonly #closeBlocks: () => Promise<void>
-  readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
   /**
    * Like `#owner`, but including changes that are not durable yet. Each write of the directory row
@@ -78,7 +71,7 @@ export class LevelNodeStorage implements NodeStorage {
 
   private constructor(
     { disk, level, sequencer, blocks, blockRows, files, directories, closeBlocks }: OpenedParts,
-    { owner, journal: recovered, groups }: RecoveredStorage,
+    { owner, journal: recovered, replica }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
     const { storageId } = owner
@@ -112,7 +105,7 @@ export class LevelNodeStorage implements NodeStorage {
     this.#closeBlocks = closeBlocks
     this.#owner = owner
     this.#latestOwner = owner
-    for (const group of groups) this.#addGroup(group)
+    this.replica = new LevelReplicaStorage(this.#shared, replica)
   }
 
   /**
@@ -122,13 +115,13 @@ export class LevelNodeStorage implements NodeStorage {
   static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
     const { files, directories } = parts
     const recovered = await recoverStorage(parts.level, files, options)
-    const { lastWrite, owner, groups } = recovered
+    const { lastWrite, owner, replica } = recovered
     const disk = new DiskQueue()
     const level = queuedRowStore(parts.level, disk)
     const sequencer = new WriteSequencer(level, lastWrite)
     const blockLevel = await parts.blocks.open(lastWrite > 0)
     try {
-      const rows = groups.flatMap(({ checkpoint, staging }) => [checkpoint, staging])
+      const rows = [replica.checkpoint, replica.staging]
       const blockRows = toBlockLevel(queuedRowStore(blockLevel, disk), sequencer)
       const blocks = await BlockStore.open(blockRows, {
         fanOut: owner.fanOut,
@@ -165,14 +158,8 @@ export class LevelNodeStorage implements NodeStorage {
 
   get counters(): StorageCounters {
     const { sequencer, journal, blocks } = this.#shared
-    const total = { appends: 0, appendedEntries: 0, writtenPages: 0 }
-    for (const { counters } of this.#groups.values()) {
-      total.appends += counters.appends
-      total.appendedEntries += counters.appendedEntries
-      total.writtenPages += counters.writtenPages
-    }
     return {
-      ...total,
+      ...this.replica.counters,
       syncedWrites: sequencer.syncedWrites + blocks.syncedWrites + journal.records,
     }
   }
@@ -190,21 +177,8 @@ export class LevelNodeStorage implements NodeStorage {
     return this.writeIdentity({ ...identity, ...changes })
   }
 
-  group(id: number): GroupStorage {
-    assert(
-      Number.isSafeInteger(id) && id >= 0 && id <= GROUP_ID_MAX,
-      'a group id is a 32-bit number',
-    )
-    return this.#groups.get(id) ?? this.#addGroup(emptyGroup(id, this.#shared.logCacheBytes))
-  }
-
   readBlockSync(block: number): Uint8Array | undefined {
     return this.#shared.blocks.readSync(block)
-  }
-
-  groups(): readonly number[] {
-    const written = [...this.#groups.values()].filter((group) => group.hasDurableState)
-    return written.map(({ id }) => id).sort((a, b) => a - b)
   }
 
   settled(): Promise<void> {
@@ -226,7 +200,7 @@ export class LevelNodeStorage implements NodeStorage {
     await journal.close()
     try {
       if (this.failed === undefined && this.counters.syncedWrites > 0) {
-        for (const group of this.#groups.values()) await group.flush()
+        await this.replica.flush()
         // A corrupt last record of LevelDB's log looks like a torn write, and is dropped silently.
         // So the storage ends with a write that has no new data. That write records the number of
         // the journal's last record, whose corruption would otherwise look like a torn write too.
@@ -237,22 +211,6 @@ export class LevelNodeStorage implements NodeStorage {
       // The lock of the directory is held until the blocks are closed.
       await this.#closeBlocks().finally(() => level.close())
     }
-  }
-
-  #addGroup(recovered: RecoveredGroup): LevelGroupStorage {
-    const group = new LevelGroupStorage(this.#shared, recovered, () => this.#trimJournal())
-    this.#groups.set(recovered.id, group)
-    return group
-  }
-
-  async #trimJournal(): Promise<void> {
-    const { journal } = this.#shared
-    const { lastSegment } = journal
-    const groups = [...this.#groups.values()]
-    // Each group first moves its hard state out of old segments. Otherwise a group that is rarely
-    // written would keep an old segment just for its last vote.
-    for (const group of groups) await group.releaseSegmentsBefore(lastSegment)
-    await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
   /**

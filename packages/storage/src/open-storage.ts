@@ -42,8 +42,8 @@ const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count)
  *
  * @example
  * await using storage = await openStorage({ location: '/var/lib/app/quorumlite' })
- * const group = storage.group(1)
- * await group.append({ entries: [{ index: group.lastIndex() + 1, term: 1, type: 0, data: bytes }] })
+ * const { replica } = storage
+ * await replica.append({ entries: [{ index: replica.lastIndex() + 1, term: 1, type: 0, data: bytes }] })
  */
 export async function openStorage(options: StorageOptions): Promise<NodeStorage> {
   const location = 'level' in options ? 'the given database' : options.location

@@ -40,7 +40,7 @@ export async function* readPages(
   yield* new PageMap(blocks, database, root).pages()
 }
 
-/** Implements GroupStorage.inspectPages. */
+/** Implements ReplicaStorage.inspectPages. */
 export async function inspectPages(
   blocks: BlockStore,
   roots: Roots,

@@ -226,14 +226,11 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
     case 'write':
       return void decodeWriteRow(key, bytes)
     case 'superblock':
-      return void decodeSuperblock(name.group, bytes)
+      return void decodeSuperblock(bytes)
     case 'checkpoint':
-      return void decodeCheckpoint(name.group, bytes)
-    // The recovery refuses these rows, with one finding for all of them.
-    case 'obsolete':
-      return void verifyRow(key, bytes, 0)
+      return void decodeCheckpoint(bytes)
     case 'staging':
-      return void decodeStaging(name.group, bytes)
+      return void decodeStaging(bytes)
     case undefined:
       throw unexpectedKey(key)
   }

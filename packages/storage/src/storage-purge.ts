@@ -5,7 +5,7 @@ import type { BlockStore, FullPass, GarbageCollector } from '@quorumlite/pages'
 
 import type { BackgroundTasks } from './background-tasks.ts'
 import { closed, corrupted } from './errors.ts'
-import type { GroupWriter } from './group-writer.ts'
+import type { SuperblockWriter } from './superblock-writer.ts'
 import type { Journal } from './journal/journal.ts'
 import { type RewrittenLevel, rewriteTables } from './leveldb/rewrite-tables.ts'
 import type { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
@@ -24,7 +24,7 @@ export interface PurgedParts {
 
 export class LevelStoragePurge implements StoragePurge {
   readonly #parts: PurgedParts
-  readonly #writer: GroupWriter
+  readonly #writer: SuperblockWriter
   readonly #installs: SnapshotInstalls
   /** The block numbers of the roots of the checkpoint that was current when the purge began. */
   readonly #roots: ReadonlySet<number>
@@ -32,7 +32,7 @@ export class LevelStoragePurge implements StoragePurge {
   readonly #nextBlock: number
   #firstNewSegment: number | undefined
 
-  constructor(parts: PurgedParts, writer: GroupWriter, installs: SnapshotInstalls) {
+  constructor(parts: PurgedParts, writer: SuperblockWriter, installs: SnapshotInstalls) {
     this.#parts = parts
     this.#writer = writer
     this.#installs = installs

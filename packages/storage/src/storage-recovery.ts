@@ -2,11 +2,18 @@
 // write, so that a write that either of them lost is detected.
 
 import { corrupted } from './errors.ts'
-import { type RecoveredGroup, readSuperblocks, recoverGroup } from './group-recovery.ts'
+import { type RecoveredReplica, readSuperblock, recoverReplica } from './replica-recovery.ts'
 import type { JournalFiles } from './journal/journal-file-types.ts'
 import { type RecoveredJournal, recoverJournal } from './journal/journal-recovery.ts'
 import { LogReplay } from './log/log-replay.ts'
-import { describeKey, directoryKey, superblockKey, WRITE_ROWS, writeKey } from './rows/keys.ts'
+import {
+  describeKey,
+  directoryKey,
+  REPLICA_ID,
+  superblockKey,
+  WRITE_ROWS,
+  writeKey,
+} from './rows/keys.ts'
 import { getRow, readRange } from './rows/read-rows.ts'
 import {
   type DirectoryRow,
@@ -34,7 +41,7 @@ export interface RecoveredStorage {
   readonly lastWrite: number
   readonly owner: DirectoryOwner
   readonly journal: RecoveredJournal
-  readonly groups: readonly RecoveredGroup[]
+  readonly replica: RecoveredReplica
 }
 
 /**
@@ -48,13 +55,14 @@ export async function recoverStorage(
 ): Promise<RecoveredStorage> {
   const { lastWrite, lastWriteOf } = await readWriteNumbers(level)
   const directoryBytes = await getRow(level, directoryKey())
-  const superblocks = await readSuperblocks(level)
-  if (lastWrite === 0 && directoryBytes === undefined && superblocks.size === 0) {
-    return await createStorage(files, options)
+  const superblock = await readSuperblock(level)
+  const replay = new LogReplay(superblock ?? EMPTY_SUPERBLOCK)
+  if (lastWrite === 0 && directoryBytes === undefined && !superblock) {
+    const created = await createStorage(files, options)
+    return { ...created, replica: await recoverReplica(level, replay, options.logCacheBytes) }
   }
   if (directoryBytes === undefined) throw corrupted(describeKey(directoryKey()), 'it is missing')
   const { journal: known, writeNumber, ...owner } = decodeDirectory(directoryBytes)
-  const replays = new Map([...superblocks].map(([id, block]) => [id, new LogReplay(id, block)]))
   let lastLevelWrite = 0
   const journal = await recoverJournal(
     files,
@@ -62,11 +70,8 @@ export async function recoverStorage(
     known,
     options.segmentBytes,
     (record, location) => {
-      const { group, levelWrite } = record
-      const replay = replays.get(group) ?? new LogReplay(group, EMPTY_SUPERBLOCK)
-      replays.set(group, replay)
       replay.add(record, location)
-      lastLevelWrite = levelWrite
+      lastLevelWrite = record.levelWrite
     },
   )
   if (lastLevelWrite > lastWrite) {
@@ -75,34 +80,26 @@ export async function recoverStorage(
       'it is missing, but the journal has records after it',
     )
   }
-  const journalRecords = [...superblocks.values()].map(({ journalRecord }) => journalRecord)
-  const knownRecord = Math.max(known.lastRecord, ...journalRecords)
+  const knownRecord = Math.max(known.lastRecord, superblock?.journalRecord ?? 0)
   if (knownRecord > journal.lastRecord) {
     throw corrupted(`record ${knownRecord} of the journal`, 'it is missing, but it was synced')
   }
-  const checkOwner = (key: Uint8Array, id: number, written: number): void => {
+  const checkOwner = (key: Uint8Array, id: number, written: number): void =>
     checkLastWrite(describeKey(key), written, lastWriteOf.get(id), lastWrite)
-    lastWriteOf.delete(id)
-  }
   checkOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
-  for (const [id, superblock] of superblocks) {
-    checkOwner(superblockKey(id), id, superblock.writeNumber)
+  if (superblock) checkOwner(superblockKey(), REPLICA_ID, superblock.writeNumber)
+  else if (lastWriteOf.has(REPLICA_ID)) {
+    const why = `it is missing, but write ${lastWriteOf.get(REPLICA_ID)} wrote it`
+    throw corrupted(describeKey(superblockKey()), why)
   }
-  for (const [id, number] of lastWriteOf) {
-    const key = superblockKey(id)
-    throw corrupted(describeKey(key), `it is missing, but write ${number} wrote it`)
-  }
-  const groups: RecoveredGroup[] = []
-  for (const [id, replay] of replays) {
-    groups.push(await recoverGroup(level, id, replay, options.logCacheBytes))
-  }
-  return { lastWrite, owner, journal, groups }
+  const replica = await recoverReplica(level, replay, options.logCacheBytes)
+  return { lastWrite, owner, journal, replica }
 }
 
 async function createStorage(
   files: JournalFiles,
   { random, fanOut }: RecoveryOptions,
-): Promise<RecoveredStorage> {
+): Promise<Omit<RecoveredStorage, 'replica'>> {
   const storageId = Buffer.from(random.bytes(STORAGE_ID_BYTES)).toString('hex')
   const existing = (await files.list()).find(({ size }) => size > 0)
   if (existing !== undefined) {
@@ -114,7 +111,7 @@ async function createStorage(
   const sizes = new Map([[1, 0]])
   const journal = { range: { first: 1, last: 1 }, lastRecord: 0, segmentInUse: 1, end: 0, sizes }
   const owner = { storageId, identity: undefined, fanOut }
-  return { lastWrite: 0, owner, journal: { ...journal, lastPage: new Uint8Array(0) }, groups: [] }
+  return { lastWrite: 0, owner, journal: { ...journal, lastPage: new Uint8Array(0) } }
 }
 
 /** Reads the ring of write numbers. They are consecutive, unless LevelDB lost a write. */

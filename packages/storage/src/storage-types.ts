@@ -14,7 +14,7 @@ export type StorageLevel = AbstractLevel<Buffer | Uint8Array | string, Uint8Arra
 
 interface OpenOptions {
   /**
-   * Maximum size of the recent log entries that each group keeps in memory, in bytes. Default: 6
+   * Maximum size of the recent log entries that are kept in memory, in bytes. Default: 6
    * MiB.
    */
   readonly logCacheBytes?: number
@@ -182,12 +182,10 @@ export interface NodeStorage extends AsyncDisposable {
    * of writes that are still in progress and that `identity` does not show yet.
    */
   updateIdentity(changes: Partial<NodeIdentity>): Promise<void>
-  /** Returns the same object for the same id. A group that was never written to is empty. */
-  group(id: number): GroupStorage
+  /** The log, the hard state and the checkpoint. They are empty in a new storage. */
+  readonly replica: ReplicaStorage
   /** Reads a block from disk, for `BlockPages`. It blocks the calling thread. */
   readBlockSync(block: number): Uint8Array | undefined
-  /** Ids of the groups that have durable state. */
-  groups(): readonly number[]
   /** The error of the first failed write; no write is possible after it. */
   readonly failed: Error | undefined
   /**
@@ -212,10 +210,8 @@ export interface StorageCounters {
   readonly writtenPages: number
 }
 
-/** The durable state of one Raft group. Synchronous reads return only what is durable. */
-export interface GroupStorage extends RaftStorage {
-  readonly id: number
-
+/** The durable state of a node's replica. Synchronous reads return only what is durable. */
+export interface ReplicaStorage extends RaftStorage {
   /**
    * Writes entries and hard state, and resolves when they are durable. Only one call may run at a
    * time (asserted). It takes one synced write for each MiB. A hard state that only moves the

@@ -25,7 +25,7 @@ export interface NumberedBatch {
 
 export interface WriteJob {
   readonly priority: WritePriority
-  /** The group whose superblock the batch contains, or DIRECTORY_OWNER. */
+  /** REPLICA_ID if the batch contains the superblock, or DIRECTORY_OWNER. */
   readonly owner: number
   /**
    * Fills the batch. It is called after the previous write was applied. If it throws, only this

@@ -275,9 +275,8 @@ export interface ArchiveCheck {
 
 export declare const ArchiveCheck: MessageCodec<ArchiveCheck>
 
-/** A position in the log of one group and one timeline. */
+/** A position in the log of one timeline. */
 export interface LogPosition {
-  readonly group: number
   readonly timelineId: Uint8Array
   readonly index: number
   /**
@@ -356,7 +355,6 @@ export declare const ColumnDescription: MessageCodec<ColumnDescription>
 export interface ClientRequest {
   /** Chosen by the client, unique among those in flight on this stream. */
   readonly id: number
-  readonly group: number
   /** How long the client will wait, from now. 0: no limit. */
   readonly timeoutMs: number
   /** Set by a gateway: the IP address of its HTTP client. It is only recorded, and grants nothing. */
@@ -1909,7 +1907,6 @@ export declare const PageRun: MessageCodec<PageRun>
 
 /** Messages of one node to another: all of one tick, unless they exceed a frame. */
 export interface RaftFrame {
-  readonly group: number
   readonly messages: readonly RaftMessage[]
   /**
    * Set while the sender is stalled: for how long its disk, apply loop or SQL worker has made no
@@ -2033,7 +2030,6 @@ export interface SnapshotFrameAlternatives {
 export declare const SnapshotFrame: MessageCodec<SnapshotFrame>
 
 export interface SnapshotOffer {
-  readonly group: number
   readonly term: number
   readonly from: number
 }
@@ -2045,7 +2041,6 @@ export declare const SnapshotOffer: MessageCodec<SnapshotOffer>
  * are.
  */
 export interface SnapshotRequest {
-  readonly group: number
   readonly from: number
   /**
    * Consecutive ranges of the receiver's pages, in ascending order. Each ends at a database and a
@@ -2060,12 +2055,9 @@ export interface SnapshotRequest {
   readonly codecs: readonly number[]
   /** Damaged pages, which are to be sent regardless of their index. */
   readonly corrupt: readonly CorruptPages[]
-  /** Always set. A sender of release 0.3 uses `SnapshotPages.shared` only then. */
+  /** Whether the sender may use `SnapshotPages.shared`. A node always sets it; a stream of pages does not. */
   readonly sharesRanges: boolean
-  /**
-   * How many earlier, broken transfers this one continues. The sender only shows it in its status.
-   * A receiver of release 0.3 does not set it.
-   */
+  /** How many earlier, broken transfers this one continues. The sender only shows it in its status. */
   readonly resumed: number
 }
 

@@ -1871,16 +1871,12 @@ export const ArchiveCheck = {
 }
 
 export const LogPosition = {
-  create: () => ({ group: 0, timelineId: EMPTY_BYTES, index: 0 }),
+  create: () => ({ timelineId: EMPTY_BYTES, index: 0 }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.group != null &&
-      (typeof m.group === 'object' ? m.group.low || m.group.high : m.group !== 0)
-    )
-      w.uint32(8).uint64(m.group)
+    w.uint32(8).uint64(1)
     if (m.timelineId != null && m.timelineId.length) w.uint32(18).bytes(m.timelineId)
     if (
       m.index != null &&
@@ -1916,8 +1912,7 @@ export const LogPosition = {
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.group = v
-          else m.group = 0
+          r.uint64()
           continue
         }
         case 2: {
@@ -2268,18 +2263,14 @@ export const ColumnDescription = {
 }
 
 export const ClientRequest = {
-  create: () => ({ id: 0, group: 0, timeoutMs: 0, body: undefined }),
+  create: () => ({ id: 0, timeoutMs: 0, body: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.id != null && (typeof m.id === 'object' ? m.id.low || m.id.high : m.id !== 0))
       w.uint32(8).uint64(m.id)
-    if (
-      m.group != null &&
-      (typeof m.group === 'object' ? m.group.low || m.group.high : m.group !== 0)
-    )
-      w.uint32(16).uint64(m.group)
+    w.uint32(16).uint64(1)
     if (
       m.timeoutMs != null &&
       (typeof m.timeoutMs === 'object' ? m.timeoutMs.low || m.timeoutMs.high : m.timeoutMs !== 0)
@@ -2389,8 +2380,7 @@ export const ClientRequest = {
         }
         case 2: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.group = v
-          else m.group = 0
+          r.uint64()
           continue
         }
         case 3: {
@@ -12726,16 +12716,12 @@ export const PageRun = {
 }
 
 export const RaftFrame = {
-  create: () => ({ group: 0, messages: [], lease: undefined }),
+  create: () => ({ messages: [], lease: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.group != null &&
-      (typeof m.group === 'object' ? m.group.low || m.group.high : m.group !== 0)
-    )
-      w.uint32(8).uint64(m.group)
+    w.uint32(8).uint64(1)
     if (m.messages != null && m.messages.length) {
       for (var i = 0; i < m.messages.length; ++i)
         RaftMessage.encode(m.messages[i], w.uint32(18).fork(), q + 1).ldelim()
@@ -12775,8 +12761,7 @@ export const RaftFrame = {
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.group = v
-          else m.group = 0
+          r.uint64()
           continue
         }
         case 2: {
@@ -13741,16 +13726,12 @@ export const SnapshotFrame = {
 }
 
 export const SnapshotOffer = {
-  create: () => ({ group: 0, term: 0, from: 0 }),
+  create: () => ({ term: 0, from: 0 }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.group != null &&
-      (typeof m.group === 'object' ? m.group.low || m.group.high : m.group !== 0)
-    )
-      w.uint32(8).uint64(m.group)
+    w.uint32(8).uint64(1)
     if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
       w.uint32(16).uint64(m.term)
     if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
@@ -13782,8 +13763,7 @@ export const SnapshotOffer = {
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.group = v
-          else m.group = 0
+          r.uint64()
           continue
         }
         case 2: {
@@ -13816,7 +13796,6 @@ export const SnapshotOffer = {
 
 export const SnapshotRequest = {
   create: () => ({
-    group: 0,
     from: 0,
     ranges: [],
     restIndex: 0,
@@ -13830,11 +13809,7 @@ export const SnapshotRequest = {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
     if (q > util.recursionLimit) throw Error('max depth exceeded')
-    if (
-      m.group != null &&
-      (typeof m.group === 'object' ? m.group.low || m.group.high : m.group !== 0)
-    )
-      w.uint32(8).uint64(m.group)
+    w.uint32(8).uint64(1)
     if (m.from != null && (typeof m.from === 'object' ? m.from.low || m.from.high : m.from !== 0))
       w.uint32(16).uint64(m.from)
     if (m.ranges != null && m.ranges.length) {
@@ -13889,8 +13864,7 @@ export const SnapshotRequest = {
       switch ((t >>>= 3)) {
         case 1: {
           if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.group = v
-          else m.group = 0
+          r.uint64()
           continue
         }
         case 2: {

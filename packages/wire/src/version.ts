@@ -5,7 +5,7 @@ import type { FleetChange } from './messages/fleet.ts'
 /** The highest protocol version of this code. */
 export const PROTOCOL_VERSION = 6
 /** The lowest one that it accepts from a peer. */
-export const PROTOCOL_VERSION_MIN = 4
+export const PROTOCOL_VERSION_MIN = 5
 
 /** The formats that all members of a cluster have to understand. */
 export interface ClusterFormats {
@@ -16,32 +16,16 @@ export interface ClusterFormats {
 }
 
 /** The lowest cluster version of this code. */
-export const CLUSTER_VERSION_MIN = 3
+export const CLUSTER_VERSION_MIN = 4
 
 /** One row for each cluster version, beginning with the lowest. Released rows never change. */
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
-  { protocol: 4, stateFormat: 5 },
   { protocol: 5, stateFormat: 6 },
   { protocol: 6, stateFormat: 7 },
 ]
 
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_VERSION_MIN + CLUSTER_FORMATS.length - 1
-
-/** From this version on, the state records where each term began. */
-export const TERM_STARTS_CLUSTER_VERSION = 4
-
-/** From this version on, an entry can erase the recorded results of sessions, which a purge needs. */
-export const PURGE_CLUSTER_VERSION = 4
-
-/** From this version on, nodes get read leases. A node of an older release would not honour them. */
-export const LEASES_CLUSTER_VERSION = 4
-
-/** From this version on, a schema can call REGEXP, `uuid4()`, `uuid7()` and the vector functions. */
-export const ADDED_FUNCTIONS_CLUSTER_VERSION = 4
-
-/** From this version on, a cluster can be a part of a fleet. */
-export const FLEET_CLUSTER_VERSION = 4
 
 /** From this version on, a cluster of a fleet records its drops, and can be fenced. */
 export const FENCING_CLUSTER_VERSION = 5
@@ -87,17 +71,7 @@ export function formatsOf(clusterVersion: number): ClusterFormats {
 export function clusterVersionOfState(format: number): number {
   const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
   if (known.includes(format)) return known.indexOf(format) + CLUSTER_VERSION_MIN
-  // Release 0.3 also reads these two formats.
-  if (format === 3 || format === 4)
-    throw formatTooOld(`the replicated state is from before cluster version ${CLUSTER_VERSION_MIN}`)
   throw unknownFormat('the replicated state', format, known.join(' or '))
-}
-
-/** Creates the error for data that release 0.3 has to upgrade before this release can read it. */
-export function formatTooOld(message: string): QuorumliteError {
-  return new QuorumliteError('FORMAT_VERSION', message, {
-    hint: `Start the nodes once with release 0.3, and let the cluster version rise to ${CLUSTER_VERSION_MIN}. Then stop each gracefully, which writes a checkpoint, and start it with this release. Nothing is corrupt. See docs/guides/upgrades.md.`,
-  })
 }
 
 /**
@@ -158,19 +132,6 @@ type RequestKind = ClientRequestBody['kind'] | WriteOperation['kind'] | FleetCha
 
 /** The protocol version that introduced each request which `PROTOCOL_VERSION_MIN` does not have. */
 const FIRST_PROTOCOL_OF: Readonly<Partial<Record<RequestKind, number>>> = {
-  trimChanges: 5,
-  beginPurge: 5,
-  purge: 5,
-  purgeNode: 5,
-  locate: 5,
-  exportAccess: 5,
-  putCommit: 5,
-  configureFleet: 5,
-  createCopy: 5,
-  changePlacement: 5,
-  changeFleetAccess: 5,
-  putPrincipals: 5,
-  forgetGrants: 5,
   observe: 6,
   recordDrop: 6,
   leaveFleet: 6,

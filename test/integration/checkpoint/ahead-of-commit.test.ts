@@ -12,7 +12,7 @@ afterEach(() => cluster.close())
  * is written with the next append, which can take longer than the checkpoint.
  */
 async function crashBetweenCheckpointAndCommit(storage: NodeStorage): Promise<number> {
-  const group = storage.group(1)
+  const group = storage.replica
   const { hardState } = group.initialState()
   const { term } = hardState
   const target = group.lastIndex() + 1
@@ -58,9 +58,9 @@ test('a node starts from a checkpoint that is ahead of the stored commit index',
   const open = async (): Promise<NodeStorage> => openStorage({ ...disk.open() })
   const target = await cluster.run(open().then(crashBetweenCheckpointAndCommit))
   const left = await cluster.run(open())
-  expect(left.group(1).checkpoint?.index).toBe(target)
-  expect(left.group(1).initialState().hardState.commit).toBe(target)
-  expect(left.group(1).lastIndex()).toBe(target)
+  expect(left.replica.checkpoint?.index).toBe(target)
+  expect(left.replica.initialState().hardState.commit).toBe(target)
+  expect(left.replica.lastIndex()).toBe(target)
   await cluster.run(left.close())
   await cluster.startNode(0)
   expect(cluster.node(0).server.replica.state.appliedIndex).toBeGreaterThanOrEqual(target)

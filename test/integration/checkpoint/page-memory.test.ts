@@ -27,7 +27,7 @@ let isExpected: ((event: NodeEvent) => boolean) | undefined
 function onStorage(machine: number, storage: NodeStorage): void {
   const readBlockSync = storage.readBlockSync.bind(storage)
   storage.readBlockSync = (block) => (blocksRead++, readBlockSync(block))
-  const group = storage.group(1)
+  const group = storage.replica
   const begin = group.beginCheckpoint.bind(group)
   group.beginCheckpoint = (index) => {
     const writer = begin(index)

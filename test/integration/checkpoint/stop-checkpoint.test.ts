@@ -30,7 +30,7 @@ test.each([1, 3])('the leader of %i nodes leaves no log to replay', async (nodes
   const leader = await cluster.awaitLeader()
   await stop(cluster, leader)
   const storage = await cluster.run(openStorage(cluster.machines[leader]!.disk.open()))
-  expect(storage.group(1).checkpoint?.index).toBe(storage.group(1).lastIndex())
+  expect(storage.replica.checkpoint?.index).toBe(storage.replica.lastIndex())
   await cluster.run(storage.close())
   await cluster.startNode(leader)
   await expectRow(cluster)

@@ -103,7 +103,7 @@ test('a dropped database leaves no page in memory or on disk, and its id is not 
   await cluster.run(client.close())
   await cluster.stopNode(0)
   await using storage = await cluster.run(openStorage({ ...cluster.machines[0]!.disk.open() }))
-  expect(storage.group(1).databasesWithPages()).toEqual([main!.id])
+  expect(storage.replica.databasesWithPages()).toEqual([main!.id])
   await cluster.close()
 })
 

@@ -185,7 +185,7 @@ describe('a file', () => {
   /** A database whose export consists of these chunks. An error ends the export. */
   function database(...chunks: (string | Error)[]): Database {
     const bytesTotal = chunks.filter((chunk) => typeof chunk === 'string').join('').length
-    const position = { group: 1, timelineId: new Uint8Array(0), index: 7 }
+    const position = { timelineId: new Uint8Array(0), index: 7 }
     const stream = {
       head: () => Promise.resolve({ bytesTotal, position, nodeId: 3 }),
       close: () => Promise.resolve(),

@@ -1,4 +1,4 @@
-// What the functions that this build adds to SQLite mean for schemas, for upgrades, for transactions
+// What the functions that this build adds to SQLite mean for schemas, for transactions
 // that run again, and for modules that define the same names.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,7 +8,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { open } from '../../../packages/quorumlite/src/index.ts'
 import { scriptToFile } from '../../../packages/quorumlite/src/load/script-to-file.ts'
 import { createTestDatabase } from '../../../packages/quorumlite/src/testing/index.ts'
-import { InlineCluster } from '../../support/inline-cluster.ts'
 
 const TABLE = 'create table t (v, e F32_BLOB(2));'
 const STORED_CALLS = [
@@ -22,47 +21,13 @@ const STORED_CALLS = [
   "alter table t add column h check (h regexp 'x')",
 ]
 
-test('a schema can call them from cluster version 4 on, and statements before that', async () => {
-  const cluster = await InlineCluster.start({
-    seed: 50,
-    nodes: 1,
-    node: { limits: { clusterVersionMax: 3 } },
-  })
-  onTestFinished(() => cluster.close())
-  const client = await cluster.connect()
-  const attempt = async (work: Promise<unknown>): Promise<unknown> =>
-    cluster.run(work).then(
-      () => 'done',
-      ({ code }: { code: string }) => code,
-    )
-  await cluster.run(
-    client.execute(`${TABLE}
-      insert into t select uuid7(), vector32('[1,2]') where 'a' regexp 'a';
-      create table copied as select uuid4() as id;
-      create table vector (regexp text, uuid4 vector(3) references vector (regexp))`),
-  )
-  const schema = [...(await cluster.run(client.query('select * from sqlite_schema')))]
-  for (const sql of STORED_CALLS) {
-    const outcomes = [
-      await attempt(client.execute(sql)),
-      await attempt(client.execute(`select 1; ${sql}`)),
-      await cluster.run(
-        client.transaction((tx) => tx.execute(sql).catch(({ code }: { code: string }) => code)),
-      ),
-      await attempt(client.importDatabase('loaded', await scriptToFile(TABLE + sql))),
-    ]
-    expect(outcomes, sql).toEqual(Array(4).fill('UPGRADE_REQUIRED'))
-  }
-  expect([...(await cluster.run(client.query('select * from sqlite_schema')))]).toEqual(schema)
-
-  await cluster.stopNode(0)
-  await cluster.startNode(0, { limits: {} })
-  await cluster.until(() => cluster.node(0).server.replica.state.clusterVersion > 3, 'version 4')
-  const script = STORED_CALLS.join(';')
-  await cluster.run(client.execute(script))
-  await cluster.run(client.importDatabase('loaded', await scriptToFile(TABLE + script)))
-  expect(await attempt(client.execute("insert into b values ('x')"))).toBe('CONSTRAINT_CHECK')
-  await cluster.run(client.close())
+test('a schema can call them, also one that is loaded', async () => {
+  await using db = await createTestDatabase()
+  const script = TABLE + STORED_CALLS.join(';')
+  await db.execute(script)
+  await db.client.importDatabase('loaded', await scriptToFile(script))
+  for (const each of [db, db.client.database('loaded')])
+    await expect(each.execute("insert into b values ('x')")).rejects.toThrow('CHECK constraint')
 })
 
 test('a concurrent transaction keeps its UUIDs when its statements run again', async () => {

@@ -45,7 +45,7 @@ beforeAll(async () => {
   await node.close()
   blocks = await blockKeysOf(image)
   await using storage = await openStorage({ location: join(image, 'storage') })
-  await stageAllPages(storage.group(1))
+  await stageAllPages(storage.replica)
 })
 
 afterAll(() => scratch[Symbol.asyncDispose]())
@@ -79,9 +79,9 @@ async function serve(copy: string): Promise<void> {
 const ROWS: Record<string, { kind: Kind; name: RegExp }> = {
   directory: { kind: 'directory', name: /^the directory row/ },
   'write number': { kind: 'write number', name: /^write (number row )?\d+/ },
-  superblock: { kind: 'superblock', name: /^the superblock of group 1/ },
-  checkpoint: { kind: 'checkpoint', name: /^the checkpoint of group 1/ },
-  'staging row': { kind: 'staging', name: /^the staging row of group 1/ },
+  superblock: { kind: 'superblock', name: /^the superblock/ },
+  checkpoint: { kind: 'checkpoint', name: /^the checkpoint/ },
+  'staging row': { kind: 'staging', name: /^the staging row/ },
 }
 
 const FLIPS = [0, 0.01, 0.3, 0.6, 0.999]

@@ -132,7 +132,7 @@ describe('verify', () => {
     const copy = await copyOf(image)
     {
       await using storage = await openStorage({ location: join(copy, 'storage') })
-      const group = storage.group(1)
+      const group = storage.replica
       const page = middle((await group.inspectPages(undefined, 50)).pages)
       page.data[100]! ^= 1
       using writer = group.beginCheckpoint(group.checkpoint!.index)

@@ -212,12 +212,8 @@ test.each(['a transaction', 'a stream of pages'])(
   },
 )
 
-test('a signal ends it, and the cluster version has to allow it', async () => {
-  await start({ nodes: 1, node: { limits: { clusterVersionMax: 3 } } })
-  expect(await failedPurge()).toMatchObject({ code: 'UPGRADE_REQUIRED' })
-  await cluster.stopNode(0)
-  await cluster.startNode(0, { limits: {} })
-  await cluster.until(() => cluster.node(0).server.replica.state.clusterVersion > 3, 'version 4')
+test('a signal ends it', async () => {
+  await start({ nodes: 1 })
   const abort = new AbortController()
   const purge = clusterOf(client).purge({ signal: abort.signal, onProgress: () => abort.abort() })
   await expect(cluster.run(purge)).rejects.toMatchObject({ code: 'ABORTED' })

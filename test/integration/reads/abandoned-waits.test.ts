@@ -7,7 +7,7 @@ test('a read that waits for a distant position is removed when its client discon
   const leader = await cluster.awaitLeader()
   const { state, published } = cluster.node(leader).server.replica
   const client = await RawClient.open(cluster, leader, 'raw')
-  const position = { group: 1, timelineId: state.timelineId, index: 1e9 }
+  const position = { timelineId: state.timelineId, index: 1e9 }
   const before = published.waiting
   for (let i = 0; i < 100; i++) {
     client.send({ kind: 'waitFor', value: { position } }, { timeoutMs: 1e12 })

@@ -1,7 +1,6 @@
 // Read leases in whole nodes, in virtual time.
 
 import type { Client } from '@quorumlite/client'
-import { CLUSTER_VERSION_MIN } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
 import { InlineCluster, type InlineNodeOptions } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
@@ -78,11 +77,6 @@ test('without leases, a read does not wait for the next batch of publications', 
     for (let i = 0; i < 2; i++) await cluster.run(client.execute('insert into t values (1)'))
     expect(await readMs()).toBeLessThan(idleMs + 3)
   }
-})
-
-test('there are no leases before cluster version 4', async () => {
-  await start({ limits: { clusterVersionMax: CLUSTER_VERSION_MIN } })
-  expect(await readAndListHolders()).toEqual([])
 })
 
 test('a node that stops returns its lease, so that no write waits for its end', async () => {

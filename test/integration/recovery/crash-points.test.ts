@@ -99,7 +99,7 @@ test('a commit of which only some fragments have arrived is left out', async () 
   }
   const write = client.execute('insert into t values (randomblob(6000000))')
   await expect(cluster.run(write)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' })
-  const { state } = await withStorage(cluster, 0, (storage) => new LogReplay(storage.group(1)))
+  const { state } = await withStorage(cluster, 0, (storage) => new LogReplay(storage.replica))
   expect(state.isAtCommitBoundary).toBe(false)
   await recoverMachine(cluster, 0)
   await cluster.startNode(0)

@@ -73,7 +73,7 @@ async function sendRaftMessages(cluster: InlineCluster, random: Random): Promise
     const receiver = replicaOf(cluster, pick(random, MACHINES))
     const from = pick(random, [...receiver.state.confState.voters, UNKNOWN_NODE])
     const message = drawRaftMessage(random, from, receiver)
-    const frame = encodeRaftFrame({ group: 1, messages: [message] })
+    const frame = encodeRaftFrame({ messages: [message] })
     // A malformed frame closes the connection of its sender, and the cluster needs those of its members.
     const isDamaged = random.next() < (from === UNKNOWN_NODE ? 0.5 : 0.002)
     const { term, leader, lastIndex, commit } = receiver.raft
@@ -94,7 +94,7 @@ async function sendLogEntries(cluster: InlineCluster, random: Random): Promise<v
   const follower = replicaOf(cluster, pick(random, followers))
   for (let n = 0; n < ROUND_MESSAGES; n++) {
     const message = drawUndecodableAppend(random, follower)
-    follower.messages.onFrame(message.from, encodeRaftFrame({ group: 1, messages: [message] }))
+    follower.messages.onFrame(message.from, encodeRaftFrame({ messages: [message] }))
     expect(follower.raft.lastIndex).toBe(message.index)
   }
   // The follower has closed the stream, and connects again.

@@ -7,7 +7,7 @@ import {
   encodeStatement,
   encodeWrite,
 } from '@quorumlite/wire'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient, query, recordedOf, statement, write } from '../../support/raw-client.ts'
 
@@ -231,19 +231,12 @@ describe('streams', () => {
     await cluster.until(() => client.closed, 'a closed stream')
     expect(await other.codeOf({ kind: 'status', value: {} })).toBe('status')
   })
-
-  test('with a request for another group get an error and stay open', async () => {
-    expect(await client.codeOf({ kind: 'status', value: {} }, { group: 9 })).toBe(
-      'INVALID_ARGUMENT',
-    )
-    expect(await client.codeOf({ kind: 'status', value: {} })).toBe('status')
-  })
 })
 
 /** A position that the log has not reached. */
-function future(): { group: number; timelineId: Uint8Array; index: number } {
+function future(): { timelineId: Uint8Array; index: number } {
   const { timelineId, appliedIndex } = replica().state
-  return { group: 1, timelineId, index: appliedIndex + 1_000_000 }
+  return { timelineId, index: appliedIndex + 1_000_000 }
 }
 
 describe('reads', () => {
@@ -261,13 +254,22 @@ describe('reads', () => {
     expect(await client.codeOf(body)).toBe('TIMELINE_CHANGED')
   })
 
-  test('that wait are not executed after their stream has closed', async () => {
-    const follower = await open([0, 1, 2].find((i) => i !== leader)!)
+  test.each([
+    ['are executed when the position is reached', false, 1],
+    ['are not executed after their stream has closed', true, 0],
+  ])('that wait %s', async (_, closes, executions) => {
     const i = [0, 1, 2].find((other) => other !== leader)!
-    follower.send(query('select 1'))
-    const before = replica(i).sql.pending
-    follower.channel.abort(new Error('gone'))
-    await cluster.clock.advance(1_000)
-    expect(replica(i).sql.pending).toBe(before)
+    const follower = await open(i)
+    const { timelineId, appliedIndex } = replica().state
+    const minimum = { timelineId, index: appliedIndex + 1 }
+    using ask = vi.spyOn(replica(i).sql, 'ask')
+    follower.send(query(`select 'waits', ${executions}`, { consistency: 'session', minimum }))
+    await cluster.until(() => replica(i).published.waiting === 1, 'a waiting read')
+    if (closes) follower.channel.abort(new Error('gone'))
+    await cluster.clock.advance(100)
+    await cluster.run(driver.execute('insert into t values (0)'))
+    await cluster.clock.advance(500)
+    const queries = ask.mock.calls.filter(([command]) => command.kind === 'query')
+    expect(queries).toHaveLength(executions)
   })
 })

@@ -165,7 +165,7 @@ test.each([0, 0.5, 0.99])(
     expect(flip((key) => key.startsWith(STAGING), place)).toBe(1)
     await expect(cluster.startNode(lagging)).rejects.toMatchObject({
       code: 'STORAGE_DAMAGED',
-      message: expect.stringContaining('the staging row of group 1') as unknown,
+      message: expect.stringContaining('the staging row') as unknown,
       hint: expect.stringContaining('rejoin from a peer') as unknown,
     })
   },

@@ -296,7 +296,7 @@ async function openSnapshot(
   })
   const { state } = replica(leader)
   const { nodeId: from } = cluster.node(leader).info
-  channel.send(encodeSnapshotFrame({ kind: 'offer', value: { group: 1, term, from } }))
+  channel.send(encodeSnapshotFrame({ kind: 'offer', value: { term, from } }))
   const value: SnapshotBegin = {
     metadata: { index: state.appliedIndex, term: state.appliedTerm, confState: state.confState },
     state: change(state.encode().slice()),

@@ -79,7 +79,7 @@ async function check(cluster: InlineCluster, client: Client): Promise<void> {
   await cluster.run(client.close())
   await cluster.stopNode(0)
   const storage = await cluster.run(openStorage({ ...cluster.machines[0]!.disk.open() }))
-  const withPages = storage.group(1).databasesWithPages()
+  const withPages = storage.replica.databasesWithPages()
   expect(new Set(withPages)).toEqual(new Set(databases.map(({ id }) => id)))
   await cluster.run(storage.close())
   expect(cluster.failures).toEqual([])

@@ -46,9 +46,9 @@ beforeAll(async () => {
   // Closes the session.
   await dropLastRecord(image)
   await using storage = await openStorage({ location: join(image, 'storage') })
-  const { checkpoint } = storage.group(1)
-  expect(checkpoint!.index).toBeLessThan(storage.group(1).lastIndex())
-  await stageAllPages(storage.group(1))
+  const { checkpoint } = storage.replica
+  expect(checkpoint!.index).toBeLessThan(storage.replica.lastIndex())
+  await stageAllPages(storage.replica)
 })
 
 afterAll(() => scratch[Symbol.asyncDispose]())

@@ -1,16 +1,16 @@
 import { QuorumliteError } from '@quorumlite/wire'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { SEED } from '../../support/seed.ts'
 
 test('a leader that cannot read its log for a follower fails with that cause', async () => {
-  const logs: GroupStorage[] = []
+  const logs: ReplicaStorage[] = []
   const ignore = (): void => undefined
   const cluster = await InlineCluster.start({
     seed: SEED,
     observer: {
-      onStorage: (machine, storage) => (logs[machine] = storage.group(1)),
+      onStorage: (machine, storage) => (logs[machine] = storage.replica),
       onTransport: ignore,
       onNode: ignore,
     },

@@ -122,7 +122,7 @@ export class LeaseCluster {
 
   #sendSnapshot(message: Message): void {
     const { from, to } = message
-    const [delayMs] = this.#options.route(from, to, { group: 0, messages: [message] })
+    const [delayMs] = this.#options.route(from, to, { messages: [message] })
     this.clock.setTimer(delayMs ?? 50, () => {
       const outcome = delayMs === undefined ? 'failed' : 'finished'
       if (outcome === 'finished') this.inReplica(to, ({ raft }) => raft.step(message))

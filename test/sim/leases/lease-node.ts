@@ -120,12 +120,11 @@ export class LeaseNode {
       random,
       mayRequest: () => true,
       mayHold: () => true,
-      send: (to, lease) => options.send(to, { group: GROUP, messages: [], lease }),
+      send: (to, lease) => options.send(to, { messages: [], lease }),
       wake: () => loop.wake(),
     })
     const network = { reconnect: () => onFailure('a frame cannot be decoded') }
     this.messages = new RaftMessageReceiver({
-      group: GROUP,
       raft,
       loop,
       leases,
@@ -205,7 +204,7 @@ export class LeaseNode {
       onSoftState: () => undefined,
       send: (to, messages) => {
         const leaseGuardMs = leases.beforeSend(messages)
-        this.#options.send(to, { group: GROUP, messages, leaseGuardMs })
+        this.#options.send(to, { messages, leaseGuardMs })
       },
       sendSnapshot: (message) => this.#options.sendSnapshot(message),
       apply: (entries) => this.#applyLater(() => this.#apply(entries)),

@@ -194,7 +194,6 @@ class LeaseRun {
         return void (this.#idleHosts.delete(id) || this.#idleHosts.add(id))
       case 'recall':
         return cluster.send(id, this.#anyNode().id, {
-          group: GROUP,
           messages: [],
           lease: { kind: 'recall', value: {} },
         })

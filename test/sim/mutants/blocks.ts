@@ -5,7 +5,7 @@ import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 const STORE = 'pages/src/block-store.ts'
 const COLLECTOR = 'pages/src/garbage-collector.ts'
 const ROOT_WRITER = 'pages/src/root-writer.ts'
-const GROUP_WRITER = 'storage/src/group-writer.ts'
+const GROUP_WRITER = 'storage/src/superblock-writer.ts'
 const DIFF = 'node/src/replica/snapshot/page-diff.ts'
 const INSTALLS = 'storage/src/snapshots/snapshot-installs.ts'
 const DAMAGE = 'node/src/replica/integrity/locate-disk-damage.ts'
@@ -35,7 +35,7 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
         '    this.#retained?.[Symbol.dispose]()\n    this.#retained = this.#blocks.retain(roots.values())\n    const checkpoint = { index,',
       ],
       [
-        'storage/src/group-storage.ts',
+        'storage/src/replica-storage.ts',
         'const roots = await writer.persist()\n',
         'const roots = await writer.persist()\n        writer[Symbol.dispose]()\n',
       ],

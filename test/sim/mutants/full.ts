@@ -27,9 +27,9 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'const SYNCED = { sync: false }',
   ],
   'log segments are deleted while they are needed': [
-    'storage/src/node-storage.ts',
-    'Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment))',
-    'lastSegment',
+    'storage/src/replica-storage.ts',
+    'Math.min(journal.lastSegment, needed)',
+    'Math.max(journal.lastSegment, Math.min(needed, 0))',
   ],
   'a duplicate of a request in flight is executed again': [
     WRITES,
@@ -238,7 +238,7 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     "pinned: new Promise<void>((resolve) => void this.#options.clock.setTimer(1, resolve))\n        .then(() => sql.request({ kind: 'pinDatabases', pin }, 'pinned')),\n",
   ],
   'a log record is not shortened by a conflict inside it': [
-    'storage/src/log/group-log.ts',
+    'storage/src/log/durable-log.ts',
     'readEntries(bytes, location.lastIndex)',
     'readEntries(bytes, Infinity)',
   ],
@@ -263,7 +263,7 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'await writer.write(bytes).catch(() => undefined)\n',
   ],
   'a log that conflicts with the installed snapshot is kept': [
-    'storage/src/group-storage.ts',
+    'storage/src/replica-storage.ts',
     'const keepsLog = index <= this.lastIndex() && this.term(index) === term\n',
     'const keepsLog = index <= this.lastIndex()\n',
   ],

@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises'
 
 import type { BlockLevel, PageMap, PageWrite } from '@quorumlite/pages'
 import {
-  type GroupStorage,
+  type ReplicaStorage,
   type NodeStorage,
   inspectStorage,
   journalDirectory,
@@ -43,16 +43,16 @@ async function expectFilled(map: PageMap, fill: number, count = PAGES): Promise<
   expect((await contentOf(map)).map(([, byte]) => byte)).toEqual(Array(count).fill(fill))
 }
 
-async function expectCheckpoint(group: GroupStorage, fill: number, count = PAGES): Promise<void> {
+async function expectCheckpoint(group: ReplicaStorage, fill: number, count = PAGES): Promise<void> {
   expect((await pagesOf(group, 1)).map(([, byte]) => byte)).toEqual(Array(count).fill(fill))
 }
 
-async function open(disk: SimulatedDisk): Promise<GroupStorage> {
-  return (await openStorage({ ...disk.open(), fanOut: 2 })).group(GROUP)
+async function open(disk: SimulatedDisk): Promise<ReplicaStorage> {
+  return (await openStorage({ ...disk.open(), fanOut: 2 })).replica
 }
 
 /** The checkpoint has pages that are filled with 1. */
-async function prepare(count = PAGES): Promise<{ disk: SimulatedDisk; group: GroupStorage }> {
+async function prepare(count = PAGES): Promise<{ disk: SimulatedDisk; group: ReplicaStorage }> {
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const group = await open(disk)
   await group.append({ entries: entriesOf(1, 1, 1) })
@@ -60,26 +60,26 @@ async function prepare(count = PAGES): Promise<{ disk: SimulatedDisk; group: Gro
   return { disk, group }
 }
 
-function restart(disk: SimulatedDisk): Promise<GroupStorage> {
+function restart(disk: SimulatedDisk): Promise<ReplicaStorage> {
   disk.crash('all')
   return open(disk)
 }
 
-async function suspend(group: GroupStorage, pages: readonly PageWrite[]): Promise<void> {
+async function suspend(group: ReplicaStorage, pages: readonly PageWrite[]): Promise<void> {
   const staging = await group.beginInstall()
   await staging.putPages(pages, { through: pages.at(-1)!, index: 9 })
   await staging.suspend()
 }
 
 /** Runs only the passes that are due. */
-async function collectDue(group: GroupStorage): Promise<void> {
+async function collectDue(group: ReplicaStorage): Promise<void> {
   while (await group.collectGarbage());
 }
 
 const REPLACEMENTS = {
-  checkpoint: (group: GroupStorage, pages: readonly PageWrite[]) =>
+  checkpoint: (group: ReplicaStorage, pages: readonly PageWrite[]) =>
     writeCheckpoint(group, CHECKPOINT, pages),
-  snapshot: async (group: GroupStorage, pages: readonly PageWrite[]) => {
+  snapshot: async (group: ReplicaStorage, pages: readonly PageWrite[]) => {
     const staging = await group.beginInstall()
     await staging.putPages(pages)
     await staging.finish(CHECKPOINT)
@@ -163,7 +163,7 @@ it('a start continues above the blocks of an unfinished checkpoint', async () =>
 })
 
 describe('a pass keeps, until they are released,', () => {
-  async function replaceAndCollect(group: GroupStorage): Promise<void> {
+  async function replaceAndCollect(group: ReplicaStorage): Promise<void> {
     await writeCheckpoint(group, CHECKPOINT, filled(9))
     await collectAll(group)
     await expectCheckpoint(group, 9)
@@ -217,7 +217,7 @@ it('a pass deletes no block of a checkpoint that begins or ends at any of its st
   for (const beginsBefore of [true, false]) {
     for (let steps = 1, isRunning = true; isRunning; steps++) {
       const { group } = await prepare()
-      const begin = async (): Promise<ReturnType<GroupStorage['beginCheckpoint']>> => {
+      const begin = async (): Promise<ReturnType<ReplicaStorage['beginCheckpoint']>> => {
         const writer = group.beginCheckpoint(1)
         await writer.write(filled(2, 70))
         return writer
@@ -260,7 +260,7 @@ it('a pass continues behind keys that cannot be listed', async () => {
   const { disk } = await prepare(200)
   disk.crash()
   const parts = disk.open()
-  const group = (await openStorage(parts)).group(GROUP)
+  const group = (await openStorage(parts)).replica
   const replaced = storedBlocks(disk)
   await writeCheckpoint(group, CHECKPOINT, filled(2, 200))
   const keys = parts.blocks.keys.bind(parts.blocks)
@@ -284,12 +284,12 @@ it('pages are corrupt if the index of their table points beyond its end', async 
   // What LevelDB reports then, if it has mapped the table into memory.
   const error = new Error('IO error: blocks/000005.ldb: Invalid argument')
   parts.blocks.getMany = () => Promise.reject(Object.assign(error, { code: 'LEVEL_IO_ERROR' }))
-  const { corrupt } = await storage.group(GROUP).inspectPages(undefined, 1)
+  const { corrupt } = await storage.replica.inspectPages(undefined, 1)
   expect(corrupt).toEqual([{ database: 1, pgno: 0 }])
 })
 
 describe('a pass is due', () => {
-  async function garbageOf(group: GroupStorage, disk: SimulatedDisk): Promise<number> {
+  async function garbageOf(group: ReplicaStorage, disk: SimulatedDisk): Promise<number> {
     await collectDue(group)
     using pinned = group.pinCheckpoint()!
     return storedBlocks(disk).length - (await reachableBlocks([pinned.mapOf(1)])).length
@@ -350,7 +350,7 @@ describe('with LevelDB', () => {
   async function create(): Promise<{
     location: string
     storage: NodeStorage
-    group: GroupStorage
+    group: ReplicaStorage
   }> {
     const directory = await temporaryDirectory()
     const { location } = directory
@@ -359,13 +359,13 @@ describe('with LevelDB', () => {
       await storage.close()
       await directory[Symbol.asyncDispose]()
     })
-    const group = storage.group(GROUP)
+    const group = storage.replica
     await group.append({ entries: entriesOf(1, 1, 1) })
     return { location, storage, group }
   }
 
   /** Leaves the pages in a table. */
-  async function writeTable(group: GroupStorage, pages: readonly PageWrite[]): Promise<void> {
+  async function writeTable(group: ReplicaStorage, pages: readonly PageWrite[]): Promise<void> {
     await writeCheckpoint(group, CHECKPOINT, noise(1, 1))
     await writeCheckpoint(group, CHECKPOINT, pages)
     await collectAll(group)
@@ -401,7 +401,7 @@ describe('with LevelDB', () => {
     const [table] = await filesOf(join(location, 'blocks'), /\.ldb$/)
     await flipBit(table!, (await readFile(table!)).indexOf(pages[1]!.data!) + 100, 3)
     await using second = await openStorage({ location })
-    const damaged = second.group(GROUP)
+    const damaged = second.replica
     expect((await damaged.inspectPages(undefined, 10)).corrupt).toEqual([{ database: 1, pgno: 2 }])
     await writeCheckpoint(damaged, CHECKPOINT, [pages[1]!])
     await collectAll(damaged)
@@ -435,7 +435,7 @@ describe('with LevelDB', () => {
     await writeFile(table!, bytes)
     const read = async (): Promise<unknown> => {
       await using second = await openStorage({ location })
-      return await pagesOf(second.group(GROUP), 1)
+      return await pagesOf(second.replica, 1)
     }
     await expect(read()).rejects.toMatchObject({ code: 'STORAGE_DAMAGED' })
   })
@@ -453,7 +453,7 @@ describe('with LevelDB', () => {
     const [level, blocks] = [location, join(location, 'blocks')].map(openLevelDirectory)
     const files = journalDirectory(join(location, 'journal'))
     await using second = await openStorage({ level: level!, blocks: blocks!, files })
-    const damaged = second.group(GROUP)
+    const damaged = second.replica
     await writeCheckpoint(damaged, CHECKPOINT, noise(1, 10))
     await collectAll(damaged)
     // As LevelDB does by itself, sooner or later.

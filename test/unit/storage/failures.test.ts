@@ -15,7 +15,7 @@ import { IDENTITY } from './life.ts'
 import { entry, GROUP, pageKey, pageWrite } from './model.ts'
 
 async function withEntries(storage: NodeStorage): Promise<void> {
-  const group = storage.group(GROUP)
+  const group = storage.replica
   await group.append({
     hardState: { term: 1, vote: 1, commit: 1 },
     entries: [entry(1, 1, 0), entry(2, 1, 0)],
@@ -36,7 +36,7 @@ describe('a failed sync', () => {
       const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
       const storage = await openStorage({ ...disk.open() })
       await withEntries(storage)
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const { syncs, writes } = disk.counters
       disk.failNextSync(fault)
       // Some of these wait when the write fails, the others begin later.
@@ -48,10 +48,7 @@ describe('a failed sync', () => {
           writeCheckpoint(group, checkpointAt(1, 1)),
         ],
         'the blocks': () => [checkpoint(), checkpoint()],
-        'the journal': () => [
-          group.append({ entries: [entry(3, 1, 0)] }),
-          storage.group(2).append({ entries: [entry(1, 1, 0)] }),
-        ],
+        'the journal': () => [group.append({ entries: [entry(3, 1, 0)] })],
       }
       const outcomes = await Promise.allSettled(calls[of]())
       const { failed } = storage
@@ -78,7 +75,7 @@ describe('a failed sync', () => {
       expect(disk.counters.writes).toBe(writes + 1)
       disk.crash('all')
       const recovered = await openStorage({ ...disk.open() })
-      expect(recovered.group(GROUP).lastIndex()).toBe(2)
+      expect(recovered.replica.lastIndex()).toBe(2)
       expect(recovered.failed).toBeUndefined()
       await recovered.close()
     },
@@ -88,7 +85,7 @@ describe('a failed sync', () => {
     const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
     const storage = await openStorage({ ...disk.open() })
     await withEntries(storage)
-    const group = storage.group(GROUP)
+    const group = storage.replica
     disk.failNextSync('EIO')
     await collectAll(group)
     expect(storage.failed).toMatchObject({ code: 'NODE_FAILED' })
@@ -114,10 +111,10 @@ describe('a directory', () => {
       code: 'STORAGE_LOCKED',
       message: expect.stringContaining(location) as unknown,
     })
-    await storage.group(GROUP).append({ entries: [entry(3, 1, 0)] })
+    await storage.replica.append({ entries: [entry(3, 1, 0)] })
     await storage.close()
     const again = await openStorage({ location })
-    expect(again.group(GROUP).lastIndex()).toBe(3)
+    expect(again.replica.lastIndex()).toBe(3)
     await again.close()
   })
 
@@ -159,7 +156,7 @@ it.skipIf(!isRoot)(
     try {
       const location = join(mounted, 'data')
       const storage = await openStorage({ location })
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const data = Uint8Array.from({ length: 100_000 }, (_, i) => (i * 31 + (i >> 8)) % 256)
       let acknowledged = 0
       let failure: unknown
@@ -179,8 +176,8 @@ it.skipIf(!isRoot)(
       await storage.close()
       expect(spawnSync('mount', ['-o', 'remount,size=64m', mounted]).status).toBe(0)
       const recovered = await openStorage({ location })
-      expect(recovered.group(GROUP).lastIndex()).toBeGreaterThanOrEqual(acknowledged)
-      expect(recovered.group(GROUP).entries(1, 2, 1)[0]?.data.length).toBe(data.length)
+      expect(recovered.replica.lastIndex()).toBeGreaterThanOrEqual(acknowledged)
+      expect(recovered.replica.entries(1, 2, 1)[0]?.data.length).toBe(data.length)
       await recovered.close()
     } finally {
       spawnSync('umount', [mounted])

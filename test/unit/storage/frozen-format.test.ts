@@ -23,7 +23,7 @@ it('every kind of row and block has the bytes of format 5', async () => {
   const random = { bytes: (count: number): Uint8Array => new Uint8Array(count).fill(7) }
   const storage = await openStorage({ ...disk.open(), random })
   await liveThrough(storage)
-  const staging = await storage.group(GROUP).beginInstall({ merge: true })
+  const staging = await storage.replica.beginInstall({ merge: true })
   const through = { database: 1, pgno: 2 }
   await staging.putPages([pageWrite(pageKey(1, 1), 9), pageWrite(pageKey(1, 2), undefined)], {
     through,

@@ -11,7 +11,7 @@ test('a hung disk holds three threads of the pool at most, and all operations en
   const schedule = (resume: () => void): void => void (hung ? hung.push(resume) : resume())
   const disk = createSimulatedDisk({ random: { next: () => 0 }, schedule })
   await using storage = await openStorage(disk.open())
-  const group = storage.group(1)
+  const group = storage.replica
   const page = { pgno: 1, data: new Uint8Array(4096), hash: new Uint8Array(8) }
   await group.append({ entries: entriesOf(1, 1, 1) })
   await writeCheckpoint(

@@ -89,7 +89,7 @@ export async function verifyLife(location: string, model: Model): Promise<void> 
   const storage = await openStorage({ location })
   try {
     assert.deepEqual(storage.identity, IDENTITY)
-    await verifyGroup(storage.group(GROUP), model)
+    await verifyGroup(storage.replica, model)
   } finally {
     await storage.close()
   }

@@ -23,7 +23,7 @@ async function keptInMemory(
   const disk = createDisk()
   const options = logCacheBytes ? { logCacheBytes } : {}
   const storage = await openStorage({ ...disk.open(), ...options })
-  const group = storage.group(GROUP)
+  const group = storage.replica
   for (let index = 1; index <= count; index++) {
     await group.append({ entries: [{ ...entry(index, 1, 0), data: new Uint8Array(entryBytes) }] })
   }
@@ -57,7 +57,7 @@ it('of small entries 256 KiB are kept in memory, of larger ones the latest 8', a
 it('the last record stays in memory, even if it is large', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open(), logCacheBytes: 0 })
-  const group = storage.group(GROUP)
+  const group = storage.replica
   await group.append({ entries: [entry(1, 1, 0)] })
   await group.append({ entries: [{ ...entry(2, 1, 0), data: new Uint8Array(100_000) }] })
   wipeJournal(disk)
@@ -68,7 +68,7 @@ it('the last record stays in memory, even if it is large', async () => {
 
 it('large entries that were read stay valid when their records leave the cache', async () => {
   const storage = await openStorage({ ...createDisk().open(), logCacheBytes: 100_000 })
-  const group = storage.group(GROUP)
+  const group = storage.replica
   const dataOf = (index: number): Uint8Array => new Uint8Array(40_000).fill(index)
   const read: Uint8Array[] = []
   for (let index = 1; index <= 5; index++) {

@@ -6,7 +6,7 @@ type Range = readonly [first: number, last: number]
 
 /** Replays one record for each range. The superblock was written after all of them, at entry 6. */
 function replay(...ranges: Range[]): number {
-  const log = new LogReplay(1, { ...EMPTY_SUPERBLOCK, lastIndex: 6, journalRecord: ranges.length })
+  const log = new LogReplay({ ...EMPTY_SUPERBLOCK, lastIndex: 6, journalRecord: ranges.length })
   for (const [i, [firstIndex, lastIndex]] of ranges.entries()) {
     const terms = [{ startIndex: firstIndex, term: 1 }]
     const record = { number: i + 1, generation: 0, firstIndex, lastIndex, terms }
@@ -19,7 +19,7 @@ test('a log that lacks entries at its start, in its middle or at its end is refu
   const missing = (index: number): unknown =>
     expect.objectContaining({
       code: 'STORAGE_DAMAGED',
-      message: expect.stringMatching(`the log of group 1 .*entry ${index} is missing`),
+      message: expect.stringMatching(`the log .*entry ${index} is missing`),
     })
   expect(replay([1, 2], [3, 4], [5, 6])).toBe(6)
   expect(() => replay([3, 4], [5, 6])).toThrow(missing(1))

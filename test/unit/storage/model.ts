@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 
 import type { PageMap, PageWrite } from '@quorumlite/pages'
 import type { Entry, HardState } from '@quorumlite/raft'
-import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { ReplicaStorage, NodeStorage } from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 
 import { collectAll } from '../../conformance/storage-fixtures.ts'
@@ -96,7 +96,7 @@ export function pageWrite(key: string, fill: number | undefined): PageWrite {
   }
 }
 
-export async function pagesOf(group: GroupStorage): Promise<Map<string, number>> {
+export async function pagesOf(group: ReplicaStorage): Promise<Map<string, number>> {
   const pages = new Map<string, number>()
   for (const database of group.databasesWithPages()) {
     for await (const batch of group.readPages(database)) {
@@ -127,7 +127,7 @@ export async function pagesIn(maps: PageMaps): Promise<Pages> {
 }
 
 /** Collects garbage in a storage without pins and writers, and throws if any is left. */
-export async function verifyCollection(group: GroupStorage, disk: SimulatedDisk): Promise<void> {
+export async function verifyCollection(group: ReplicaStorage, disk: SimulatedDisk): Promise<void> {
   await collectAll(group)
   using pinned = group.pinCheckpoint()
   const staging = await group.resumeInstall()
@@ -143,7 +143,7 @@ export async function verifyCollection(group: GroupStorage, disk: SimulatedDisk)
  * after it. Returns the state.
  */
 export async function verifyGroup(
-  group: GroupStorage,
+  group: ReplicaStorage,
   before: Model,
   interrupted?: Operation,
 ): Promise<Model> {
@@ -179,7 +179,7 @@ export async function verifyGroup(
   )
 }
 
-function verifyPosition(group: GroupStorage, model: Model): void {
+function verifyPosition(group: ReplicaStorage, model: Model): void {
   const { term, vote } = group.initialState().hardState
   const { checkpoint } = group
   const found = {

@@ -51,7 +51,7 @@ export function append(model: Model, from: number, count: number, salt: number):
   const kept = model.entries.slice(0, from - model.compactedIndex - 1)
   return {
     name: `append ${from}..${from + count - 1} of term ${term}`,
-    run: (storage) => storage.group(GROUP).append({ hardState, entries }),
+    run: (storage) => storage.replica.append({ hardState, entries }),
     after: { ...model, hardState, durableCommit: hardState.commit, entries: [...kept, ...entries] },
   }
 }
@@ -64,7 +64,7 @@ export function vote(model: Model, candidate: number): Operation {
   }
   return {
     name: `vote for ${candidate} in term ${hardState.term}`,
-    run: (storage) => storage.group(GROUP).append({ hardState }),
+    run: (storage) => storage.replica.append({ hardState }),
     after: { ...model, hardState, durableCommit: hardState.commit },
   }
 }
@@ -73,7 +73,7 @@ export function commit(model: Model, index: number): Operation {
   const hardState = { ...model.hardState, commit: index }
   return {
     name: `commit ${index}`,
-    run: (storage) => storage.group(GROUP).append({ hardState }),
+    run: (storage) => storage.replica.append({ hardState }),
     after: { ...model, hardState },
   }
 }
@@ -84,7 +84,7 @@ export function beginCheckpoint(model: Model, index: number): Operation {
     name: `begin a checkpoint at ${index}`,
     async run(storage) {
       writers.get(storage)?.[Symbol.dispose]()
-      writers.set(storage, storage.group(GROUP).beginCheckpoint(index))
+      writers.set(storage, storage.replica.beginCheckpoint(index))
     },
     after: { ...model, unfinished: { index, pages: model.pages } },
   }
@@ -134,7 +134,7 @@ export function pin(model: Model): Operation {
   return {
     name: 'pin the checkpoint',
     async run(storage) {
-      pins.set(storage, [...(pins.get(storage) ?? []), storage.group(GROUP).pinCheckpoint()!])
+      pins.set(storage, [...(pins.get(storage) ?? []), storage.replica.pinCheckpoint()!])
     },
     after: { ...model, pinned: [...model.pinned, model.pages] },
   }
@@ -155,7 +155,7 @@ export function collect(model: Model, steps: number): Operation {
   return {
     name: `collect garbage for ${steps} steps`,
     async run(storage) {
-      const group = storage.group(GROUP)
+      const group = storage.replica
       group.requestCollection()
       for (let left = steps; left > 0 && (await group.collectGarbage()); left--);
       if (storage.failed) throw storage.failed
@@ -176,7 +176,7 @@ export function compact(model: Model, through: number): Operation {
         }
   return {
     name: `compact through ${through}`,
-    run: (storage) => storage.group(GROUP).compact(through),
+    run: (storage) => storage.replica.compact(through),
     after,
   }
 }
@@ -192,7 +192,7 @@ export function install(model: Model, index: number, term: number, salt: number)
   return {
     name: `install a snapshot at ${index}`,
     async run(storage) {
-      const staging = await storage.group(GROUP).beginInstall()
+      const staging = await storage.replica.beginInstall()
       const writes = [...pages].map(([key, fill]) => pageWrite(key, fill))
       await staging.putPages(writes.slice(0, 2))
       await staging.putPages(writes.slice(2))
@@ -231,7 +231,7 @@ export function installChanges(
   return {
     name: `install the changes of a snapshot at ${index}`,
     async run(storage) {
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const staging = await group.beginInstall({ merge: true })
       const writes = writesOf(changes)
       const half = Math.ceil(writes.length / 2)
@@ -258,7 +258,7 @@ export function suspendInstall(model: Model, index: number, changes: Changes): O
   return {
     name: `stage a snapshot at ${index} and suspend it`,
     async run(storage) {
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const staging = (await group.resumeInstall()) ?? (await group.beginInstall({ merge }))
       await staging.putPages(writesOf(changes), { through: { database: 9, pgno: 1 }, index })
       await staging.suspend()
@@ -273,7 +273,7 @@ export function installSuspended(model: Model, index: number, term: number): Ope
   return {
     name: `install the suspended snapshot at ${index}`,
     async run(storage) {
-      const staging = await storage.group(GROUP).resumeInstall()
+      const staging = await storage.replica.resumeInstall()
       await staging!.finish(encoded(after.checkpoint!), after.hardState)
       writers.get(storage)?.[Symbol.dispose]()
     },
@@ -285,7 +285,7 @@ export function abandonInstall(model: Model, salt: number): Operation {
   return {
     name: 'stage a snapshot and abort it',
     async run(storage) {
-      const staging = await storage.group(GROUP).beginInstall()
+      const staging = await storage.replica.beginInstall()
       await staging.putPages([pageWrite(pageKey(7, 1), salt % 256), pageWrite(pageKey(7, 2), 1)])
       await staging.abort()
     },

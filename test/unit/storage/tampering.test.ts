@@ -25,7 +25,7 @@ async function lived(): Promise<{ disk: SimulatedDisk }> {
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const storage = await openStorage({ ...disk.open() })
   await liveThrough(storage)
-  await collectAll(storage.group(GROUP))
+  await collectAll(storage.replica)
   await storage.close()
   return { disk }
 }
@@ -50,7 +50,7 @@ async function keysOf(level: StorageLevel, prefix: readonly number[]): Promise<U
 async function readAll(disk: SimulatedDisk): Promise<void> {
   const storage = await openStorage({ ...disk.open(), logCacheBytes: 0 })
   try {
-    const group = storage.group(GROUP)
+    const group = storage.replica
     await pagesOf(group)
     group.entries(group.firstIndex(), group.lastIndex() + 1, Number.MAX_SAFE_INTEGER)
   } finally {
@@ -70,8 +70,8 @@ function refusal(message: RegExp): object {
 describe('the checksum of a value includes its key and detects', () => {
   const names: Record<keyof typeof ROWS, RegExp> = {
     directory: /^the directory row is corrupt/,
-    superblock: /^the superblock of group 1 is corrupt/,
-    checkpoint: /^the checkpoint of group 1 is corrupt/,
+    superblock: /^the superblock is corrupt/,
+    checkpoint: /^the checkpoint is corrupt/,
     write: /^write number row \d+ is corrupt/,
   }
 
@@ -216,15 +216,13 @@ describe('an older version of a row', () => {
   })
 
   it('the superblock', async () => {
-    const disk = await replaced(ROWS.superblock, (storage) => storage.group(GROUP).compact(12))
-    await expect(readAll(disk)).rejects.toMatchObject(
-      refusal(/^the superblock of group 1 .* from write/),
-    )
+    const disk = await replaced(ROWS.superblock, (storage) => storage.replica.compact(12))
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the superblock .* from write/))
   })
 
   it('the checkpoint', async () => {
     const disk = await replaced(ROWS.checkpoint, async (storage) => {
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const { index, term, confState } = group.checkpoint as NonNullable<typeof group.checkpoint>
       await writeCheckpoint(group, { index, term, confState, state: Uint8Array.of(1) })
     })

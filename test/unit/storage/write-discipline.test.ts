@@ -62,7 +62,7 @@ it('every write to LevelDB is one synced batch, and none overlaps another', asyn
   const blocks = new RecordingLevel(join(directory.location, 'blocks'))
   const storage = await openStorage({ level, blocks, files: await journalIn(directory.location) })
   const model = await liveThrough(storage)
-  const group = storage.group(GROUP)
+  const group = storage.replica
   const pages = Array.from({ length: 5000 }, (_, i) => pageWrite(pageKey(3, i + 1), 1))
   // A checkpoint, an identity, an append and a collection run concurrently.
   await Promise.all([
@@ -99,7 +99,7 @@ it('many and compressed tables pass the inspection, unless one has a flipped bit
   await using directory = await temporaryDirectory()
   const location = join(directory.location, 'data')
   const storage = await openStorage({ location })
-  const group = storage.group(GROUP)
+  const group = storage.replica
   await liveThrough(storage)
   using writer = group.beginCheckpoint(20)
   for (let batch = 0; batch < 6; batch++) {
@@ -125,7 +125,7 @@ it('many and compressed tables pass the inspection, unless one has a flipped bit
   )
   const again = await openStorage({ location })
   let count = 0
-  for await (const batch of again.group(GROUP).readPages(4)) count += batch.length
+  for await (const batch of again.replica.readPages(4)) count += batch.length
   expect(count).toBe(6000)
   await again.close()
   expect((await inspectStorage(location)).findings).toEqual([])

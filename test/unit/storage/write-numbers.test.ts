@@ -14,7 +14,7 @@ const WRITE_RING = 32_768
 it('the ring wraps around, has a bounded size, and still detects a missing write', async () => {
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const storage = await openStorage({ ...disk.open() })
-  const quiet = storage.group(GROUP)
+  const quiet = storage.replica
   await quiet.append({ entries: [entry(1, 1, 0)] })
   await writeCheckpoint(quiet, checkpointAt(1, 1))
   const writes = WRITE_RING + 100
@@ -23,7 +23,7 @@ it('the ring wraps around, has a bounded size, and still detects a missing write
 
   // A group whose last write number was overwritten in the ring is accepted.
   const again = await openStorage({ ...disk.open() })
-  expect(again.group(GROUP).checkpoint?.index).toBe(1)
+  expect(again.replica.checkpoint?.index).toBe(1)
   await again.close()
 
   const level = disk.openLevel()

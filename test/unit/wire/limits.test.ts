@@ -77,7 +77,7 @@ describe('limits', () => {
   })
 
   test('allow the largest message as a frame', () => {
-    const frame = encodeRaftFrame({ group: largest, messages: [largestMessage] })
+    const frame = encodeRaftFrame({ messages: [largestMessage] })
     expect(frame.length).toBeLessThanOrEqual(FRAME_BYTES_MAX)
     expect(decodeRaftFrame(frame).messages.map(shape)).toEqual([shape(largestMessage)])
   })
@@ -86,21 +86,18 @@ describe('limits', () => {
     const messages = Array.from({ length: 6 }, () => largestMessage)
     const small = createMessage(MessageType.heartbeat, 1, 2, 1)
     const sent = [small, ...messages, small, small]
-    const frames = encodeRaftFrames({ group: 3, messages: sent })
+    const frames = encodeRaftFrames({ messages: sent })
     expect(frames).toHaveLength(messages.length + 1)
     for (const frame of frames) expect(frame.length).toBeLessThanOrEqual(PEER_QUEUE_BYTES_MAX)
     const received = frames.map((frame) => decodeRaftFrame(frame))
-    expect(received.every(({ group }) => group === 3)).toBe(true)
     expect(received.flatMap((frame) => frame.messages.map(shape))).toEqual(sent.map(shape))
   })
 
   test('allow messages to share a frame until it is full', () => {
     const small = createMessage(MessageType.heartbeat, 1, 2, 1)
     const messages = Array.from({ length: 100 }, () => small)
-    expect(encodeRaftFrames({ group: 1, messages })).toEqual([
-      encodeRaftFrame({ group: 1, messages }),
-    ])
-    expect(encodeRaftFrames({ group: 1, messages: [] })).toEqual([])
+    expect(encodeRaftFrames({ messages })).toEqual([encodeRaftFrame({ messages })])
+    expect(encodeRaftFrames({ messages: [] })).toEqual([])
   })
 
   test('allow the longest statement with the largest value as an upload', () => {
@@ -117,7 +114,6 @@ describe('limits', () => {
     expect(parameters.cells.length).toBe(INLINE_PARAMETERS_BYTES_MAX)
     const request = encodeClientRequest({
       id: largest,
-      group: largest,
       timeoutMs: largest,
       body: {
         kind: 'step',
@@ -144,7 +140,7 @@ describe('limits', () => {
         value: encodeWrite({ database: 'main', statements, foreignKeysOff: false }),
       },
     } as const
-    const request = { id: 1, group: 1, timeoutMs: 0, body: { kind: 'write', value } } as const
+    const request = { id: 1, timeoutMs: 0, body: { kind: 'write', value } } as const
     expect(decodeClientRequest(encodeClientRequest(request))).toEqual(request)
   })
 })

@@ -93,7 +93,6 @@ describe('a truncated message', () => {
 test('an export without a credit window is refused', () => {
   const request = referenceEncode('ClientRequest', {
     id: 1,
-    group: 1,
     export: { database: 'main' },
   })
   expect(refusal(() => decodeClientRequest(request)).message).toMatch(/window/)
@@ -136,7 +135,7 @@ describe('very many small fields', () => {
 
   test('are accepted in a replicated state, which has all sessions of the cluster', () => {
     const state = referenceEncode('ReplicatedState', {
-      format: 5,
+      format: 6,
       confState: {},
       removedNodes: Array.from({ length: MANY }, () => 1),
     })
@@ -215,7 +214,7 @@ describe('invalid messages', () => {
       () =>
         decodeReplicatedState(
           referenceEncode('ReplicatedState', {
-            format: 5,
+            format: 6,
             confState: {},
             databases: [{ checksum: new Uint8Array(7) }],
           }),
@@ -261,8 +260,8 @@ describe('invalid messages', () => {
     ['MemberChange', { member: {}, roleChanges }, 'role'],
     ['NodeDescription', { phase: 'member' }, 'self is missing'],
     ['NodeDescription', { phase: 'x', self: {} }, 'phase'],
-    ['ReplicatedState', { format: 5 }, 'configuration'],
-    ['ReplicatedState', { format: 5, confState: {}, roleChanges }, 'role'],
+    ['ReplicatedState', { format: 6 }, 'configuration'],
+    ['ReplicatedState', { format: 6, confState: {}, roleChanges }, 'role'],
     ['SnapshotFrame', { begin: {} }, 'metadata is missing'],
   ])('%s %j is refused', (type, message, reason) => {
     const { decode } = CODECS.find(({ name }) => name === type)!
@@ -274,7 +273,7 @@ describe('invalid messages', () => {
   test.each([
     ['an entry without a body', () => decodeEntryPayload(Uint8Array.from([0x08, 0x01]))],
     ['an entry with a body of unknown kind', () => decodeEntryPayload(Uint8Array.from([0x7a, 0]))],
-    ...[2, 7].map((format): [string, () => unknown] => [
+    ...[5, 99].map((format): [string, () => unknown] => [
       `a state of format ${format}`,
       () => decodeReplicatedState(referenceEncode('ReplicatedState', { format, confState: {} })),
     ]),
@@ -283,6 +282,6 @@ describe('invalid messages', () => {
   })
 
   function raftFrame(message: object): Uint8Array {
-    return referenceEncode('RaftFrame', { group: 1, messages: [message] })
+    return referenceEncode('RaftFrame', { messages: [message] })
   }
 })

@@ -15,7 +15,7 @@ function frameOf(lengths: readonly (readonly number[])[], commit = 7): pb.RaftFr
     })),
     commit,
   }))
-  return { group: 1, messages }
+  return { messages }
 }
 
 function expectEncoding(encoded: Uint8Array, frame: pb.RaftFrame): void {

@@ -104,10 +104,10 @@ describe('the codecs', () => {
       fc.property(request, executeBatch, natural, (key, batch, id) => {
         const execute = referenceEncode('ExecuteBatch', batch)
         const write = { request: key, execute }
-        const expected = referenceEncode('ClientRequest', { id, group: 1, timeoutMs: 2, write })
+        const expected = referenceEncode('ClientRequest', { id, timeoutMs: 2, write })
         const operation = { kind: 'execute', value: encodeWrite(batch) } as const
         const body = { kind: 'write', value: { request: key, operation } } as const
-        const encoded = encodeClientRequest({ id, group: 1, timeoutMs: 2, body })
+        const encoded = encodeClientRequest({ id, timeoutMs: 2, body })
         expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
@@ -128,9 +128,9 @@ describe('the codecs', () => {
     fc.assert(
       fc.property(queryRequest, natural, (value, id) => {
         const query = { ...value, consistency: levels.indexOf(value.consistency) }
-        const expected = referenceEncode('ClientRequest', { id, group: 1, timeoutMs: 2, query })
+        const expected = referenceEncode('ClientRequest', { id, timeoutMs: 2, query })
         const body = { kind: 'query', value } as const
-        const encoded = encodeClientRequest({ id, group: 1, timeoutMs: 2, body })
+        const encoded = encodeClientRequest({ id, timeoutMs: 2, body })
         expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
@@ -172,7 +172,7 @@ describe('a field that occurs twice', () => {
   })
 
   test('is replaced by a zero', () => {
-    expect(decodeRaftFrame(Uint8Array.of(8, 5, 8, 0))).toStrictEqual({ group: 0, messages: [] })
+    expect(decodeRaftFrame(Uint8Array.of(8, 5, 8, 0))).toStrictEqual({ messages: [] })
   })
 })
 
@@ -214,7 +214,7 @@ describe('byte fields', () => {
 describe('a Raft message', () => {
   test('has all fields in the order of the Raft package, even if all are absent', () => {
     const empty = createMessage(MessageType.heartbeat, 0, 0, 0)
-    const [decoded] = decodeRaftFrame(encodeRaftFrame({ group: 0, messages: [empty] })).messages
+    const [decoded] = decodeRaftFrame(encodeRaftFrame({ messages: [empty] })).messages
     expect(decoded).toStrictEqual(empty)
     expect(Object.keys(decoded ?? {})).toEqual(Object.keys(empty))
   })
@@ -222,16 +222,16 @@ describe('a Raft message', () => {
   test('cannot be encoded if its entries do not follow its index', () => {
     const entries = [{ index: 7, term: 1, type: 0 as const, data: new Uint8Array(0) }]
     const message = { ...createMessage(MessageType.append, 1, 2, 1), index: 5, entries }
-    expect(() => encodeRaftFrame({ group: 1, messages: [message] })).toThrow(/follow its index/)
+    expect(() => encodeRaftFrame({ messages: [message] })).toThrow(/follow its index/)
   })
 })
 
 describe('numbers that are not safe integers', () => {
   test.each([-1, 1.5, NaN, Infinity, 2 ** 53])('%d is refused by encoders', (id) => {
     const body = { kind: 'status', value: {} } as const
-    expect(() => encodeClientRequest({ id, group: 1, timeoutMs: 0, body })).toThrow(/safe integer/)
+    expect(() => encodeClientRequest({ id, timeoutMs: 0, body })).toThrow(/safe integer/)
     const message = { ...createMessage(MessageType.append, 1, 2, 1), commit: id }
-    expect(() => encodeRaftFrame({ group: 1, messages: [message] })).toThrow(/safe integer/)
+    expect(() => encodeRaftFrame({ messages: [message] })).toThrow(/safe integer/)
   })
 })
 

@@ -42,8 +42,6 @@ interface Identified {
   readonly name: string
 }
 
-/** A cluster has one Raft group for now. */
-export const GROUP = 1
 export const TIMELINE_ID: RegExp = /^[0-9a-f]{32}-[0-9a-f]{32}(-[1-9]\d{0,5})?$/
 /**
  * Each node writes its name into this folder, so that the archiver can tell whether all nodes use
@@ -86,8 +84,8 @@ export class Layout {
     this.timelineId = id.slice(33, 65)
     this.branch = Number(id.slice(66) || 1)
     this.family = this.clusterId.slice(-2 * CLUSTER_FAMILY_BYTES)
-    this.logFolder = `${id}/log/${GROUP}/`
-    this.catalogFolder = `${id}/catalog/${GROUP}/`
+    this.logFolder = `${id}/log/1/`
+    this.catalogFolder = `${id}/catalog/1/`
   }
 
   /** Describes a state of this timeline in the form of the public API. */

@@ -4,7 +4,6 @@ import { isInHistory, type QuorumliteError, type TermStart } from '@quorumlite/w
 import { unlessDamaged } from '../api/archive-error.ts'
 import type { Moment } from '../api/results.ts'
 import { readCatalog, type ClockStep } from '../objects/catalog.ts'
-import { GROUP } from '../objects/object-layout.ts'
 import {
   CLOCK_STEP_MS_MIN,
   clockStepsOf,
@@ -138,7 +137,7 @@ export class LogWriter {
     if (this.#end.index === 0) await this.bridge()
     for (;;) {
       try {
-        const after = { group: GROUP, timelineId, index: this.#read.index, term: 0 }
+        const after = { timelineId, index: this.#read.index, term: 0 }
         const timeoutMs = source.timeoutMs ?? STREAM_TIMEOUT_MS
         const stream = client.commits({ after, timeoutMs, signal })
         let term = this.#termStart

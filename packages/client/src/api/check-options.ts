@@ -109,6 +109,6 @@ export function checkHandle(handle: unknown): void {
 }
 
 function isPosition(position: unknown): boolean {
-  const { group, timelineId, index } = (position ?? {}) as Record<string, unknown>
-  return isCount(group) && isCount(index) && isUint8Array(timelineId)
+  const { timelineId, index } = (position ?? {}) as Record<string, unknown>
+  return isCount(index) && isUint8Array(timelineId)
 }

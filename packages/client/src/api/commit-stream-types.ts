@@ -64,7 +64,7 @@ export interface CommitStream<Event = CommitEvent>
   extends AsyncIterable<Event, undefined>, AsyncDisposable {
   /**
    * The last item of `Catalog.termStarts` on the node that has sent the latest event, at that
-   * moment. Undefined before the first event, before cluster version 4, and in a stream of notices.
+   * moment. Undefined before the first event, and in a stream of notices.
    */
   readonly termStart: TermStart | undefined
   /**

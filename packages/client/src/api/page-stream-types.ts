@@ -87,7 +87,7 @@ export interface Catalog {
   /**
    * The first index and the time of each of the last 256 Raft terms, the oldest first. They tell two
    * histories of one timeline apart, which result if nodes are started from older copies of their
-   * disks. Empty before cluster version 4, and with the option `database`.
+   * disks. Empty with the option `database`.
    */
   readonly termStarts: readonly TermStart[]
   readonly clusterId: Uint8Array

@@ -20,7 +20,6 @@ import {
 import type { ResultMeter } from '../gateway-hooks.ts'
 import {
   CONNECTION_REQUESTS_MAX,
-  GROUP,
   KEEP_ALIVE_MS,
   PROBE_OVERDUE_MS,
   PROBE_TIMEOUT_MS,
@@ -352,7 +351,7 @@ export class NodeConnection {
   }
 
   #sendNow({ id, timeoutMs, body, forwardedFor = '' }: OutgoingRequest): void {
-    const frame = encodeClientRequest({ id, group: GROUP, timeoutMs, forwardedFor, body })
+    const frame = encodeClientRequest({ id, timeoutMs, forwardedFor, body })
     if (this.#channel.send(frame, 'free') || this.#isCongested || !this.isOpen) return
     this.#isCongested = true
     const resume = (): void => {

@@ -62,11 +62,11 @@ export class PositionTracker {
    * frame. The copy is frozen, because results share it with this tracker.
    */
   observe(position: LogPosition): LogPosition {
-    const { group, timelineId, index, term = Infinity } = position
+    const { timelineId, index, term = Infinity } = position
     const latest = this.#latest
     if (latest && isSameTimeline(latest, position)) {
       if (latest.index === index) return latest
-      const observed = Object.freeze({ group, timelineId: latest.timelineId, index })
+      const observed = Object.freeze({ timelineId: latest.timelineId, index })
       if (latest.index < index) {
         this.#latest = observed
         this.#term = term
@@ -76,7 +76,7 @@ export class PositionTracker {
     // This is the first position, or one of a new timeline. Timelines change only in a disaster
     // recovery, and the nodes that answer now have been through it, so their position is the later
     // one.
-    this.#latest = Object.freeze({ group, timelineId: timelineId.slice(), index })
+    this.#latest = Object.freeze({ timelineId: timelineId.slice(), index })
     this.#term = term
     return this.#latest
   }

@@ -15,7 +15,6 @@ import type { ClusterTopology } from '../connections/cluster-topology.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import { formatRows, toRows } from '../encoding/decode-result.ts'
 import type { QueryFormat } from '../encoding/row-assembler.ts'
-import { GROUP } from '../limits.ts'
 
 /** The node in this process. */
 export interface EmbeddedNode {
@@ -87,7 +86,7 @@ export class EmbeddedReads {
       // The caller may change this array, and the compiled statement keeps its own.
       columns: [...columns],
       columnTypes,
-      position: this.#positions.observe({ group: GROUP, timelineId, index }),
+      position: this.#positions.observe({ timelineId, index }),
       nodeId: this.#node.nodeId,
     })
   }
@@ -116,9 +115,7 @@ export class EmbeddedReads {
     if (consistency === 'stale') return maxStalenessMs === Infinity ? 0 : undefined
     const position = options.position ?? this.#positions.latest
     if (!position) return 0
-    return isSameTimeline(position, { group: GROUP, timelineId, index: 0 })
-      ? position.index
-      : undefined
+    return isSameTimeline(position, { timelineId, index: 0 }) ? position.index : undefined
   }
 }
 
@@ -133,6 +130,6 @@ export function toWorkerOptions<Options extends ReadOptions>(
 ): Options {
   const { consistency, readFrom = 'any' } = options
   if (consistency === 'stale') return { ...options, readFrom }
-  const position: LogPosition = { group: GROUP, timelineId, index }
+  const position: LogPosition = { timelineId, index }
   return { ...options, readFrom, consistency: 'session', position }
 }

@@ -280,7 +280,7 @@ export class ReadRequests {
 }
 
 /** The position of a result from a node that has not reported one. */
-const START_OF_LOG: LogPosition = { group: 0, timelineId: new Uint8Array(0), index: 0 }
+const START_OF_LOG: LogPosition = { timelineId: new Uint8Array(0), index: 0 }
 
 /**
  * These codes are retryable for the caller, who can try a shorter read. The driver does not retry

@@ -108,7 +108,7 @@ function readChange(reader: ValueReader, kind: number, table: Table | undefined)
 function toSchemaChange({ sql, tables }: StoredSchemaChange, options: DecodeOptions): SchemaChange {
   return {
     op: 'schema',
-    // The text is cut to safe statements here, because nodes of release 0.3 stored it unchecked.
+    // The text is cut to safe statements here, so that a consumer never depends on a node for that.
     sql: splitSchemaChange(sql)?.join(';\n') ?? '',
     tables: tables.map(({ before, after, addedValue }) => ({
       before: before && toTableInfo(before),

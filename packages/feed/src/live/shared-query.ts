@@ -2,9 +2,7 @@
 //
 // Each run is a linearizable read. So it sees every commit whose notice has arrived before it
 // began, on whichever node it runs, and no result is older than the one before it. A notice that
-// arrives later causes another run. That run is not skipped even if the last result's position
-// covers the notice, because a node of release 0.3 may report a position that is newer than the
-// rows.
+// arrives later causes another run.
 //
 // Only a digest of the rows is kept, so a query that waits takes no memory for them.
 

@@ -371,7 +371,7 @@ export const NO_LONGER_NEEDED: QuorumliteError = new QuorumliteError(
 
 export function notAFleet(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the cluster is not a part of a fleet', {
-    hint: "Give all its nodes the option `fleet`. It needs cluster version 4, which 'quorumlite status' shows.",
+    hint: 'Give all its nodes the option `fleet`.',
   })
 }
 

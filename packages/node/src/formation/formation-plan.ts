@@ -84,7 +84,6 @@ function planEntry(members: readonly FoundNode[], self: Applicant): FormationSte
       `the nodes at ${addressesOf(members)} were recovered separately: keep one timeline, and run 'quorumlite recover --rejoin' on the other nodes`,
     )
   }
-  // A member that joined before release 0.3 has not stored the forks.
   const forks = members.find((member) => member.forks)?.forks
   return { kind: 'join', addresses: members.map(({ address }) => address), timeline, forks }
 }

@@ -2,10 +2,10 @@
 
 import type { Random } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
-import { CLUSTER_VERSION_MIN, formatTooOld, type Member } from '@quorumlite/wire'
+import { formatsOf, type Member } from '@quorumlite/wire'
 import { chooseSpread } from '../replica/membership/role-assignment.ts'
 import { voterTargetFor } from '../replica/membership/role-settings.ts'
-import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
+import { FOUNDING_TERM } from '../replica/replica.ts'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 
@@ -37,12 +37,6 @@ export function createFounding(
   }
 }
 
-/** @throws QuorumliteError FORMAT_VERSION if this release cannot write the first checkpoint */
-export function assertFoundingVersion(version = 0): void {
-  if (version >= CLUSTER_VERSION_MIN) return
-  throw formatTooOld(`the founders of the cluster are below cluster version ${CLUSTER_VERSION_MIN}`)
-}
-
 /**
  * Returns the identity that a founder stores. `self` has to be one of the founders.
  *
@@ -52,7 +46,8 @@ export function toFounderIdentity(
   { clusterId, founders, foundingVersion }: Founding,
   self: Applicant,
 ): NodeIdentity {
-  assertFoundingVersion(foundingVersion)
+  // This throws if the founders have a cluster version that this release cannot write.
+  formatsOf(foundingVersion)
   const { nodeId, peerId } = founders.find((founder) => isSameNode(founder, self))!
   return { nodeId, clusterId, peerId, members: founders, founders, foundingVersion }
 }
@@ -66,8 +61,8 @@ export async function ensureFirstCheckpoint(
   storage: NodeStorage,
   { clusterId, founders, foundingVersion }: NodeIdentity,
 ): Promise<void> {
-  const group = storage.group(FIRST_GROUP)
-  if (!founders || group.checkpoint) return
+  const stored = storage.replica
+  if (!founders || stored.checkpoint) return
   const id = new Uint8Array(Buffer.from(clusterId, 'hex'))
   // The first timeline has the id of the cluster.
   const state = new StateMachine(id, id)
@@ -82,6 +77,6 @@ export async function ensureFirstCheckpoint(
   state.appliedIndex = 1
   state.appliedTerm = term
   const checkpoint = { index: 1, term, confState: state.confState, state: state.encode() }
-  const staging = await group.beginInstall()
+  const staging = await stored.beginInstall()
   await staging.finish(checkpoint, { term, vote: 0, commit: 1 })
 }

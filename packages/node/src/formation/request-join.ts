@@ -7,7 +7,6 @@ import {
   type Joined,
   type JoinRequest,
 } from '@quorumlite/wire'
-import { FIRST_GROUP } from '../replica/replica.ts'
 import { callPeer, toCallFailure, type Caller, type CallFailure } from './peer-call.ts'
 
 export type JoinOutcome =
@@ -27,7 +26,7 @@ export async function requestJoin(
   self: JoinRequest,
 ): Promise<JoinOutcome> {
   const body = { kind: 'join', value: self } as const
-  const request = encodeClientRequest({ id: 1, group: FIRST_GROUP, timeoutMs: 0, body })
+  const request = encodeClientRequest({ id: 1, timeoutMs: 0, body })
   const failures: CallFailure[] = []
   const candidates = new Set(addresses)
   // Nodes of another timeline are not asked. A member of an old timeline may name a leader that was

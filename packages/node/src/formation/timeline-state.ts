@@ -9,7 +9,7 @@ import {
   type TimelineStage,
   type TimelineState,
 } from '@quorumlite/wire'
-import { FIRST_GROUP, TIMELINE_GAP, type Replica } from '../replica/replica.ts'
+import { TIMELINE_GAP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 /**
@@ -17,13 +17,13 @@ import type { StateMachine } from '../replica/state-machine/state-machine.ts'
  * the only voter, it votes for itself before it serves.
  */
 export function awaitsFirstStart(storage: NodeStorage): boolean {
-  const group = storage.group(FIRST_GROUP)
-  const { checkpoint } = group
+  const stored = storage.replica
+  const { checkpoint } = stored
   if (!checkpoint || checkpoint.index < TIMELINE_GAP) return false
   return (
     checkpoint.confState.voters.every((nodeId) => nodeId === storage.identity?.nodeId) &&
-    group.lastIndex() === checkpoint.index &&
-    group.initialState().hardState.vote === 0
+    stored.lastIndex() === checkpoint.index &&
+    stored.initialState().hardState.vote === 0
   )
 }
 
@@ -34,7 +34,7 @@ export function awaitsFirstStart(storage: NodeStorage): boolean {
  */
 export function currentIdentity(storage: NodeStorage): NodeIdentity | undefined {
   const { identity } = storage
-  const { checkpoint } = storage.group(FIRST_GROUP)
+  const { checkpoint } = storage.replica
   if (!identity || !checkpoint || checkpoint.term < TIMELINE_GAP) return identity
   const state = decodeReplicatedState(checkpoint.state)
   const timeline = timelineOf(state)
@@ -80,12 +80,12 @@ export function isUnused({ timeline, recovery }: NodeIdentity, state: StateMachi
 
 /** Describes this member to a node of another timeline. `replica` is undefined while it starts. */
 export function describeTimeline(storage: NodeStorage, replica?: Replica): TimelineState {
-  const group = storage.group(FIRST_GROUP)
-  const index = group.lastIndex()
+  const stored = storage.replica
+  const index = stored.lastIndex()
   return {
     stage: replica ? stageOf(storage.identity!, replica) : 'starting',
     hasLeader: replica !== undefined && replica.raft.leader !== 0,
-    term: group.term(index),
+    term: stored.term(index),
     index,
   }
 }

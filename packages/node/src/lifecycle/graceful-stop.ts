@@ -94,7 +94,7 @@ async function leaveCluster(
   network: PeerNetwork,
   timeoutMs: number,
 ): Promise<QuorumliteError | undefined> {
-  const { nodeId, group, raft, state, clock } = replica
+  const { nodeId, raft, state, clock } = replica
   const { changes, decommission } = replica.membership
   if (replica.members.all().every((member) => member.nodeId === nodeId)) {
     return new QuorumliteError('INVALID_ARGUMENT', 'the last node cannot leave its cluster')
@@ -109,7 +109,7 @@ async function leaveCluster(
     try {
       if (raft.leader === 0) throw notLeader(raft, state)
       if (raft.leader === nodeId) await changes.remove(value)
-      else await requestPeer({ group, network, clock }, raft.leader, { kind: 'removeNode', value })
+      else await requestPeer({ network, clock }, raft.leader, { kind: 'removeNode', value })
       return undefined
     } catch (cause) {
       const error = failureToError(errorToFailure(cause))

@@ -1,7 +1,7 @@
 // Installs a new replicated state in the storage of a stopped node. Recovery and restore both end
 // with this step.
 
-import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
+import type { ReplicaStorage, SnapshotStaging } from '@quorumlite/storage'
 import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 
@@ -40,7 +40,7 @@ export function setOnlyVoter(
  * `state`, and yields how many pages are done.
  */
 export async function installState(
-  storage: GroupStorage,
+  storage: ReplicaStorage,
   state: StateMachine,
   stage: (staging: SnapshotStaging) => AsyncIterable<number>,
   { onProgress, signal }: InstallOptions,

@@ -2,7 +2,7 @@ import assert from 'node:assert'
 import { ConfChangeType, type ConfChange, type ConfState, type Entry } from '@quorumlite/raft'
 import { BlockSet } from '@quorumlite/pages'
 import { PageStoreError, type Engine } from '@quorumlite/sqlite'
-import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
+import type { ReplicaStorage, SnapshotStaging } from '@quorumlite/storage'
 import { decodePayload, StateMachine } from '../replica/state-machine/state-machine.ts'
 import { StagedDatabases } from './staged-databases.ts'
 import { checksumMismatch, damagedDatabase, verifyPages } from './verify-pages.ts'
@@ -26,13 +26,13 @@ const STEPS_PER_REPORT = 256
 export class LogReplay {
   /** The state machine after the last entry that was applied. */
   readonly state: StateMachine
-  readonly #storage: GroupStorage
+  readonly #storage: ReplicaStorage
   /** The page count of each database whose replay begins with its own pages on disk, by id. */
   readonly #pageCounts = new Map<number, number>()
   readonly #steps: Step[] = []
 
   /** The replay keeps only the voters of the Raft configuration in `state` up to date. */
-  constructor(storage: GroupStorage) {
+  constructor(storage: ReplicaStorage) {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
     this.state = StateMachine.decode(storage.checkpoint.state)

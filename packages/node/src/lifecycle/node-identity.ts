@@ -1,18 +1,22 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import { decodeReplicatedState, type Member, QuorumliteError, toPlacement } from '@quorumlite/wire'
+import {
+  decodeReplicatedState,
+  formatsOf,
+  type Member,
+  QuorumliteError,
+  toPlacement,
+} from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { assertNoOtherCluster } from '../formation/recovered-start.ts'
 import { formCluster, type FormationOptions } from '../formation/form-cluster.ts'
 import {
-  assertFoundingVersion,
   createFounding,
   ensureFirstCheckpoint,
   toFounderIdentity,
 } from '../formation/founding-state.ts'
 import { TimelineEndError, wasRemoved } from '../formation/store-end-reason.ts'
 import { awaitsFirstStart } from '../formation/timeline-state.ts'
-import { FIRST_GROUP } from '../replica/replica.ts'
 import { KEY_FILE } from './data-directory.ts'
 
 /**
@@ -22,9 +26,9 @@ import { KEY_FILE } from './data-directory.ts'
  * @throws QuorumliteError FORMAT_VERSION if this release does not support that version
  */
 export function assertReadableState(storage: NodeStorage): void {
-  const { checkpoint } = storage.group(FIRST_GROUP)
+  const { checkpoint } = storage.replica
   if (checkpoint) decodeReplicatedState(checkpoint.state)
-  else if (storage.identity?.founders) assertFoundingVersion(storage.identity.foundingVersion)
+  else if (storage.identity?.founders) formatsOf(storage.identity.foundingVersion ?? 0)
 }
 
 /**

@@ -17,7 +17,7 @@ import { MetricRegistry } from '../monitoring/metric-registry.ts'
 import { SharedLease } from '../replica/leases/shared-lease.ts'
 import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
-import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
+import { type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
@@ -144,7 +144,7 @@ export class NodeServer {
     if (awaitsFirstStart(storage)) {
       const details = {
         clusterId: identity.clusterId,
-        index: storage.group(FIRST_GROUP).lastIndex(),
+        index: storage.replica.lastIndex(),
       }
       onEvent(toLocalAuditEvent(identity.timeline ? 'recover' : 'restore', details))
     }
@@ -162,7 +162,6 @@ export class NodeServer {
     try {
       replica = await openReplica({
         nodeId,
-        group: FIRST_GROUP,
         clock,
         random,
         limits: options.limits,
@@ -171,7 +170,7 @@ export class NodeServer {
         clusterId: self.clusterId,
         sqlPort,
         network,
-        storage: storage.group(FIRST_GROUP),
+        storage: storage.replica,
         disk: storage.disk,
         peers: options.peers,
         size,

@@ -3,13 +3,12 @@ import { BlockSet } from '@quorumlite/pages'
 import { createEngine } from '@quorumlite/sqlite'
 import {
   inspectStorage,
-  type GroupStorage,
+  type ReplicaStorage,
   type InspectionProgress,
   type StorageInspection,
 } from '@quorumlite/storage'
 import { QuorumliteError, decodeEntryPayload, readCommitHeader } from '@quorumlite/wire'
 import { decodeConfChange, EntryType } from '@quorumlite/raft'
-import { FIRST_GROUP } from '../replica/replica.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { STORAGE_DIRECTORY } from './data-directory.ts'
 import { checksumMismatch, verifyPages } from './verify-pages.ts'
@@ -56,9 +55,9 @@ export async function verifyDirectory(
   const inspection = await inspectStorage(joinPath(dataDir, STORAGE_DIRECTORY), {
     ...(onProgress && { onProgress }),
     inspectContent: async (storage, report) => {
-      const group = storage.group(FIRST_GROUP)
-      content.entries = readEntries(group, report)
-      await verifyDatabases(group, content, report, onProgress)
+      const stored = storage.replica
+      content.entries = readEntries(stored, report)
+      await verifyDatabases(stored, content, report, onProgress)
     },
   })
   return { ...inspection, ...content, sound: inspection.findingsTotal === 0 }
@@ -66,11 +65,11 @@ export async function verifyDirectory(
 
 const ENTRIES_BYTES = 8 << 20
 
-function readEntries(group: GroupStorage, report: (error: unknown) => void): number {
-  const end = group.lastIndex() + 1
+function readEntries(stored: ReplicaStorage, report: (error: unknown) => void): number {
+  const end = stored.lastIndex() + 1
   let entries = 0
-  for (let next = group.firstIndex(); next < end;) {
-    const read = group.entries(next, end, ENTRIES_BYTES)
+  for (let next = stored.firstIndex(); next < end;) {
+    const read = stored.entries(next, end, ENTRIES_BYTES)
     for (const { index, type, data } of read) {
       entries += 1
       if (data.length === 0) continue
@@ -98,19 +97,19 @@ function readEntry(type: EntryType, data: Uint8Array): void {
 }
 
 async function verifyDatabases(
-  group: GroupStorage,
+  stored: ReplicaStorage,
   content: { databases: VerifiedDatabase[]; pages: number },
   report: (error: unknown) => void,
   onProgress?: (progress: InspectionProgress) => void,
 ): Promise<void> {
-  const { checkpoint } = group
+  const { checkpoint } = stored
   if (!checkpoint) return
   // This includes drafts, the unnamed databases of large commits: a later log entry may adopt one,
   // so its pages have to be intact.
   const all = StateMachine.decode(checkpoint.state).databases.stored()
   const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
   using engine = await createEngine()
-  using pinned = group.pinCheckpoint()!
+  using pinned = stored.pinCheckpoint()!
   const intact = new BlockSet()
   let done = 0
   for (const database of all) {

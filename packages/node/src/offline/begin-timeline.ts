@@ -17,7 +17,7 @@ import {
   hashContent,
   isUnused,
 } from '../formation/timeline-state.ts'
-import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
+import { TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
@@ -52,8 +52,8 @@ export async function beginTimeline(
 ): Promise<StateMachine> {
   await adoptTimeline(storage)
   const { nodeId, timeline: last, forks = [], recovery, members, end } = storage.identity!
-  const group = storage.group(FIRST_GROUP)
-  const replay = new LogReplay(group)
+  const stored = storage.replica
+  const replay = new LogReplay(stored)
   // If the node has not served since its last recovery, this run replaces that recovery and keeps
   // its timeline number. With a higher number, this node would displace a node that was recovered
   // separately and is serving.
@@ -67,7 +67,7 @@ export async function beginTimeline(
   )
   const state = toTimeline(timeline, replay.state, storage, options)
   const { appliedTerm: term, appliedIndex: index } = replay.state
-  const fork = { timeline: last, term, index, commitIndex: group.initialState().hardState.commit }
+  const fork = { timeline: last, term, index, commitIndex: stored.initialState().hardState.commit }
   // A fork records where a recovery has left the previous timeline. The last one in the list has to
   // describe the log that has the data, so the fork of a timeline without writes is inserted before
   // it.
@@ -86,7 +86,7 @@ export async function beginTimeline(
     },
   })
   const stage = (staging: SnapshotStaging) => replay.stage(staging, engine, state.appliedIndex)
-  await installState(group, state, stage, options)
+  await installState(stored, state, stage, options)
   return state
 }
 

@@ -8,7 +8,6 @@ import {
   type TokenDescription,
 } from '@quorumlite/wire'
 import { currentIdentity, isUnused } from '../formation/timeline-state.ts'
-import { FIRST_GROUP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { LogReplay } from '../lifecycle/log-replay.ts'
 
@@ -70,11 +69,11 @@ export interface RecoveryPlan {
  * the state of a cluster.
  */
 export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivor | undefined {
-  const group = storage.group(FIRST_GROUP)
+  const stored = storage.replica
   const identity = currentIdentity(storage)
-  if (!identity || !group.checkpoint) return undefined
+  if (!identity || !stored.checkpoint) return undefined
   const { nodeId, clusterId, members, forks, end } = identity
-  const { state } = new LogReplay(group)
+  const { state } = new LogReplay(stored)
   // A founder that has received no log entry, such as a spare, has no data to recover.
   if (state.appliedIndex === 1) return undefined
   // The role is taken from the stored members, because the log of a spare may end before the entry
@@ -97,7 +96,7 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
     isUnused: fork !== undefined,
     term: fork?.term ?? state.appliedTerm,
     index: fork?.index ?? state.appliedIndex,
-    commitIndex: fork?.commitIndex ?? group.initialState().hardState.commit,
+    commitIndex: fork?.commitIndex ?? stored.initialState().hardState.commit,
     databases: state.databases.size,
     voters: state.confState.voters.map((id) => ({ nodeId: id, name: nameOf(id) })),
     tokens: state.access.list().tokens.filter((token) => !isJoinToken(token)),

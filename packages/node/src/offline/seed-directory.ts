@@ -13,7 +13,7 @@ import {
   type RoleSettings,
 } from '@quorumlite/wire'
 import { CLUSTER_ID_BYTES } from '../formation/founding-state.ts'
-import { FIRST_GROUP, FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
+import { FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -121,7 +121,7 @@ async function lockUnusedStorage(dataDir: string): Promise<NodeStorage | undefin
   if (!(await readdir(dataDir)).includes(STORAGE_DIRECTORY)) return undefined
   const location = join(dataDir, STORAGE_DIRECTORY)
   const storage = await openStorage({ location }).catch(() => undefined)
-  if (storage && !storage.identity && !storage.group(FIRST_GROUP).checkpoint) return storage
+  if (storage && !storage.identity && !storage.replica.checkpoint) return storage
   await storage?.close()
   throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} has the data of a node`, {
     hint: "Name a new directory, or stop the node and set this data aside with 'quorumlite recover --rejoin'.",
@@ -157,10 +157,9 @@ export async function seedStorage(
   }
   const nodeId = state.members.nextNodeId
   setOnlyVoter(state, { nodeId, peerId, storageId: storage.storageId })
-  const group = storage.group(FIRST_GROUP)
   const content = { ...seed, databases }
   await installState(
-    group,
+    storage.replica,
     state,
     (staging) => stage(staging, content, state.appliedIndex),
     options,

@@ -1,5 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/resolve-limits.ts'
@@ -21,7 +21,7 @@ import type { StateMachine } from './state-machine/state-machine.ts'
 export interface StatusSources {
   readonly raft: RawNode
   readonly state: StateMachine
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly network: PeerNetwork
   readonly checkpointer: Checkpointer
   readonly snapshots: SnapshotExchange

@@ -18,9 +18,6 @@ import type { MemberTable } from './state-machine/member-table.ts'
 import type { StateMachine } from './state-machine/state-machine.ts'
 import type { WriteService } from './writes/write-service.ts'
 
-/** Storage, messages and log positions have a group id. A cluster has one group for now. */
-export const FIRST_GROUP = 1
-
 /** The term of a cluster's first checkpoint. No node is ever the leader in this term. */
 export const FOUNDING_TERM = 1
 
@@ -31,9 +28,8 @@ export const FOUNDING_TERM = 1
  */
 export const TIMELINE_GAP: number = 2 ** 32
 
-/** One Raft group on this node. `openReplica` builds it, the server uses it. */
+/** The member of the Raft cluster on this node. `openReplica` builds it, the server uses it. */
 export interface Replica {
-  readonly group: number
   readonly nodeId: number
   readonly clock: Clock
   readonly limits: NodeLimits

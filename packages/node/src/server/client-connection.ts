@@ -350,8 +350,7 @@ export class ClientConnection implements ActiveClient {
   }
 
   #dispatch(request: ClientRequest, responder: Responder): void {
-    const { id, group, timeoutMs, body } = request
-    if (group !== this.#replica.group) throw unknownGroup(group)
+    const { id, timeoutMs, body } = request
     const { outOfService } = this.#replica
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
     if (this.#isCancelled && BEGINS_WORK.has(body.kind))
@@ -504,8 +503,4 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
 function tooManyRequests(): QuorumliteError {
   const message = `${STREAM_REQUESTS_MAX} requests are in flight on this stream`
   return limitExceeded('TOO_MANY_REQUESTS', 'requestsPerStreamMax', message)
-}
-
-function unknownGroup(group: number): QuorumliteError {
-  return new QuorumliteError('INVALID_ARGUMENT', `there is no group ${group} on this node`)
 }

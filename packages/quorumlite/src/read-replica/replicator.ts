@@ -73,7 +73,7 @@ const FORMER_CLUSTER_CODES: ReadonlySet<ErrorCode> = new Set([
 export class Replicator implements Follower {
   readonly name: string
   readonly failed: Promise<QuorumliteError>
-  position: LogPosition = { group: 0, timelineId: new Uint8Array(0), index: 0 }
+  position: LogPosition = { timelineId: new Uint8Array(0), index: 0 }
   readonly #origin: DatabaseOrigin
   readonly #copy: DatabaseCopy
   readonly #maxStalenessMs: number

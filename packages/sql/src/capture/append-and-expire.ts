@@ -128,7 +128,7 @@ function firstFrom(own: OwnStatements, number: number): Position | undefined {
   return row && (checked(row) as Position)
 }
 
-/** A database that was loaded before release 0.3 can have any rows in this table, which must not fail the node. */
+/** Unexpected rows in this table must not fail the node. */
 function checked(row: readonly unknown[] | undefined): number[] {
   if (row?.every((value) => Number.isSafeInteger(value))) return row as number[]
   throw new QuorumliteError(

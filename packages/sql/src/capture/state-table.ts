@@ -38,7 +38,7 @@ export function countState(own: OwnStatements): number {
   return own.number(`SELECT count(*) FROM ${TABLE}`)
 }
 
-/** Returns undefined also for invalid settings, which a database that was loaded before release 0.3 can have. */
+/** Returns undefined also for invalid settings, which must not fail the node. */
 export function readSettings(own: OwnStatements): CaptureSettings | undefined {
   const text = hasStateTable(own) ? readState(own, CAPTURE_SETTINGS_NAME) : undefined
   try {

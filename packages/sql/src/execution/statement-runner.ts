@@ -6,7 +6,6 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import {
-  CLUSTER_VERSION,
   createsTemporaryObject,
   firstWord,
   QuorumliteError,
@@ -19,7 +18,6 @@ import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { prepareOrdinary, runPrepared } from './prepare-and-run.ts'
-import { mayStoreCallTooEarly, refusingEarlyCalls } from './stored-function-calls.ts'
 import { parseVectorIndex, withDimensions } from './vector-index.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */
@@ -34,16 +32,14 @@ export interface RunnerOptions {
   /** True if the driver applies the settings in force at the end of the batch to its later requests. */
   readonly isRemembered?: boolean | undefined
   readonly observer?: StatementObserver
-  /** Decides which functions a schema may call. A transaction that only reads needs none. */
-  readonly clusterVersion?: number
 }
 
 /**
- * Whether a statement may have to be changed or checked by `StatementRunner`, although it is neither
+ * Whether a statement may have to be changed by `StatementRunner`, although it is neither
  * transaction control nor a setting.
  */
-export function needsRunner(sql: string, clusterVersion: number): boolean {
-  return mayStoreCallTooEarly(sql, clusterVersion) || parseVectorIndex(sql) !== undefined
+export function needsRunner(sql: string): boolean {
+  return parseVectorIndex(sql) !== undefined
 }
 
 /**
@@ -62,7 +58,6 @@ export class StatementRunner {
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
   readonly #observer: StatementObserver | undefined
-  readonly #clusterVersion: number
   #isInBlock = false
   /** The text of the last ordinary statement. */
   #lastSql: string | undefined
@@ -76,9 +71,8 @@ export class StatementRunner {
   constructor(
     connection: Connection,
     transaction: 'batch' | 'interactive',
-    { isRemembered = false, observer, clusterVersion = CLUSTER_VERSION }: RunnerOptions = {},
+    { isRemembered = false, observer }: RunnerOptions = {},
   ) {
-    this.#clusterVersion = clusterVersion
     this.#observer = observer
     this.#isRemembered = isRemembered
     this.#connection = connection
@@ -185,10 +179,7 @@ export class StatementRunner {
     this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
     const run = (): StatementResult => runPrepared(connection, statement, text, budget)
-    const checked = mayStoreCallTooEarly(sql, this.#clusterVersion)
-      ? (): StatementResult => refusingEarlyCalls(connection, this.#clusterVersion, run)
-      : run
-    const observed = (): StatementResult => this.#observer?.around(statement, checked) ?? checked()
+    const observed = (): StatementResult => this.#observer?.around(statement, run) ?? run()
     if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') return observed()
     // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which
     // SQLite ignores in a transaction. Dropping the other tables must not delete the rows of their

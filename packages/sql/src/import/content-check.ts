@@ -3,7 +3,6 @@ import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, quoteName } from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import type { TimeLimit } from '../execution/request-timer.ts'
-import { requireVersionForCalls } from '../execution/stored-function-calls.ts'
 import { findLibsqlIndexes } from './libsql-vector-indexes.ts'
 import { unsupported } from './sqlite-file.ts'
 
@@ -24,19 +23,18 @@ export interface ContentRules {
   readonly total: TimeLimit
   /** The time for reading the schema, and for compiling each of its objects. */
   readonly importCompileMs: number
-  readonly clusterVersion: number
 }
 
 /**
  * Checks that a database is intact, and that its schema works here. Changes the time limit of the
  * engine.
- * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW, UPGRADE_REQUIRED
+ * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW
  */
 export function checkContent(
   engine: EngineBase,
   connection: Connection,
   clock: Clock,
-  { total, importCompileMs, clusterVersion }: ContentRules,
+  { total, importCompileMs }: ContentRules,
 ): void {
   const compiling: TimeLimit = { ms: importCompileMs, name: 'importCompileMs' }
   const endsAtMs = clock.nowMs() + total.ms
@@ -63,10 +61,7 @@ export function checkContent(
   )
   for (const [type, name] of objects) {
     const what = `${String(type)} ${quoteName(String(name))}`
-    within(compiling, `compiling ${what}`, () => {
-      compile(connection, String(name), what)
-      requireVersionForCalls(connection, clusterVersion, String(name))
-    })
+    within(compiling, `compiling ${what}`, () => compile(connection, String(name), what))
   }
   const damage = within(total, 'checking it', () => findDamage(connection))
   if (damage !== undefined) throw unsupported(`it is damaged (${damage})`)

@@ -169,7 +169,6 @@ export type DatabaseCommand =
   | DiscardDatabasesCommand
   | SetSizeLimitCommand
   | SetHiddenCommand
-  | SetClusterVersionCommand
   | MeasureMemoryCommand
 
 export type DatabaseReport = Started | SqlFailed | MemoryReport
@@ -255,11 +254,6 @@ export interface SetHiddenCommand {
   readonly kind: 'setHidden'
   readonly database: number
   readonly isHidden: boolean
-}
-/** Sets the cluster version, which decides what a schema may use. Until then it is the highest. */
-export interface SetClusterVersionCommand {
-  readonly kind: 'setClusterVersion'
-  readonly version: number
 }
 /** Asks how the WebAssembly memory is used. Answer: `memory`. */
 export interface MeasureMemoryCommand {

@@ -1,13 +1,7 @@
 import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import { freeBuffer, type Port } from '@quorumlite/runtime'
-import {
-  CLUSTER_VERSION,
-  errorToFailure,
-  failureToError,
-  type Failure,
-  type NodeLimits,
-} from '@quorumlite/wire'
+import { errorToFailure, failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
 import { DatabaseFactory } from '../databases/database-factory.ts'
 import type { Database } from '../databases/database.ts'
 import { Databases } from '../databases/databases.ts'
@@ -57,7 +51,6 @@ export class SqlService {
   readonly #engine: Engine
   readonly #report: SendReport
   readonly #leadership = { term: 0 }
-  readonly #cluster = { version: CLUSTER_VERSION }
   readonly #sizeLimits = new SizeLimits()
   readonly #scheduler: Scheduler
   readonly #running: RunningRequest
@@ -166,7 +159,6 @@ export class SqlService {
       limits,
       sizeLimits,
       leadership: this.#leadership,
-      cluster: this.#cluster,
       pipeline,
       deficits: this.#deficits,
       unsentResults: this.#unsentResults,
@@ -399,9 +391,6 @@ export class SqlService {
         return this.#discardDatabases(command.failure)
       case 'loadDatabase':
         return void databases.use(command.database)
-      case 'setClusterVersion':
-        this.#cluster.version = command.version
-        return
       case 'setSizeLimit':
         return this.#sizeLimits.set(command.database, command.pagesMax)
       case 'setHidden': {

@@ -110,7 +110,6 @@ export function isVacuum({ statements }: StatementBatch): boolean {
 export interface WriteRules {
   readonly budget: ResultBudget
   readonly temporaryBytesMax: number
-  readonly clusterVersion: number
   readonly timer: RequestTimer
   /** Opens a connection that sees the state before the running request. */
   readonly connectReader: () => Connection
@@ -142,7 +141,6 @@ export function executeBatch(
     const runner = new StatementRunner(writer, 'batch', {
       isRemembered: batch.remembersSettings,
       observer: capture,
-      clusterVersion: rules.clusterVersion,
     })
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
@@ -181,7 +179,7 @@ function runAll(
   const prepared = only && prepareOrdinary(writer, only)
   const capture = ChangeCapture.of(writer)
   const hasNoRows = prepared && prepared.columns.length === 0 && !changesRows(prepared)
-  if (hasNoRows && !needsRunner(prepared.sql, rules.clusterVersion)) {
+  if (hasNoRows && !needsRunner(prepared.sql)) {
     // A single statement that changes no rows runs without BEGIN, because VACUUM cannot run in a
     // transaction. A statement that changes rows needs one: with the conflict clause FAIL, it would
     // otherwise commit the rows changed before the error.

@@ -441,7 +441,6 @@ export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
           executeBatch(connection, batch, {
             budget: unsentResults.budgetFor(task, batch.statements[0]),
             temporaryBytesMax: limits.temporaryBytesMax,
-            clusterVersion: this.services.cluster.version,
             timer: new RequestTimer(scheduler.clock, running, { ms }),
             connectReader: this.#connectReader,
             running,

@@ -24,8 +24,6 @@ export interface WriterServices {
   readonly threads: WriteThreads
   readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
-  /** `version` is the cluster version, as of the applied log. */
-  readonly cluster: { readonly version: number }
   /**
    * `term` is the term in which this node leads. It is 0 if the node does not lead, and writer
    * queues then pause.

@@ -1,4 +1,4 @@
-// A record of the journal: the entries that one append wrote to the log of a group, and the hard
+// A record of the journal: the entries that one append wrote to the log, and the hard
 // state after it. Checksums are seeded with storage id and segment number. So records from an
 // earlier use of the file are invalid, and so are copies of records in the data of clients.
 
@@ -9,13 +9,14 @@ import { QuorumliteError, unknownFormat } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
 import { readU64, viewOf, writeU64 } from '../rows/checksummed-row.ts'
+import { REPLICA_ID } from '../rows/keys.ts'
 
 const FORMAT = 1
 const ALIGNMENT = 8
 const OFFSET = {
   format: 4,
   length: 8,
-  group: 12,
+  replica: 12,
   number: 16,
   levelWrite: 24,
   term: 32,
@@ -30,12 +31,11 @@ const OFFSET = {
 const ENTRY_HEADER_BYTES = 16
 
 export interface RecordFields {
-  /** The number of the record. Numbers are consecutive from 1, across all groups. */
+  /** The number of the record. Numbers are consecutive from 1. */
   readonly number: number
   /** The number of the last write to LevelDB that was durable before this record. */
   readonly levelWrite: number
-  readonly group: number
-  /** The generation of the group's log, which rises when a snapshot replaces the log. */
+  /** The generation of the log, which rises when a snapshot replaces the log. */
   readonly generation: number
   readonly hardState: HardState
   /** The record replaces all entries of the log from this index on. */
@@ -82,7 +82,7 @@ export function encodeRecord(fields: RecordFields): Uint8Array {
   const view = viewOf(bytes)
   bytes[OFFSET.format] = FORMAT
   view.setUint32(OFFSET.length, bytes.length, true)
-  view.setUint32(OFFSET.group, fields.group, true)
+  view.setUint32(OFFSET.replica, REPLICA_ID, true)
   writeU64(view, OFFSET.number, fields.number)
   writeU64(view, OFFSET.levelWrite, fields.levelWrite)
   writeU64(view, OFFSET.term, hardState.term)
@@ -175,7 +175,6 @@ export function readRecord(bytes: Uint8Array): FoundRecord {
   return {
     number,
     levelWrite: readU64(view, OFFSET.levelWrite),
-    group: view.getUint32(OFFSET.group, true),
     generation: view.getUint32(OFFSET.generation, true),
     hardState: {
       term: readU64(view, OFFSET.term),

@@ -14,12 +14,8 @@ export interface Appended {
   /** The records that contain entries. */
   readonly records: readonly LogRecord[]
   readonly lastIndex: Index
-  /**
-   * `journalRecord` is the number of the last record that was written, and `segment` is its
-   * segment.
-   */
+  /** The number of the last record that was written. */
   readonly journalRecord: number
-  readonly segment: number
 }
 
 /**
@@ -29,13 +25,13 @@ export interface Appended {
  */
 export async function appendToJournal(
   journal: Journal,
-  log: { readonly group: number; readonly generation: number; readonly lastIndex: Index },
+  log: { readonly generation: number; readonly lastIndex: Index },
   hardState: HardState,
   entries: readonly Entry[],
 ): Promise<Appended> {
-  const { group, generation, lastIndex } = log
+  const { generation, lastIndex } = log
   const records: LogRecord[] = []
-  let appended = { records, lastIndex, journalRecord: 0, segment: 0 }
+  let appended = { records, lastIndex, journalRecord: 0 }
   for (const chunk of splitBySize(entries, journal.recordBytesMax)) {
     const firstIndex = chunk[0]?.index ?? lastIndex + 1
     const chunkLast = chunk.at(-1)?.index ?? lastIndex
@@ -43,14 +39,13 @@ export async function appendToJournal(
     // end of the log.
     const commit = Math.min(hardState.commit, chunkLast)
     const written = await journal.append({
-      group,
       generation,
       hardState: { ...hardState, commit },
       firstIndex,
       entries: chunk,
     })
     const { segment, offset, byteLength, bytes } = written
-    appended = { records, lastIndex: chunkLast, journalRecord: written.number, segment }
+    appended = { records, lastIndex: chunkLast, journalRecord: written.number }
     if (chunk.length === 0) continue
     const terms = termsOf(chunk)
     records.push({ firstIndex, lastIndex: chunkLast, terms, segment, offset, byteLength, bytes })

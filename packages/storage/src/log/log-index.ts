@@ -1,4 +1,4 @@
-// The index of one group's log in memory: the location of each record, the terms, and the bytes of
+// The index of the log in memory: the location of each record, the terms, and the bytes of
 // recent records. Reads of terms, and of entries for followers that keep up, do not access the
 // disk.
 
@@ -113,7 +113,7 @@ export class LogIndex {
     return this.#locationAt(this.#positionOf(index))
   }
 
-  /** Implements GroupStorage.indexBeforeBytes. */
+  /** Implements ReplicaStorage.indexBeforeBytes. */
   indexBeforeBytes(bytesMax: number, index: Index): Index {
     if (index <= this.#compactedIndex) return this.#compactedIndex
     let bytes = 0

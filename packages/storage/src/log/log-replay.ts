@@ -1,4 +1,4 @@
-// Reconstructs the log and hard state of a group from its superblock and the records of the
+// Reconstructs the log and hard state from the superblock and the records of the
 // journal.
 
 import type { HardState, Index } from '@quorumlite/raft'
@@ -9,7 +9,6 @@ import type { Superblock } from '../rows/superblock.ts'
 import { type LogRecord, LogIndex } from './log-index.ts'
 
 export class LogReplay {
-  readonly #group: number
   readonly #superblock: Superblock
   /**
    * The records that have valid entries. The entries of a record are valid up to the first index of
@@ -19,17 +18,15 @@ export class LogReplay {
   #hardState: HardState
   #lastIndex: Index
   #journalRecord: number
-  #hardStateSegment: number | undefined
 
-  constructor(group: number, superblock: Superblock) {
-    this.#group = group
+  constructor(superblock: Superblock) {
     this.#superblock = superblock
     this.#hardState = superblock.hardState
     this.#lastIndex = superblock.lastIndex
     this.#journalRecord = superblock.journalRecord
   }
 
-  /** Adds a record of this group. Records have to be added in the order of the journal. */
+  /** Adds a record. Records have to be added in the order of the journal. */
   add(record: FoundRecord, location: RecordLocation): void {
     // A snapshot replaced the log that the record belongs to.
     if (record.generation !== this.#superblock.logGeneration) return
@@ -42,7 +39,6 @@ export class LogReplay {
     this.#hardState = record.hardState
     this.#lastIndex = lastIndex
     this.#journalRecord = record.number
-    this.#hardStateSegment = location.segment
   }
 
   /**
@@ -52,7 +48,6 @@ export class LogReplay {
   finish(cacheBytesMax: number): {
     readonly superblock: Superblock
     readonly log: LogIndex
-    readonly hardStateSegment: number | undefined
   } {
     const { compactedIndex, compactedTerm } = this.#superblock
     const log = new LogIndex(compactedIndex, compactedTerm, cacheBytesMax)
@@ -70,10 +65,10 @@ export class LogReplay {
       lastIndex: this.#lastIndex,
       journalRecord: this.#journalRecord,
     }
-    return { superblock, log, hardStateSegment: this.#hardStateSegment }
+    return { superblock, log }
   }
 
   #missing(index: Index): Error {
-    return corrupted(`the log of group ${this.#group}`, `entry ${index} is missing`)
+    return corrupted('the log', `entry ${index} is missing`)
   }
 }

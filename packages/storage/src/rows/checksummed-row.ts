@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
 
-import { formatTooOld, unknownFormat, type QuorumliteError } from '@quorumlite/wire'
+import { unknownFormat, type QuorumliteError } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
 import { describeKey, directoryKey } from './keys.ts'
@@ -55,9 +55,6 @@ export function verifyRow(
     throw corrupted(describeKey(key), 'its bytes do not match their checksum')
   }
   const [format, known] = [bytes[FORMAT_OFFSET]!, formatOf(key)]
-  // Release 0.3 converts a directory of these two formats.
-  if (known === DIRECTORY_FORMAT && (format === 3 || format === 4))
-    throw formatTooOld(`the directory has format ${format}, which is from before release 0.3`)
   if (format !== known) throw unknownFormat(describeKey(key), format, known)
   // The length is checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict'
 
 import { corrupted } from '../errors.ts'
 
-const PREFIX = { directory: 0x01, write: 0x02, group: 0x10 } as const
-// Only releases before 0.3 have written the kinds 1 to 4.
-const KIND = { superblock: 0, firstObsolete: 1, checkpoint: 5, staging: 6 } as const
+const PREFIX = { directory: 0x01, write: 0x02, replica: 0x10 } as const
+const KIND = { superblock: 0, checkpoint: 5, staging: 6 } as const
 
-export const GROUP_ID_MAX = 0xffff_fffe
+/** Keys, write rows and journal records have a field for the replica, which is always this number. */
+export const REPLICA_ID = 1
 
 /** The keys that are at or above `gte` and below `lt`. */
 export interface KeyRange {
@@ -20,10 +20,7 @@ export interface KeyRange {
 export type RowName =
   | { readonly kind: 'directory' }
   | { readonly kind: 'write'; readonly slot: number }
-  | {
-      readonly kind: 'superblock' | 'checkpoint' | 'staging' | 'obsolete'
-      readonly group: number
-    }
+  | { readonly kind: keyof typeof KIND }
 
 export function directoryKey(): Uint8Array {
   return Uint8Array.of(PREFIX.directory)
@@ -38,26 +35,22 @@ export const WRITE_ROWS: KeyRange = {
   lt: Uint8Array.of(PREFIX.write + 1),
 }
 
-export const GROUP_ROWS: KeyRange = {
-  gte: Uint8Array.of(PREFIX.group),
-  lt: Uint8Array.of(PREFIX.group + 1),
+export const REPLICA_ROWS: KeyRange = {
+  gte: Uint8Array.of(PREFIX.replica),
+  lt: Uint8Array.of(PREFIX.replica + 1),
 }
 
-export function superblockKey(group: number): Uint8Array {
-  return groupKey(group, KIND.superblock)
+export function superblockKey(): Uint8Array {
+  return key(PREFIX.replica, REPLICA_ID, KIND.superblock)
 }
 
 /** The key of the row that describes a snapshot that is being received. */
-export function stagingKey(group: number): Uint8Array {
-  return groupKey(group, KIND.staging)
+export function stagingKey(): Uint8Array {
+  return key(PREFIX.replica, REPLICA_ID, KIND.staging)
 }
 
-export function checkpointKey(group: number): Uint8Array {
-  return groupKey(group, KIND.checkpoint)
-}
-
-export function obsoleteRows(group: number): KeyRange {
-  return { gte: groupKey(group, KIND.firstObsolete), lt: groupKey(group, KIND.checkpoint) }
+export function checkpointKey(): Uint8Array {
+  return key(PREFIX.replica, REPLICA_ID, KIND.checkpoint)
 }
 
 /** Returns which row a key names, or undefined if no kind of row has such a key. */
@@ -66,14 +59,12 @@ export function parseKey(bytes: Uint8Array): RowName | undefined {
   if (bytes.length === 5 && bytes[0] === PREFIX.write) {
     return { kind: 'write', slot: readU32(bytes, 1) }
   }
-  if (bytes.length < 6 || bytes[0] !== PREFIX.group) return undefined
-  const group = readU32(bytes, 1)
-  const kind = bytes[5]!
-  for (const name of ['superblock', 'checkpoint', 'staging'] as const) {
-    if (kind === KIND[name] && bytes.length === 6) return { kind: name, group }
-  }
-  const isObsolete = kind >= KIND.firstObsolete && kind < KIND.checkpoint
-  return isObsolete ? { kind: 'obsolete', group } : undefined
+  if (bytes.length !== 6 || bytes[0] !== PREFIX.replica || readU32(bytes, 1) !== REPLICA_ID)
+    return undefined
+  const kind = (['superblock', 'checkpoint', 'staging'] as const).find(
+    (it) => KIND[it] === bytes[5],
+  )
+  return kind && { kind }
 }
 
 export function unexpectedKey(bytes: Uint8Array): Error {
@@ -89,23 +80,17 @@ export function describeKey(bytes: Uint8Array): string {
     case 'write':
       return `write number row ${name.slot}`
     case 'superblock':
-      return `the superblock of group ${name.group}`
+      return 'the superblock'
     case 'staging':
-      return `the staging row of group ${name.group}`
+      return 'the staging row'
     case 'checkpoint':
-      return `the checkpoint of group ${name.group}`
-    case 'obsolete':
-      return `an obsolete row of group ${name.group}`
+      return 'the checkpoint'
     case undefined:
       return `the unknown key ${Buffer.from(bytes).toString('hex')}`
   }
 }
 
-function groupKey(group: number, kind: number): Uint8Array {
-  return key(PREFIX.group, group, kind)
-}
-
-/** Builds a key of a prefix byte, a 32-bit number, and for a row of a group one byte with its kind. */
+/** Builds a key of a prefix byte, a 32-bit number, and for a row of the replica one byte with its kind. */
 function key(prefix: number, number: number, kind?: number): Uint8Array {
   assert(Number.isInteger(number) && number >= 0 && number < 2 ** 32, 'a key field has 32 bits')
   // Allocated from Node's buffer pool: a separate ArrayBuffer would cost more than the rest of this

@@ -50,7 +50,7 @@ export const DIRECTORY_OWNER = 0xffff_ffff
 
 export interface WriteRow {
   readonly number: number
-  /** The group whose superblock the write changed, or DIRECTORY_OWNER. */
+  /** REPLICA_ID if the write has changed the superblock, or DIRECTORY_OWNER. */
   readonly owner: number
 }
 
@@ -78,7 +78,6 @@ export interface CheckpointRow {
 const CHECKPOINT_FIELD_BYTES = 40
 
 export function encodeCheckpoint(
-  group: number,
   { checkpoint, roots, nextBlock }: CheckpointRow,
   writeNumber: number,
 ): Uint8Array {
@@ -91,15 +90,14 @@ export function encodeCheckpoint(
   view.setUint32(ROW_HEADER_BYTES + 32, confState.length, true)
   view.setUint32(ROW_HEADER_BYTES + 36, encodedRoots.length, true)
   const bytes = Buffer.concat([fields, confState, encodedRoots, checkpoint.state])
-  addChecksum(checkpointKey(group), bytes, writeNumber)
+  addChecksum(checkpointKey(), bytes, writeNumber)
   return bytes
 }
 
 export function decodeCheckpoint(
-  group: number,
   bytes: Uint8Array,
 ): CheckpointRow & { readonly writeNumber: number } {
-  const key = checkpointKey(group)
+  const key = checkpointKey()
   const { view, writeNumber } = verifyRow(key, bytes, CHECKPOINT_FIELD_BYTES)
   const confStateOffset = ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES
   const rootsOffset = confStateOffset + view.getUint32(ROW_HEADER_BYTES + 32, true)
@@ -125,13 +123,13 @@ export interface StagingRow {
   readonly coverage: Coverage
 }
 
-export function encodeStaging(group: number, row: StagingRow, writeNumber: number): Uint8Array {
+export function encodeStaging(row: StagingRow, writeNumber: number): Uint8Array {
   const roots = Buffer.from(encodeRoots(row.roots)).toString('base64')
-  return encodeJson(stagingKey(group), { ...row, roots }, writeNumber)
+  return encodeJson(stagingKey(), { ...row, roots }, writeNumber)
 }
 
-export function decodeStaging(group: number, bytes: Uint8Array): StagingRow {
-  const row = decodeJson(stagingKey(group), bytes).value as Omit<StagingRow, 'roots'> & {
+export function decodeStaging(bytes: Uint8Array): StagingRow {
+  const row = decodeJson(stagingKey(), bytes).value as Omit<StagingRow, 'roots'> & {
     readonly roots: string
   }
   return { ...row, roots: decodeRoots(Buffer.from(row.roots, 'base64')) }

@@ -1,5 +1,5 @@
-// The superblock of a group: its hard state, and where its log and checkpoint are. Every write
-// of the group to LevelDB rewrites it. Newer records of the journal replace its hard state and last
+// The superblock of the replica: its hard state, and where its log and checkpoint are. Every write
+// of the replica to LevelDB rewrites it. Newer records of the journal replace its hard state and last
 // index.
 
 import type { HardState, Index, Term } from '@quorumlite/raft'
@@ -16,7 +16,7 @@ import { superblockKey } from './keys.ts'
 
 export interface Superblock {
   /**
-   * The number of the LevelDB write that stored this superblock; 0 if the group was never written.
+   * The number of the LevelDB write that stored this superblock; 0 if it was never written.
    */
   readonly writeNumber: number
   /**
@@ -66,7 +66,7 @@ const OFFSET = {
   journalRecord: ROW_HEADER_BYTES + 72,
 } as const
 
-export function encodeSuperblock(group: number, superblock: Superblock): Uint8Array {
+export function encodeSuperblock(superblock: Superblock): Uint8Array {
   const { bytes, view } = allocateRow(FIELD_BYTES)
   view.setUint32(OFFSET.logGeneration, superblock.logGeneration, true)
   writeU64(view, OFFSET.term, superblock.hardState.term)
@@ -77,12 +77,12 @@ export function encodeSuperblock(group: number, superblock: Superblock): Uint8Ar
   writeU64(view, OFFSET.lastIndex, superblock.lastIndex)
   writeU64(view, OFFSET.checkpointWrite, superblock.checkpointWrite)
   writeU64(view, OFFSET.journalRecord, superblock.journalRecord)
-  addChecksum(superblockKey(group), bytes, superblock.writeNumber)
+  addChecksum(superblockKey(), bytes, superblock.writeNumber)
   return bytes
 }
 
-export function decodeSuperblock(group: number, bytes: Uint8Array): Superblock {
-  const { view, writeNumber } = verifyRow(superblockKey(group), bytes, FIELD_BYTES)
+export function decodeSuperblock(bytes: Uint8Array): Superblock {
+  const { view, writeNumber } = verifyRow(superblockKey(), bytes, FIELD_BYTES)
   return {
     writeNumber,
     logGeneration: view.getUint32(OFFSET.logGeneration, true),

@@ -12,7 +12,7 @@ import {
 } from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
 
-import type { GroupWriter } from '../group-writer.ts'
+import type { SuperblockWriter } from '../superblock-writer.ts'
 import { stagingKey } from '../rows/keys.ts'
 import { type StagingRow, encodeStaging } from '../rows/row-codec.ts'
 import type { Checkpoint, SnapshotStaging } from '../storage-types.ts'
@@ -36,7 +36,7 @@ const UNSAVED_PAGES_PER_ROOT = 1
 export class SnapshotInstalls {
   readonly blocks: BlockStore
   readonly switchTo: SwitchToStaged
-  readonly #writer: GroupWriter
+  readonly #writer: SuperblockWriter
   #staging: Staging | undefined
   /** The staging row as it is on disk. Undefined if there is none. */
   #row: StagingRow | undefined
@@ -45,7 +45,7 @@ export class SnapshotInstalls {
 
   constructor(
     blocks: BlockStore,
-    writer: GroupWriter,
+    writer: SuperblockWriter,
     row: StagingRow | undefined,
     switchTo: SwitchToStaged,
   ) {
@@ -93,12 +93,11 @@ export class SnapshotInstalls {
   /** Replaces the staging row, or deletes it. */
   async save(row: StagingRow | undefined): Promise<void> {
     if (!row && !this.#row) return
-    const { id } = this.#writer
     await this.#writer.write(
       'background',
       (batch) => {
-        if (row) batch.put(stagingKey(id), encodeStaging(id, row, batch.number))
-        else batch.del(stagingKey(id))
+        if (row) batch.put(stagingKey(), encodeStaging(row, batch.number))
+        else batch.del(stagingKey())
         return {}
       },
       () => this.adoptRow(row),

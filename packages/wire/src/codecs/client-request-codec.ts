@@ -19,18 +19,16 @@ const CONSISTENCIES: readonly Consistency[] = ['linearizable', 'session', 'stale
 const ROLES: readonly ChangeRoleRequest['role'][] = ['voter', 'standby', 'spare', 'auto']
 
 export function encodeClientRequest(request: ClientRequest): Uint8Array {
-  const { id, group, timeoutMs, forwardedFor = '', body } = request
-  const message = { id, group, timeoutMs, forwardedFor, body: writeBody(body) }
+  const { id, timeoutMs, forwardedFor = '', body } = request
+  const message = { id, timeoutMs, forwardedFor, body: writeBody(body) }
   return encodeMessage(pb.ClientRequest, message)
 }
 
 /** The byte fields of the result are views of `bytes`, not copies. */
 export function decodeClientRequest(bytes: Uint8Array): ClientRequest {
-  const { id, group, timeoutMs, forwardedFor, body: given } = decodeMessage(pb.ClientRequest, bytes)
+  const { id, timeoutMs, forwardedFor, body: given } = decodeMessage(pb.ClientRequest, bytes)
   const body = readBody(readOneOf(given, 'the body of a request'))
-  return forwardedFor
-    ? { id, group, timeoutMs, forwardedFor, body }
-    : { id, group, timeoutMs, body }
+  return forwardedFor ? { id, timeoutMs, forwardedFor, body } : { id, timeoutMs, body }
 }
 
 type Body = pb.OneOf<pb.ClientRequestAlternatives>

@@ -13,7 +13,6 @@ const ENTRY_FIELDS_BYTES = 24
 
 /** Messages of one node to another: all of one tick, unless they exceed a frame. */
 export interface RaftFrame {
-  readonly group: number
   readonly messages: readonly Message[]
   /** Set while the sender is stalled: for how long it has made no progress. */
   readonly stalledMs?: number
@@ -30,10 +29,10 @@ export interface RaftFrame {
  * entries are not encoded: they follow from that of their message.
  */
 export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
-  const { group, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
+  const { stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
   const messages = frame.messages.map(writeMessage)
   const lease = frame.lease && { body: frame.lease }
-  const fields = { group, messages, stalledMs, awaitsCommits, leaseGuardMs, lease }
+  const fields = { messages, stalledMs, awaitsCommits, leaseGuardMs, lease }
   return encodeMessage(pb.RaftFrame, fields)
 }
 
@@ -42,7 +41,7 @@ export function encodeRaftFrame(frame: RaftFrame): Uint8Array {
  * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
 export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
-  const { group, messages, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
+  const { messages, stalledMs = 0, awaitsCommits = false, leaseGuardMs = 0 } = frame
   const frames: Uint8Array[] = []
   let start = 0
   let bytes = 0
@@ -51,7 +50,6 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
     if (bytes < RAFT_FRAME_BYTES && end < messages.length) continue
     frames.push(
       encodeRaftFrame({
-        group,
         messages: messages.slice(start, end),
         stalledMs,
         awaitsCommits,
@@ -66,12 +64,11 @@ export function encodeRaftFrames(frame: RaftFrame): Uint8Array[] {
 
 /** The data of the decoded entries are views of `bytes`, so copy whatever is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { group, messages, stalledMs, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
+  const { messages, stalledMs, awaitsCommits, leaseGuardMs, lease } = decodeMessage(
     pb.RaftFrame,
     bytes,
   )
   const frame: { -readonly [Key in keyof RaftFrame]: RaftFrame[Key] } = {
-    group,
     messages: messages.map(readMessage),
   }
   if (stalledMs) frame.stalledMs = stalledMs

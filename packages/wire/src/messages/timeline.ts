@@ -38,7 +38,7 @@ export function timelineOf(ids: { clusterId: Uint8Array; timelineId: Uint8Array 
 
 /** Whether two positions are in the same log, so that their indexes can be compared. */
 export function isSameTimeline(a: LogPosition, b: LogPosition): boolean {
-  if (a.group !== b.group || a.timelineId.length !== b.timelineId.length) return false
+  if (a.timelineId.length !== b.timelineId.length) return false
   // For a few bytes a loop is faster than a call of a native function.
   for (let i = 0; i < a.timelineId.length; i++)
     if (a.timelineId[i] !== b.timelineId[i]) return false

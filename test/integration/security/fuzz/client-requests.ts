@@ -59,7 +59,6 @@ function validFields(random: Random, stream: StreamState, i: number): Record<str
   return {
     ...stream,
     sessions: stream.session,
-    group: 1,
     database: SCRATCH,
     source: SCRATCH,
     principal: 'fuzzed',

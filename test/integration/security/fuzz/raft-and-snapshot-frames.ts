@@ -89,7 +89,7 @@ function offer(random: Random, { raft }: Replica, { state }: Replica): SnapshotF
   const shared = [{ pgno: 2, throughPgno: 9, source: 1 }]
   const chunk = { pageNumbers, changedIndexes: [1], hashes, codec: 0, data, checksum }
   return [
-    { kind: 'offer', value: { group: 1, term: raft.term, from: raft.id } },
+    { kind: 'offer', value: { term: raft.term, from: raft.id } },
     { kind: 'begin', value: { metadata, state: state.encode(), pagesTotal: 1 } },
     {
       kind: 'pages',
@@ -113,7 +113,7 @@ function request({ raft }: Replica): SnapshotFrame[] {
     resumed: 1,
   }
   return [
-    { kind: 'request', value: { group: 1, from: raft.id, ...wanted } },
+    { kind: 'request', value: { from: raft.id, ...wanted } },
     { kind: 'response', value: { accepted: true, reason: '', newestIndex: 0 } },
   ]
 }

@@ -1,7 +1,7 @@
 // Checks the blocks on a disk. It decodes the bytes of docs/reference/formats.md by itself, so that it shares no bug with the product.
 
 import type { Engine } from '@quorumlite/sqlite'
-import type { GroupStorage, StorageLevel } from '@quorumlite/storage'
+import type { ReplicaStorage, StorageLevel } from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { Coverage } from '../../coverage.ts'
 import { FIRST_GROUP } from './durability-checker.ts'
@@ -90,7 +90,7 @@ export class BlockChecker {
   }
 
   /** Adds the roots that a node has in its memory only. */
-  observeProcess(group: GroupStorage, engine: Engine): void {
+  observeProcess(group: ReplicaStorage, engine: Engine): void {
     this.#engine = engine
     const pins = this.#pins
     const pin = group.pinCheckpoint.bind(group)

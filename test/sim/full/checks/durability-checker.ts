@@ -63,11 +63,11 @@ export class DurabilityChecker {
   }
 
   /** A node starts with this storage. */
-  onStorage(storage: Pick<NodeStorage, 'identity' | 'group'>): void {
+  onStorage(storage: Pick<NodeStorage, 'identity' | 'replica'>): void {
     const { identity } = storage
     const claims = identity && this.#byNode.get(identity.nodeId)
     if (!claims) return
-    const log = storage.group(FIRST_GROUP)
+    const log = storage.replica
     const { hardState } = log.initialState()
     const stored = `term ${hardState.term}, vote ${hardState.vote}, commit ${hardState.commit}, log to ${log.lastIndex()}`
     const report = (what: string): void =>

@@ -10,7 +10,7 @@ import {
   type Ready,
 } from '@quorumlite/raft'
 import type { Engine } from '@quorumlite/sqlite'
-import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { ReplicaStorage, NodeStorage } from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { ClusterObserver } from '../../../support/inline-cluster.ts'
 import { messageName } from '../../core/format.ts'
@@ -48,7 +48,7 @@ export class NodeObserver implements ClusterObserver {
   readonly #options: NodeObserverOptions
   readonly #coverage: Coverage
   readonly #nodes: ObservedNode[] = []
-  readonly #logs: GroupStorage[] = []
+  readonly #logs: ReplicaStorage[] = []
   readonly #engines: Engine[] = []
   readonly #blocks: BlockChecker[] = []
   readonly #durability = new DurabilityChecker()
@@ -81,9 +81,9 @@ export class NodeObserver implements ClusterObserver {
 
   onStorage(machine: number, storage: NodeStorage, engine: Engine): void {
     this.#durability.onStorage(storage)
-    this.#logs[machine] = storage.group(FIRST_GROUP)
+    this.#logs[machine] = storage.replica
     this.#engines[machine] = engine
-    this.#blocks[machine]!.observeProcess(storage.group(FIRST_GROUP), engine)
+    this.#blocks[machine]!.observeProcess(storage.replica, engine)
   }
 
   onTransport(machine: number, transport: Parameters<ClusterObserver['onTransport']>[1]): void {

@@ -2,7 +2,12 @@
 // falls into these moments.
 
 import type { Clock } from '@quorumlite/runtime'
-import type { GroupStorage, NodeStorage, SnapshotStaging, StorageLevel } from '@quorumlite/storage'
+import type {
+  ReplicaStorage,
+  NodeStorage,
+  SnapshotStaging,
+  StorageLevel,
+} from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { SeededRandom } from '../../random.ts'
 import { isRootRow } from '../checks/block-checker.ts'
@@ -12,7 +17,7 @@ export class EarlyCollections {
   readonly #clock: Clock
   readonly #random: SeededRandom
   readonly #checkpoint: (machine: number) => Promise<void> | undefined
-  readonly #groups: GroupStorage[] = []
+  readonly #groups: ReplicaStorage[] = []
 
   /** `checkpoint` writes one on a machine, if its node runs. */
   constructor(
@@ -48,7 +53,7 @@ export class EarlyCollections {
   }
 
   onStorage(machine: number, storage: NodeStorage): void {
-    const group = storage.group(FIRST_GROUP)
+    const group = storage.replica
     this.#groups[machine] = group
     const collectSoon = (chance: number, delayMsMax: number): void => {
       if (this.#random.chance(chance))
@@ -103,7 +108,7 @@ export class EarlyCollections {
 }
 
 /** Ends early if the storage is closed or has failed. */
-async function collect(group: GroupStorage): Promise<void> {
+async function collect(group: ReplicaStorage): Promise<void> {
   group.requestCollection()
   while (await group.collectGarbage());
 }

@@ -9,7 +9,7 @@ const DELAY_MS_MAX = 400
 
 /** `clock` is that of the process, so that a checkpoint does not continue after a crash. */
 export function slowCheckpoints(storage: NodeStorage, clock: Clock, random: SeededRandom): void {
-  const group = storage.group(FIRST_GROUP)
+  const group = storage.replica
   const begin = group.beginCheckpoint.bind(group)
   group.beginCheckpoint = (index) => {
     const writer = begin(index)

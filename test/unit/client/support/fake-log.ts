@@ -29,7 +29,7 @@ export class FakeLog {
   widestWindow = 0
 
   position(index: number = this.index): LogPosition {
-    return { group: 1, timelineId: this.timelineId, index }
+    return { timelineId: this.timelineId, index }
   }
 
   openSession(): number {

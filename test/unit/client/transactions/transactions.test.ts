@@ -1,6 +1,7 @@
 import { OutcomeUnknownError, type Transaction } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { WRITES_MAX } from '../../../../packages/client/src/limits.ts'
 import { FakeCluster } from '../support/fake-cluster.ts'
 import type { Script } from '../support/fake-node.ts'
 
@@ -173,7 +174,7 @@ describe('a transaction', () => {
     expect(executed()).toEqual(['one'])
   })
 
-  it('can commit while 256 writes wait for its end', async () => {
+  it('can commit while the most writes that a client may have wait for its end', async () => {
     const client = await cluster.connect()
     let open = false
     const waiting: (() => void)[] = []
@@ -188,11 +189,14 @@ describe('a transaction', () => {
       return true
     }
     const tx = await cluster.settle(client.begin())
-    const writes = Array.from({ length: 300 }, () => client.execute('insert'))
+    // Each database has a reserve of writes, so it takes many databases to use all of them.
+    const writes = Array.from({ length: WRITES_MAX }, (_, i) =>
+      client.database(`tenant-${i}`).execute('insert'),
+    )
     await cluster.settle(new Promise<void>((resolve) => cluster.clock.setTimer(100, resolve)))
     await cluster.settle(tx.execute('one').then(() => tx.commit()))
     await cluster.settle(Promise.all(writes))
-    expect(executed()).toHaveLength(301)
+    expect(executed()).toHaveLength(WRITES_MAX + 1)
   })
 })
 

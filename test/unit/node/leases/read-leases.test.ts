@@ -224,7 +224,7 @@ describe('no read is stale', () => {
     await start([2])
     const request = await nextRequest()
     const value = { firstRequest: request + 1_000, lastRequest: request + 2_000 }
-    cluster.send(2, LEADER, { group: GROUP, messages: [], lease: { kind: 'release', value } })
+    cluster.send(2, LEADER, { messages: [], lease: { kind: 'release', value } })
     isolate(2)
     await writeAndRead(LEADER, 2)
   })

@@ -25,7 +25,6 @@ beforeEach(() => {
   corruption = undefined
   reads = new ReadConsistency({
     nodeId: 1,
-    group: 1,
     state: { timelineId } as StateMachine,
     published,
     readIndexes: new ReadIndexBatcher({} as RawNode, clock, 1, 1000),
@@ -49,7 +48,7 @@ beforeEach(() => {
 function waitFor(index: number, timeoutMs: number): void {
   const fail = (error: unknown): void => void results.push((error as { code: string }).code)
   const run = (): void => void results.push('done')
-  reads.waitForPosition({ group: 1, timelineId, index }, timeoutMs, run, fail)
+  reads.waitForPosition({ timelineId, index }, timeoutMs, run, fail)
 }
 
 async function advance(durationMs: number): Promise<void> {

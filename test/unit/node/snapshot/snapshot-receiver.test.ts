@@ -1,5 +1,5 @@
 import { createSimulatedDisk, createVirtualClock, type VirtualClock } from '@quorumlite/testing'
-import { openStorage, type GroupStorage } from '@quorumlite/storage'
+import { openStorage, type ReplicaStorage } from '@quorumlite/storage'
 import type { Channel } from '@quorumlite/transport'
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from '@quorumlite/wire'
 import { assert, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -18,7 +18,7 @@ const APPLIED = 5
 
 const step = vi.fn(() => 'accepted' as const)
 let clock: VirtualClock
-let group: GroupStorage
+let group: ReplicaStorage
 let receiver: SnapshotReceiver
 /** The stream that a repair opens. */
 let peerChannel: Channel | undefined
@@ -29,7 +29,7 @@ beforeEach(async () => {
   step.mockClear()
   const disk = createSimulatedDisk({ random: { next: () => 0 } })
   const storage = await openStorage({ ...disk.open() })
-  group = storage.group(1)
+  group = storage.replica
   await group.append({
     hardState: { term: 1, vote: 0, commit: APPLIED },
     entries: [1, 2, 3, 4, 5].map((index) => ({ index, term: 1, type: 0, data: Buffer.of(1) })),
@@ -39,7 +39,6 @@ beforeEach(async () => {
   const state = new StateMachine(Buffer.alloc(16), Buffer.alloc(16))
   state.appliedIndex = APPLIED
   receiver = new SnapshotReceiver({
-    group: 1,
     raft: { id: 2, step },
     loop: { wake: () => undefined },
     state,
@@ -55,7 +54,7 @@ beforeEach(async () => {
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 function offer(channel: Channel): Promise<void> {
-  return receiver.accept(new SnapshotStream(channel, clock), { group: 1, term: 1, from: 1 })
+  return receiver.accept(new SnapshotStream(channel, clock), { term: 1, from: 1 })
 }
 
 function fetchForRepair(channel?: Channel): Promise<void> {

@@ -14,7 +14,6 @@ import { StateMachine } from '../../../../packages/node/src/replica/state-machin
 const PEER = 2
 const CHECKPOINT_INDEX = 100
 const REQUEST = {
-  group: 1,
   from: PEER,
   newestIndex: 0,
   ranges: [],
@@ -58,7 +57,6 @@ function createSender(
   const retention = new LogRetention(storage, raft, clock, limits, {} as never)
   const sender = new SnapshotSender(
     {
-      group: 1,
       raft,
       loop: { wake: () => undefined },
       repair: { onDamaged: () => undefined },

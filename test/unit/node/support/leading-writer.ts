@@ -123,7 +123,6 @@ export function beginLeading(): void {
   const queue = new ApplyQueue(sql, storage as never, limits)
   pages = new PageApplier({ state, sql, queue, proposals, epochs })
   const context = {
-    group: 1,
     clock,
     limits,
     timing: DEFAULT_TIMING,

@@ -1,7 +1,7 @@
 // Real storages that follow one history of page changes, and send snapshots to each other.
 
 import type { PageChange } from '@quorumlite/pages'
-import { openStorage, type GroupStorage, type NodeStorage } from '@quorumlite/storage'
+import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { PAGE_BYTES, type Adoption } from '@quorumlite/wire'
 import { inlineCompression } from '../../../../packages/node/src/replica/snapshot/compression.ts'
@@ -116,8 +116,8 @@ export class PagePeer {
     this.#fanOut = fanOut
   }
 
-  get group(): GroupStorage {
-    return this.#storage.group(1)
+  get group(): ReplicaStorage {
+    return this.#storage.replica
   }
 
   get index(): number {

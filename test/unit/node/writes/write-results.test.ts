@@ -8,7 +8,7 @@ import { PublishedIndex } from '../../../../packages/sql/src/client/published-in
 function answer(isInProcess: boolean): { published: PublishedIndex; sent: unknown[] } {
   const published = new PublishedIndex(4)
   const sent: unknown[] = []
-  const positionAt = (index: number) => ({ group: 1, timelineId: new Uint8Array(16), index })
+  const positionAt = (index: number) => ({ timelineId: new Uint8Array(16), index })
   const responder = {
     isInProcess,
     count: 1,
@@ -21,7 +21,7 @@ function answer(isInProcess: boolean): { published: PublishedIndex; sent: unknow
 }
 
 const RESULT = Uint8Array.of(1)
-const RESPONSE = [{ position: { group: 1, index: 5 }, result: RESULT }]
+const RESPONSE = [{ position: { index: 5 }, result: RESULT }]
 
 test('a remote client gets it immediately and sends the position with its next read', () => {
   expect(answer(false).sent).toMatchObject(RESPONSE)

@@ -1,8 +1,8 @@
-// Several groups append, write checkpoints, compact their logs and collect garbage concurrently,
+// A replica appends, writes checkpoints, compacts its log and collects garbage concurrently,
 // with small segments, crashes and disk errors.
 
 import type { Entry, HardState } from '@quorumlite/raft'
-import { type GroupStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
+import { type ReplicaStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
@@ -23,7 +23,7 @@ interface Log {
 
 const EMPTY: Log = { hardState: { term: 0, vote: 0, commit: 0 }, entries: [] }
 
-class GroupLife {
+class ReplicaLife {
   readonly #random: Random
   /** The acknowledged log. */
   #log: Log = EMPTY
@@ -36,7 +36,7 @@ class GroupLife {
   }
 
   /** Verifies that everything acknowledged before the crash exists. */
-  recover(group: GroupStorage): void {
+  recover(group: ReplicaStorage): void {
     const found = [this.#log, ...this.#possible].find((log) => hasLog(group, log))
     expect(found, 'the acknowledged log, with or without the interrupted append').toBeDefined()
     this.#log = { ...found!, hardState: group.initialState().hardState }
@@ -44,7 +44,7 @@ class GroupLife {
     this.#target = group.checkpoint?.index ?? 0
   }
 
-  async appendMore(group: GroupStorage, isOver: () => boolean): Promise<void> {
+  async appendMore(group: ReplicaStorage, isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       const steps = this.#nextAppend()
       const { hardState } = steps.at(-1)!
@@ -86,7 +86,7 @@ class GroupLife {
     }))
   }
 
-  async checkpoint(group: GroupStorage, isOver: () => boolean): Promise<void> {
+  async checkpoint(group: ReplicaStorage, isOver: () => boolean): Promise<void> {
     await expectPages(group)
     while (!isOver()) {
       await new Promise((resolve) => setImmediate(resolve))
@@ -108,19 +108,19 @@ class GroupLife {
   }
 }
 
-async function expectPages(group: GroupStorage): Promise<void> {
+async function expectPages(group: ReplicaStorage): Promise<void> {
   const index = group.checkpoint?.index
   expect([...(await pagesOf(group)).values()]).toEqual(index ? [0, index % 256] : [])
 }
 
-async function collect(group: GroupStorage, isOver: () => boolean): Promise<void> {
+async function collect(group: ReplicaStorage, isOver: () => boolean): Promise<void> {
   while (!isOver()) {
     await new Promise((resolve) => setImmediate(resolve))
     if (!(await group.collectGarbage())) group.requestCollection()
   }
 }
 
-function hasLog(group: GroupStorage, { hardState, entries }: Log): boolean {
+function hasLog(group: ReplicaStorage, { hardState, entries }: Log): boolean {
   const { term, vote, commit } = group.initialState().hardState
   if (term !== hardState.term || vote !== hardState.vote || commit > hardState.commit) return false
   if (group.lastIndex() !== entries.length) return false
@@ -147,7 +147,7 @@ function shuffled(random: Random): (resume: () => void) => void {
 async function live(seed: number): Promise<void> {
   const random = seededRandom(seed)
   const disk = createSimulatedDisk({ random, schedule: shuffled(random) })
-  const groups = Array.from({ length: 1 + random.integer(3) }, () => new GroupLife(random))
+  const expected = new ReplicaLife(random)
   for (let life = 0; life < LIVES; life++) {
     const { crashes, steps } = disk.counters
     const endsAt = steps + 1 + random.integer(400)
@@ -173,12 +173,13 @@ async function live(seed: number): Promise<void> {
         fanOut: 2,
       })
       storage = opened
-      const work = groups.flatMap((group, i) => {
-        const own = opened.group(i + 1)
-        group.recover(own)
-        return [group.appendMore(own, isOver), group.checkpoint(own, isOver)]
-      })
-      work.push(collect(opened.group(1), isOver))
+      const { replica } = opened
+      expected.recover(replica)
+      const work = [
+        expected.appendMore(replica, isOver),
+        expected.checkpoint(replica, isOver),
+        collect(replica, isOver),
+      ]
       for (const each of work) each.catch(() => (isWrong = true))
       const outcomes = await Promise.allSettled(work)
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
@@ -192,4 +193,4 @@ async function live(seed: number): Promise<void> {
   }
 }
 
-it.each(seeds(60))('concurrent groups keep their logs, seed %i', live)
+it.each(seeds(60))('concurrent work keeps the log, seed %i', live)

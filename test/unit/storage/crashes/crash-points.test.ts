@@ -146,14 +146,14 @@ async function crashAt(number: number, loss: CrashLoss): Promise<void> {
   expect(disk.counters.crashes).toBe(1)
   disk.onStep = undefined
   const recovered = await openStorage({ ...disk.open(), ...SMALL })
-  const model = await verifyGroup(recovered.group(GROUP), acknowledged, interrupted)
+  const model = await verifyGroup(recovered.replica, acknowledged, interrupted)
   // The storage can be used after the crash, and no garbage stays.
   const next = append(model, lastIndexOf(model) + 1, 2, 99)
   await next.run(recovered)
-  await verifyCollection(recovered.group(GROUP), disk)
+  await verifyCollection(recovered.replica, disk)
   await recovered.close()
   const again = await openStorage({ ...disk.open(), ...SMALL })
-  await verifyGroup(again.group(GROUP), next.after)
+  await verifyGroup(again.replica, next.after)
   await again.close()
   expect(disk.counters.unsyncedMax).toBe(1)
 }
@@ -164,7 +164,7 @@ describe('crashes at each step of each write', () => {
     const { acknowledged, interrupted } = await live(disk)
     expect(interrupted).toBeUndefined()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
-    await verifyGroup(storage.group(GROUP), acknowledged)
+    await verifyGroup(storage.replica, acknowledged)
     await storage.close()
     expect(disk.counters.unsyncedMax).toBe(1)
   })

@@ -120,9 +120,9 @@ async function live(seed: number): Promise<void> {
       // Only that of the first start counts.
       const fanOut = between(random, 2, 4)
       const storage = await openStorage({ ...disk.open(), logCacheBytes, segmentBytes, fanOut })
-      model = await verifyGroup(storage.group(GROUP), model, interrupted)
+      model = await verifyGroup(storage.replica, model, interrupted)
       interrupted = undefined
-      if (random.integer(3) === 0) await verifyCollection(storage.group(GROUP), disk)
+      if (random.integer(3) === 0) await verifyCollection(storage.replica, disk)
       while (disk.counters.crashes === crashes) {
         if (random.integer(40) === 0) {
           await storage.close()

@@ -4,7 +4,7 @@ import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/pr
 import { join } from 'node:path'
 
 import { createSimulatedDisk, type SimulatedDisk } from '@quorumlite/testing'
-import { openStorage, type GroupStorage, type NodeStorage } from '@quorumlite/storage'
+import { openStorage, type ReplicaStorage, type NodeStorage } from '@quorumlite/storage'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 
 import { recordOffsets } from '../../../support/node-journal.ts'
@@ -50,7 +50,7 @@ async function lastIndexAfter(change: (segment: string) => Promise<void>): Promi
   try {
     await change(join(scratch, SEGMENT))
     await using storage = await openStorage({ location: scratch })
-    return storage.group(GROUP).lastIndex()
+    return storage.replica.lastIndex()
   } finally {
     await rm(scratch, { recursive: true })
   }
@@ -94,7 +94,7 @@ describe('a torn tail', () => {
     const location = join(directory.location, 'large')
     const image = join(directory.location, 'large-crash')
     const storage = await openStorage({ location })
-    const group = storage.group(GROUP)
+    const group = storage.replica
     const data = Uint8Array.from({ length: 200_000 }, (_, i) => (i * 7) % 256)
     for (const index of [1, 2]) await group.append({ entries: [{ index, term: 1, type: 0, data }] })
     await cp(location, image, { recursive: true })
@@ -110,8 +110,8 @@ describe('a torn tail', () => {
         for (let life = 0; life < 2; life++) {
           await using torn = await openStorage({ location: scratch })
           const { length } = lastIndexes
-          lastIndexes.push(torn.group(GROUP).lastIndex())
-          await torn.group(GROUP).append({ entries: [entry(2 + length, 1, 0)] })
+          lastIndexes.push(torn.replica.lastIndex())
+          await torn.replica.append({ entries: [entry(2 + length, 1, 0)] })
         }
         return lastIndexes
       } finally {
@@ -132,20 +132,20 @@ function createDisk(): SimulatedDisk {
   return createSimulatedDisk({ random: { next: () => 0.5 } })
 }
 
-async function appendUpTo(group: GroupStorage, index: number): Promise<void> {
+async function appendUpTo(group: ReplicaStorage, index: number): Promise<void> {
   while (group.lastIndex() < index) {
     await group.append({ entries: [entry(group.lastIndex() + 1, 1, 0)] })
   }
 }
 
-async function checkpointAt(group: GroupStorage, index: number): Promise<void> {
+async function checkpointAt(group: ReplicaStorage, index: number): Promise<void> {
   const { confState } = group.initialState()
   await group.append({ hardState: { term: 1, vote: 1, commit: index } })
   using writer = group.beginCheckpoint(index)
   await writer.finish({ index, term: 1, confState, state: new Uint8Array() })
 }
 
-async function compactThrough(group: GroupStorage, index: number): Promise<void> {
+async function compactThrough(group: ReplicaStorage, index: number): Promise<void> {
   await checkpointAt(group, index)
   await group.compact(index)
 }
@@ -165,7 +165,7 @@ describe('segments', () => {
         return Promise.reject(Object.assign(new Error(code), { code }))
       }
       await using storage = await openStorage({ ...levels, files, ...SMALL })
-      const filled = appendUpTo(storage.group(GROUP), 20)
+      const filled = appendUpTo(storage.replica, 20)
       if (isFinal) await expect(filled).rejects.toMatchObject({ code: 'NODE_FAILED' })
       else await filled
       expect(storage.failed !== undefined).toBe(isFinal)
@@ -175,12 +175,9 @@ describe('segments', () => {
   it('none is removed after the storage is closed', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
-    await appendUpTo(storage.group(GROUP), 100)
-    await checkpointAt(storage.group(GROUP), 100)
-    const compacted = storage
-      .group(GROUP)
-      .compact(100)
-      .catch(() => undefined)
+    await appendUpTo(storage.replica, 100)
+    await checkpointAt(storage.replica, 100)
+    const compacted = storage.replica.compact(100).catch(() => undefined)
     await storage.close()
     const { size } = disk.journal
     await compacted
@@ -193,7 +190,7 @@ describe('segments', () => {
     async (fails) => {
       const disk = createDisk()
       const storage = await openStorage({ ...disk.open(), ...SMALL })
-      const group = storage.group(GROUP)
+      const group = storage.replica
       const append = (index: number): Promise<void> =>
         group.append({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(500) }] })
       await append(1)
@@ -209,23 +206,24 @@ describe('segments', () => {
       disk.onStep = undefined
       disk.crash('all')
       await using again = await openStorage({ ...disk.open(), ...SMALL })
-      expect(again.group(GROUP).lastIndex()).toBe(isAcknowledged ? 2 : 1)
+      expect(again.replica.lastIndex()).toBe(isAcknowledged ? 2 : 1)
     },
   )
 
   it('a corrupt vote in the first one prevents the start', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), segmentBytes: 4096 })
-    const group = storage.group(GROUP)
+    const group = storage.replica
     const append = (index: number): Promise<void> =>
       group.append({
-        hardState: { term: 1, vote: 1, commit: index },
-        entries: [{ index, term: 1, type: 0, data: new Uint8Array(3950) }],
+        hardState: { term: index, vote: 1, commit: index },
+        entries: [{ index, term: index, type: 0, data: new Uint8Array(3950) }],
       })
     await append(1)
+    await checkpointAt(group, 1)
     // The only record of the second segment, which becomes the first one.
-    await storage.group(2).append({ hardState: { term: 7, vote: 3, commit: 0 } })
-    await compactThrough(group, 1)
+    await group.append({ hardState: { term: 2, vote: 1, commit: 1 } })
+    await group.compact(1)
     await append(2)
     await storage.settled()
     disk.crash('all')
@@ -239,7 +237,7 @@ describe('segments', () => {
   it('are reused when their records are not needed any more', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
-    const group = storage.group(GROUP)
+    const group = storage.replica
     const counts: number[] = []
     for (let index = 100; index <= 1000; index += 100) {
       await appendUpTo(group, index)
@@ -250,14 +248,14 @@ describe('segments', () => {
     // A hundred records need ten segments.
     expect(Math.max(...counts)).toBeLessThan(8)
     await using again = await openStorage({ ...disk.open(), ...SMALL })
-    expect(again.group(GROUP).firstIndex()).toBe(991)
-    expect(again.group(GROUP).entries(991, 1001, 1e6)).toHaveLength(10)
+    expect(again.replica.firstIndex()).toBe(991)
+    expect(again.replica.entries(991, 1001, 1e6)).toHaveLength(10)
   })
 
   it.each([1, 2, 3, 4, 5])('a missing one prevents the start (%i of 5)', async (number) => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
-    await appendUpTo(storage.group(GROUP), 40)
+    await appendUpTo(storage.replica, 40)
     await storage.close()
     expect([...disk.journal.keys()]).toEqual([1, 2, 3, 4, 5])
     disk.journal.delete(number)
@@ -267,23 +265,10 @@ describe('segments', () => {
     })
   })
 
-  it('a group with few writes does not prevent their reuse, and keeps its vote', async () => {
-    const disk = createDisk()
-    const storage = await openStorage({ ...disk.open(), ...SMALL })
-    const quiet = storage.group(2)
-    await quiet.append({ hardState: { term: 7, vote: 2, commit: 0 } })
-    await appendUpTo(storage.group(GROUP), 100)
-    await compactThrough(storage.group(GROUP), 100)
-    expect(disk.journal.has(1)).toBe(false)
-    disk.crash('all')
-    await using again = await openStorage({ ...disk.open(), ...SMALL })
-    expect(again.group(2).initialState().hardState).toEqual({ term: 7, vote: 2, commit: 0 })
-  })
-
   it('a vote that is written concurrently with the superblock is kept', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
-    const quiet = storage.group(2)
+    const quiet = storage.replica
     await quiet.append({ entries: [entry(1, 1, 0)] })
     await compactThrough(quiet, 1)
     let goOn = (): void => undefined
@@ -302,17 +287,16 @@ describe('segments', () => {
     await quiet.append({ hardState: { term: 7, vote: 2, commit: 1 } })
     goOn()
     await written
-    await appendUpTo(storage.group(GROUP), 100)
-    await compactThrough(storage.group(GROUP), 100)
+    await quiet.compact(1)
     disk.crash('all')
     await using again = await openStorage({ ...disk.open(), ...SMALL })
-    expect(again.group(2).initialState().hardState).toEqual({ term: 7, vote: 2, commit: 1 })
+    expect(again.replica.initialState().hardState).toEqual({ term: 7, vote: 2, commit: 1 })
   })
 
   it('both segments of an append are kept, also during a compaction', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), segmentBytes: 1 << 20 })
-    const group = storage.group(GROUP)
+    const group = storage.replica
     await appendUpTo(group, 10)
     const data = new Uint8Array(700_000)
     const entries = [11, 12, 13, 14].map((index) => ({ index, term: 1, type: 0 as const, data }))
@@ -328,21 +312,21 @@ describe('segments', () => {
     expect(compacted).toHaveLength(1)
     disk.crash('all')
     await using again = await openStorage({ ...disk.open(), segmentBytes: 1 << 20 })
-    expect(again.group(GROUP).entries(11, 15, 1e9)).toHaveLength(4)
+    expect(again.replica.entries(11, 15, 1e9)).toHaveLength(4)
   })
 
   it('a record that is larger than a segment gets its own', async () => {
     const disk = createDisk()
     const data = new Uint8Array(5000).fill(7)
     const fill = async (storage: NodeStorage): Promise<void> => {
-      const group = storage.group(GROUP)
+      const group = storage.replica
       await appendUpTo(group, group.lastIndex() + 3)
       await group.append({ entries: [{ index: group.lastIndex() + 1, term: 1, type: 0, data }] })
     }
     for (let life = 0; life < 2; life++) {
       await using storage = await openStorage({ ...disk.open(), ...SMALL, logCacheBytes: 0 })
       await fill(storage)
-      expect([...storage.group(GROUP).entries(4, 5, 1)[0]!.data]).toEqual([...data])
+      expect([...storage.replica.entries(4, 5, 1)[0]!.data]).toEqual([...data])
     }
   })
 })
@@ -350,7 +334,7 @@ describe('segments', () => {
 it('a missing database is detected by its journal', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open() })
-  await appendUpTo(storage.group(GROUP), 3)
+  await appendUpTo(storage.replica, 3)
   await storage.close()
   const { files } = disk.open()
   await expect(openStorage({ ...createDisk().open(), files })).rejects.toMatchObject({
@@ -363,7 +347,7 @@ it('the directory of a busy log does not grow', async () => {
   await using scratch = await temporaryDirectory()
   const location = join(scratch.location, 'data')
   const storage = await openStorage({ location, segmentBytes: 1 << 20 })
-  const group = storage.group(GROUP)
+  const group = storage.replica
   const data = new Uint8Array(100_000).fill(1)
   const sizeOf = async (): Promise<number> => {
     const journal = join(location, 'journal')

@@ -32,7 +32,7 @@ import {
 
 const FEW = { maxKeys: 3, noNullPrototype: true }
 const fraction = fc.double({ min: 0, noNaN: true })
-const positionFields = { group: natural, timelineId: bytes, index: natural }
+const positionFields = { timelineId: bytes, index: natural }
 const position = fc.record(positionFields)
 const maybePosition = fc.option(position, { nil: undefined })
 const parameters = fc.record({ cells: bytes, names: list(text) })
@@ -107,7 +107,6 @@ export const rows: Arbitrary<Rows> = fc.record({
 
 export const clientRequest: Arbitrary<ClientRequest> = fc.record({
   id: natural,
-  group: natural,
   timeoutMs: natural,
   body: oneOf<ClientRequestBodies>({
     openSession: fc.record({ ttlMs: natural }),

@@ -34,11 +34,10 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
 )
 
 export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
-  frameOf('offer', fc.record({ group: natural, term: natural, from: natural })),
+  frameOf('offer', fc.record({ term: natural, from: natural })),
   frameOf(
     'request',
     fc.record({
-      group: natural,
       from: natural,
       ranges: list(fc.record({ database: natural, pgno: uint32, index: natural })),
       restIndex: natural,

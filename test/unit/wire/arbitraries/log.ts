@@ -52,7 +52,6 @@ const raftMessage: Arbitrary<Message> = fc
 
 export const raftFrame: Arbitrary<RaftFrame> = fc.record(
   {
-    group: natural,
     messages: list(raftMessage),
     leaseGuardMs: fc.integer({ min: 1, max: 300 }),
     lease: fc.oneof(
@@ -71,7 +70,7 @@ export const raftFrame: Arbitrary<RaftFrame> = fc.record(
       }),
     ),
   },
-  { requiredKeys: ['group', 'messages'] },
+  { requiredKeys: ['messages'] },
 )
 
 export const request: Arbitrary<RequestKey> = fc.record({
@@ -181,7 +180,7 @@ export const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  clusterVersion: fc.constantFrom(3, 4),
+  clusterVersion: fc.constantFrom(4, 5),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

@@ -1,4 +1,4 @@
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import {
   PACKED_BYTES_MAX,
   type CopyDatabaseCommand,
@@ -34,7 +34,6 @@ export type DatabaseChange = Extract<
       | 'dropped'
       | 'limited'
       | 'placed'
-      | 'upgraded'
   }
 >
 
@@ -72,7 +71,7 @@ export class ApplyQueue {
 
   constructor(
     sql: SqlClient,
-    storage: Pick<GroupStorage, 'entries'>,
+    storage: Pick<ReplicaStorage, 'entries'>,
     { appliedAheadBytesMax }: Pick<NodeLimits, 'appliedAheadBytesMax'>,
   ) {
     this.#sql = sql
@@ -141,8 +140,6 @@ export class ApplyQueue {
       }
       case 'limited':
         return this.#setSizeLimit(change.database, change.pagesMax)
-      case 'upgraded':
-        return this.#sql.send({ kind: 'setClusterVersion', version: change.clusterVersion })
       case 'placed':
         for (const { database, isHidden, pagesMax } of change.changes) {
           this.#sql.send({ kind: 'setHidden', database: database.id, isHidden })

@@ -1,6 +1,6 @@
 import type { Entry } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import type { EntryPayload, TableList } from '@quorumlite/wire'
 import type { Database, Draft } from '../state-machine/database-catalog.ts'
 import { timeAfter } from '../state-machine/entry-time.ts'
@@ -48,7 +48,7 @@ export interface Detail {
   readonly hasMoved?: boolean
 }
 
-type Log = Pick<GroupStorage, 'firstIndex' | 'lastIndex' | 'entries'>
+type Log = Pick<ReplicaStorage, 'firstIndex' | 'lastIndex' | 'entries'>
 
 /** Passed to `onNext` in place of a name, to wait for any entry. No database has this name. */
 export const ANY_ENTRY = '(any entry)'

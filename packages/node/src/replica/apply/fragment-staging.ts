@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import { decodeEntryPayload } from '@quorumlite/wire'
 import type { SqlClient } from '@quorumlite/sql'
 import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
@@ -11,11 +11,11 @@ import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
  */
 export class FragmentStaging {
   readonly #sql: SqlClient
-  readonly #storage: Pick<GroupStorage, 'entries'>
+  readonly #storage: Pick<ReplicaStorage, 'entries'>
   /** For each database, how many fragments of its open commit were sent. */
   readonly #staged = new Map<number, number>()
 
-  constructor(sql: SqlClient, storage: Pick<GroupStorage, 'entries'>) {
+  constructor(sql: SqlClient, storage: Pick<ReplicaStorage, 'entries'>) {
     this.#sql = sql
     this.#storage = storage
   }

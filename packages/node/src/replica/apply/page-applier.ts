@@ -69,7 +69,6 @@ export class PageApplier {
         return epochs.setSequence(result.database.id, result.database.sequence)
       case 'limited':
       case 'placed':
-      case 'upgraded':
         return queue.push(result)
       case 'dropped':
         queue.push(result)

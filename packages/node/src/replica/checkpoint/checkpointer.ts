@@ -1,6 +1,6 @@
 import assert from 'node:assert'
 import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
-import type { Checkpoint, GroupStorage, PagePosition } from '@quorumlite/storage'
+import type { Checkpoint, ReplicaStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import type { CorruptPage, DirtyLevel, PinnedDatabase, SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -17,7 +17,7 @@ import type { SharedRoots } from './shared-roots.ts'
 
 export interface CheckpointerOptions {
   readonly nodeId: number
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly retention: LogRetention

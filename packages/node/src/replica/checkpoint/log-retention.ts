@@ -1,5 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import type { NodeLimits } from '../../api/resolve-limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
@@ -31,7 +31,7 @@ interface Hold {
  * receive a snapshot, and for streams of commits.
  */
 export class LogRetention {
-  readonly #storage: GroupStorage
+  readonly #storage: ReplicaStorage
   readonly #raft: RawNode
   readonly #clock: Clock
   readonly #limits: RetentionLimits
@@ -46,7 +46,7 @@ export class LogRetention {
   #dueAtMs = Infinity
 
   constructor(
-    storage: GroupStorage,
+    storage: ReplicaStorage,
     raft: RawNode,
     clock: Clock,
     limits: RetentionLimits,

@@ -1,7 +1,7 @@
 import { decodeRoot } from '@quorumlite/pages'
 import type { Clock } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import { StateMachine } from '../state-machine/state-machine.ts'
 
 /**
@@ -13,7 +13,7 @@ const LIST_INTERVAL_MS = 2_000
 /**
  * Returns the state machine of the last checkpoint, or an empty one if the node has just joined.
  */
-export function readState({ checkpoint }: GroupStorage, clusterId: Uint8Array): StateMachine {
+export function readState({ checkpoint }: ReplicaStorage, clusterId: Uint8Array): StateMachine {
   return checkpoint
     ? StateMachine.decode(checkpoint.state)
     : new StateMachine(clusterId, new Uint8Array(0))
@@ -25,7 +25,7 @@ export function readState({ checkpoint }: GroupStorage, clusterId: Uint8Array): 
  * runs in order. So its answer to `listRoots` covers all roots that were sent before that request.
  */
 export class SharedRoots {
-  readonly #storage: GroupStorage
+  readonly #storage: ReplicaStorage
   readonly #sql: SqlClient
   readonly #clock: Clock
   /**
@@ -37,7 +37,7 @@ export class SharedRoots {
   #unanswered = 0
   #nextListMs = Infinity
 
-  constructor(storage: GroupStorage, sql: SqlClient, clock: Clock) {
+  constructor(storage: ReplicaStorage, sql: SqlClient, clock: Clock) {
     this.#storage = storage
     this.#sql = sql
     this.#clock = clock
@@ -52,13 +52,12 @@ export class SharedRoots {
    * Replaces the databases of the SQL worker by those of the last checkpoint, without reading a
    * page. The argument has to be the state of that checkpoint.
    */
-  openDatabases({ databases, appliedIndex, clusterVersion }: StateMachine): Promise<void> {
+  openDatabases({ databases, appliedIndex }: StateMachine): Promise<void> {
     const sql = this.#sql
     const pinned = this.#storage.pinCheckpoint()
     this.#retained.push({ asked: this.#asked, roots: pinned })
     sql.send({ kind: 'resetDatabases' })
     sql.send({ kind: 'beginEntry', index: appliedIndex })
-    sql.send({ kind: 'setClusterVersion', version: clusterVersion })
     sql.send({ kind: 'setSizeLimit', database: 0, pagesMax: databases.defaultPagesMax })
     for (const stored of databases.stored()) {
       const { id: database, name, pageCount, checksum, pagesMax } = stored

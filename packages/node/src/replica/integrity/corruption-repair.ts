@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { backoffMs, type Clock, type Timer, Wakeup } from '@quorumlite/runtime'
 import type { Corruption, PublishedIndex, SqlClient } from '@quorumlite/sql'
-import type { GroupStorage, PagePosition } from '@quorumlite/storage'
+import type { ReplicaStorage, PagePosition } from '@quorumlite/storage'
 import {
   QuorumliteError,
   errorToFailure,
@@ -32,7 +32,7 @@ export interface RepairOptions {
   readonly raft: RawNode
   readonly state: StateMachine
   readonly sql: SqlClient
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly network: Pick<PeerNetwork, 'isConnected'>
   readonly published: PublishedIndex
   readonly writes: WriteService

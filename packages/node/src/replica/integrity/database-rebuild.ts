@@ -1,4 +1,4 @@
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import { type Clock, nextTurn } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
@@ -8,7 +8,7 @@ import type { ApplyResult } from '../state-machine/apply-result.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface DatabaseRebuildOptions {
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly sql: SqlClient
   /** The node's live state machine, which continues to apply entries during the rebuild. */
   readonly state: StateMachine

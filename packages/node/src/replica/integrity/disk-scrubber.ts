@@ -1,5 +1,5 @@
 import { BlockSet } from '@quorumlite/pages'
-import type { GroupStorage, PagePosition } from '@quorumlite/storage'
+import type { ReplicaStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { packPages, type SqlClient } from '@quorumlite/sql'
 import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/wire'
@@ -19,7 +19,7 @@ export interface ScrubPosition {
 
 export interface ScrubberOptions {
   readonly position: ScrubPosition
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly checkpointer: Checkpointer

@@ -1,5 +1,5 @@
 import { BlockSet, DamagedBlockError, type PageMap, type RangeWrite } from '@quorumlite/pages'
-import type { GroupStorage, PagePosition } from '@quorumlite/storage'
+import type { ReplicaStorage, PagePosition } from '@quorumlite/storage'
 import { decodeReplicatedState, storedDatabases, type CorruptPages } from '@quorumlite/wire'
 
 /** What a peer has to send in place of the damaged blocks of the last checkpoint. */
@@ -27,7 +27,7 @@ const LISTED_PAGES_MAX = 32_768
  * are examined at these page numbers.
  */
 export async function locateDamage(
-  storage: GroupStorage,
+  storage: ReplicaStorage,
   suspects: readonly PagePosition[],
 ): Promise<LocatedDamage> {
   using pinned = storage.pinCheckpoint()

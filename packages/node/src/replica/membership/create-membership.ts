@@ -20,7 +20,7 @@ type Options = ConfChangeProposerOptions &
   SpareModeOptions
 
 export function createMembership(
-  { nodeId, group, clock, timing, limits, onFailure }: ReplicaContext,
+  { nodeId, clock, timing, limits, onFailure }: ReplicaContext,
   others: Collaborators<Options, 'observer' | 'proposer'>,
 ): Membership {
   const { raft, state, network, messages, published, adminQueue, peers, size } = others
@@ -52,7 +52,6 @@ export function createMembership(
   const reconciler = new MembershipReconciler({ state, observer, changes, size, timing, limits })
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
   const spare = new SpareMode({
-    group,
     raft,
     state,
     network,

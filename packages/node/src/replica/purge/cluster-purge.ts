@@ -4,9 +4,7 @@ import {
   malformed,
   type Member,
   type MemberPurge,
-  PURGE_CLUSTER_VERSION,
   QuorumliteError,
-  requireClusterVersion,
 } from '@quorumlite/wire'
 import { type PeerRequester, requestPeer } from '../raft/peer-request.ts'
 import type { SpareFeeds } from '../raft/spare-feeds.ts'
@@ -41,13 +39,10 @@ export class ClusterPurge {
   /**
    * Begins a purge by erasing the recorded results. Resolves with the log position of that entry,
    * which identifies the purge.
-   * @throws QuorumliteError NOT_LEADER, UPGRADE_REQUIRED
+   * @throws QuorumliteError NOT_LEADER
    */
   async begin(): Promise<LogPosition> {
-    const { state, writes, reads } = this.#options
-    // The version is checked only on a leader, since no other node knows the present one. On other
-    // nodes, `proposeInternal` refuses the entry.
-    if (writes.isOpen) requireClusterVersion(state, PURGE_CLUSTER_VERSION, 'a purge')
+    const { writes, reads } = this.#options
     return reads.positionAt(await writes.proposeInternal({ kind: 'eraseResults', value: {} }))
   }
 

@@ -1,5 +1,5 @@
 import { type Clock, sleep } from '@quorumlite/runtime'
-import type { GroupStorage, StoragePurge } from '@quorumlite/storage'
+import type { ReplicaStorage, StoragePurge } from '@quorumlite/storage'
 import { type MemberPurge, QuorumliteError } from '@quorumlite/wire'
 import type { LogRetention } from '../checkpoint/log-retention.ts'
 import type { SpareMode } from '../membership/spare-mode.ts'
@@ -8,7 +8,7 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface NodePurgeOptions {
   readonly state: StateMachine
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly snapshots: SnapshotExchange
   readonly retention: LogRetention
   readonly spare: SpareMode

@@ -18,7 +18,6 @@ import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
 
 export interface RaftMessageReceiverOptions {
-  readonly group: number
   readonly raft: RawNode
   readonly loop: ReadyLoop
   readonly leases: { onFrame(from: number, frame: RaftFrame): void }
@@ -74,11 +73,10 @@ export class RaftMessageReceiver {
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
-    const { group, network, loop, leases } = this.#options
+    const { network, loop, leases } = this.#options
     const decoded = decodeOrUndefined(frame)
     // After a frame that cannot be decoded, later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
-    if (decoded.group !== group) return
     if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
     else this.#stalledMs.delete(nodeId)
     if (decoded.awaitsCommits) loop.demand.notePeer()

@@ -14,7 +14,6 @@ import {
 import type { PeerNetwork } from './peer-network.ts'
 
 export interface PeerRequester {
-  readonly group: number
   readonly network: PeerNetwork
   readonly clock: Clock
 }
@@ -26,13 +25,13 @@ const ANSWER_TIMEOUT_MS = 5_000
  * @throws QuorumliteError if the member answers with a failure, or does not answer
  */
 export async function requestPeer(
-  { group, network, clock }: PeerRequester,
+  { network, clock }: PeerRequester,
   nodeId: number,
   body: ClientRequestBody,
 ): Promise<ClientResponse['body']> {
   const channel = await network.openStream(nodeId, CLIENT_PROTOCOL)
   try {
-    channel.send(encodeClientRequest({ id: 1, group, timeoutMs: 0, body }))
+    channel.send(encodeClientRequest({ id: 1, timeoutMs: 0, body }))
     const answer = decodeClientResponse(await receiveFrame(channel, clock)).body
     if (answer.kind === 'failure') throw failureToError(answer.value)
     return answer

@@ -11,7 +11,7 @@ import {
   type Snapshot,
   type SoftState,
 } from '@quorumlite/raft'
-import type { GroupStorage } from '@quorumlite/storage'
+import type { ReplicaStorage } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metric-registry.ts'
 import { CommitDemand } from './commit-demand.ts'
@@ -34,7 +34,7 @@ const COMMIT_SHARE_DELAYS = 4
  */
 const APPEND_HALF_LIFE_MS = 120_000
 
-type LogStorage = Pick<GroupStorage, 'initialState' | 'append'>
+type LogStorage = Pick<ReplicaStorage, 'initialState' | 'append'>
 
 /** What the replica does for the Raft node. Every call is made within a turn of the loop. */
 export interface ReadyHandlers {
@@ -65,7 +65,7 @@ export interface ReadyHandlers {
 }
 
 /**
- * Drives the Raft node of one group: takes its output (`Ready`) and processes it in the order that
+ * Drives the Raft node: takes its output (`Ready`) and processes it in the order that
  * safety requires. Messages that need no durable state are sent before the disk write begins; votes
  * and acknowledgements are sent after it is synced. There is one write at a time: entries that
  * arrive meanwhile are written together by the next one (group commit).

@@ -7,7 +7,6 @@ import type { MetricRegistry } from '../../monitoring/metric-registry.ts'
 /** The environment of a replica, the same for all of its parts. It never holds a component. */
 export interface ReplicaContext {
   readonly nodeId: number
-  readonly group: number
   readonly clock: Clock
   readonly random: Random
   readonly limits: NodeLimits

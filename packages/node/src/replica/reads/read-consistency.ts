@@ -19,7 +19,6 @@ export const LINEARIZABLE: ReadRequirement = { consistency: 'linearizable', stal
 
 export interface ReadConsistencyOptions {
   readonly nodeId: number
-  readonly group: number
   readonly state: StateMachine
   readonly published: PublishedIndex
   readonly readIndexes: ReadIndexBatcher
@@ -112,18 +111,16 @@ export class ReadConsistency {
 
   /** The log position with this index, as clients keep it. */
   positionAt(index: number): LogPosition {
-    const { group, state, term } = this.#options
-    return { group, timelineId: state.timelineId, index, term: term() }
+    const { state, term } = this.#options
+    return { timelineId: state.timelineId, index, term: term() }
   }
 
   /**
-   * @throws QuorumliteError INVALID_ARGUMENT for a position of another group, TIMELINE_CHANGED for
+   * @throws QuorumliteError TIMELINE_CHANGED for
    * one of another timeline
    */
-  assertSameTimeline({ group, timelineId }: LogPosition): void {
-    const { state, group: ownGroup } = this.#options
-    if (group !== ownGroup)
-      throw new QuorumliteError('INVALID_ARGUMENT', 'the position is of another group')
+  assertSameTimeline({ timelineId }: LogPosition): void {
+    const { state } = this.#options
     if (Buffer.compare(timelineId, state.timelineId) !== 0)
       throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }

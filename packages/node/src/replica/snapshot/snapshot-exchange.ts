@@ -93,11 +93,10 @@ export class SnapshotExchange {
   }
 
   async #accept(channel: Channel): Promise<void> {
-    const { group, raft, clock, receiver } = this.#options
+    const { raft, clock, receiver } = this.#options
     const stream = new SnapshotStream(channel, clock)
     const first = await stream.next()
     if (first.kind !== 'offer' && first.kind !== 'request') throw unexpected(first, 'offer')
-    if (first.value.group !== group) throw malformed(`there is no group ${first.value.group}`)
     if (first.kind === 'request') return this.#sender.serve(stream, first.value)
     // An implausibly high term is refused, because an offer replaces the present transfer and keeps
     // out offers of lower terms.

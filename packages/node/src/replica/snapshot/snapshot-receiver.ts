@@ -1,6 +1,6 @@
 import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
-import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
+import type { ReplicaStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { type Clock, sleep } from '@quorumlite/runtime'
 import {
@@ -23,11 +23,10 @@ import { SnapshotStream } from './snapshot-stream.ts'
 import { TransferProgress } from './transfer-progress.ts'
 
 export interface SnapshotReceiverOptions {
-  readonly group: number
   readonly raft: Pick<RawNode, 'id' | 'step'>
   readonly loop: Pick<ReadyLoop, 'wake'>
   readonly state: StateMachine
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly network: Pick<PeerNetwork, 'openStream'>
   readonly clock: Clock
   readonly compression: Compression
@@ -286,10 +285,9 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   #wantOf({ coverage }: SnapshotStaging, corrupt: readonly CorruptPages[]): SnapshotRequest {
-    const { group, raft, compression } = this.#options
+    const { raft, compression } = this.#options
     const { ranges, rest } = coverage
     return {
-      group,
       from: raft.id,
       ranges: ranges.map(({ through, index }) => ({ ...through, index })),
       restIndex: rest,

@@ -1,6 +1,6 @@
 import { DamagedBlockError } from '@quorumlite/pages'
 import type { Message, RawNode } from '@quorumlite/raft'
-import type { GroupStorage, PinnedCheckpoint } from '@quorumlite/storage'
+import type { ReplicaStorage, PinnedCheckpoint } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { Clock } from '@quorumlite/runtime'
 import {
@@ -26,10 +26,9 @@ import { TransferProgress } from './transfer-progress.ts'
 import { RateLimit, TransferThrottle } from './transfer-throttle.ts'
 
 export interface SnapshotSenderOptions {
-  readonly group: number
   readonly raft: RawNode
   readonly loop: Pick<ReadyLoop, 'wake'>
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly databases: Pick<DatabaseAvailability, 'corruption'>
   readonly retention: LogRetention
   readonly repair: Pick<Repair, 'onDamaged'>
@@ -149,12 +148,12 @@ export class SnapshotSender {
   }
 
   async #offer(nodeId: number, term: number, progress: TransferProgress): Promise<void> {
-    const { group, raft, network, clock } = this.#options
+    const { raft, network, clock } = this.#options
     const channel = await network.openStream(nodeId, SNAPSHOT_PROTOCOL)
     this.#channels.set(nodeId, channel)
     try {
       const stream = new SnapshotStream(channel, clock)
-      await stream.send({ kind: 'offer', value: { group, term, from: raft.id } })
+      await stream.send({ kind: 'offer', value: { term, from: raft.id } })
       const answer = await stream.next()
       if (answer.kind === 'response') throw refused(answer.value.reason)
       if (answer.kind !== 'request') throw refused(`'${answer.kind}' instead of a request`)

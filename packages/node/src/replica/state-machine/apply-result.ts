@@ -54,8 +54,6 @@ export type ApplyResult =
       readonly changes: readonly Visibility[]
       readonly wasHidden?: boolean
     }
-  /** The cluster version was raised. */
-  | { readonly kind: 'upgraded'; readonly clusterVersion: number }
   /**
    * The preconditions failed. The entry is a no-op on every node, and the request is not recorded.
    */

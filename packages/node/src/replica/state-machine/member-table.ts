@@ -11,7 +11,7 @@ import {
 const ROLE_CHANGES_MAX = 64
 
 /**
- * Members of the group, removed nodes and the next node id. Changes only when entries are applied.
+ * Members of the cluster, removed nodes and the next node id. Changes only when entries are applied.
  */
 export class MemberTable {
   /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */

@@ -37,7 +37,6 @@ import {
   type RequestKey,
   type SetSizeLimit,
   databaseFull,
-  TERM_STARTS_CLUSTER_VERSION,
   type TermStart,
 } from '@quorumlite/wire'
 import { AccessTable, isJoinToken } from './access-table.ts'
@@ -85,7 +84,7 @@ export class StateMachine {
   logClockMs = 0
   /** Milliseconds since 1970: the time of the last applied entry that has one, or 0. */
   timeMs = 0
-  /** Where the most recent terms began, the oldest first. Empty before cluster version 4. */
+  /** Where the most recent terms began, the oldest first. */
   termStarts: readonly TermStart[] = []
   /** The log and the state use only formats of this version. It never decreases. */
   clusterVersion: number = CLUSTER_VERSION_MIN
@@ -173,10 +172,8 @@ export class StateMachine {
     let result = NONE
     if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
     else if (payload) result = this.#applyPayload(entry, payload)
-    if (this.clusterVersion >= TERM_STARTS_CLUSTER_VERSION) {
-      const applied = { index: entry.index, isFirstOfTerm, timeMs: payload?.timeMs }
-      this.termStarts = termStartsAfter(this.termStarts, applied)
-    }
+    const applied = { index: entry.index, isFirstOfTerm, timeMs: payload?.timeMs }
+    this.termStarts = termStartsAfter(this.termStarts, applied)
     this.appliedIndex = entry.index
     this.appliedTerm = entry.term
     return result
@@ -201,7 +198,7 @@ export class StateMachine {
         return this.#dropDraft(payload.body.value.draft)
       case 'raiseClusterVersion':
         this.#setClusterVersion(Math.max(this.clusterVersion, payload.body.value.version))
-        return { kind: 'upgraded', clusterVersion: this.clusterVersion }
+        return NONE
       case 'openSession':
         this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE

@@ -6,7 +6,7 @@ import type { ReplicaOptions } from './replica-options.ts'
 
 /** Builds the two parts of a purge: the one that the leader runs, and the one of every member. */
 export function createPurges(
-  { nodeId, group, clock, network, storage, listSetAside }: ReplicaOptions,
+  { nodeId, clock, network, storage, listSetAside }: ReplicaOptions,
   { state, retention, spareFeeds }: ReplicaCore,
   parts: Pick<Replica, 'writes' | 'reads' | 'snapshots' | 'membership'>,
 ): Pick<Replica, 'clusterPurge' | 'nodePurge'> {
@@ -15,7 +15,6 @@ export function createPurges(
   return {
     clusterPurge: new ClusterPurge({
       nodeId,
-      group,
       clock,
       network,
       state,

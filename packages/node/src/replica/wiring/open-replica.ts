@@ -15,7 +15,7 @@ import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
 /**
- * Opens one Raft group on this node: restores the last checkpoint, replays the log and connects the
+ * Opens the replica of this node: restores the last checkpoint, replays the log and connects the
  * peers. `Replica.start` has to be called afterwards.
  * @throws the cause if the state on disk cannot be restored
  */
@@ -31,12 +31,12 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
 }
 
 async function open(options: ReplicaOptions, sql: SqlClient, teardown: Teardown): Promise<Replica> {
-  const { nodeId, group, clock, random, limits, timing, metrics } = options
+  const { nodeId, clock, random, limits, timing, metrics } = options
   const onEvent: NodeEventListener = (event) => {
     if (!teardown.hasBegun) options.onEvent(event)
   }
   const onFailure = teardown.fail
-  const context = { nodeId, group, clock, random, limits, timing, metrics, onEvent, onFailure }
+  const context = { nodeId, clock, random, limits, timing, metrics, onEvent, onFailure }
   const core = await restoreCore(context, options, sql)
   const parts = { context, options, teardown, core, ...buildComponents(context, options, core) }
   addTeardownSteps(parts)
@@ -69,7 +69,7 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
 
 /** Starts the Ready loop. Resolves when the databases of the checkpoint are published. */
 async function startLoop({ options, core, requests, cluster, pages }: Parts): Promise<void> {
-  const { group, network } = options
+  const { network } = options
   const { sql, state, published, loop } = core
   const { proposals, writes, readIndexes, leases } = requests
   const { activation, waiters } = cluster.leadership
@@ -95,7 +95,7 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
     send: (to, messages) => {
       const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
       const leaseGuardMs = leases.beforeSend(messages)
-      const whole = { group, messages, stalledMs, awaitsCommits: loop.demand.isOwn, leaseGuardMs }
+      const whole = { messages, stalledMs, awaitsCommits: loop.demand.isOwn, leaseGuardMs }
       for (const frame of encodeRaftFrames(whole)) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
@@ -150,7 +150,7 @@ async function connectPeers({
 
 function createReplica(parts: Parts): Replica {
   const { options, teardown, core } = parts
-  const { nodeId, group, clock, limits, timing, metrics, onEvent } = parts.context
+  const { nodeId, clock, limits, timing, metrics, onEvent } = parts.context
   const { raft, state, sql, published, checkpointer } = core
   const { databases, diskSpace, proposals, writes, readIndexes, reader, messages } = parts.requests
   const { stalls, leases } = parts.requests
@@ -159,7 +159,6 @@ function createReplica(parts: Parts): Replica {
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
   const reads = new ReadConsistency({
     nodeId,
-    group,
     state,
     published,
     readIndexes,
@@ -206,7 +205,6 @@ function createReplica(parts: Parts): Replica {
     slowStatements: slow.statements,
   })
   return {
-    group,
     nodeId,
     clock,
     limits,

@@ -82,7 +82,7 @@ function buildRequests(
 ): RequestComponents {
   const { network, disk, storage, openReader } = options
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
-  const { group, clock, random, timing, onFailure } = context
+  const { clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
   const databases = new DatabaseAvailability(checkpointer)
   const proposals = new Proposals(raft, wake)
@@ -107,7 +107,7 @@ function buildRequests(
   const reader = new ReplicaReader({ sql, openReader, limits: context.limits, onFailure })
   const stalls = createStallDetector(context, core, { disk, storage }, databases)
   const leases = createReadLeases(context, options, core, { readIndexes, stalls, databases })
-  const messages = new RaftMessageReceiver({ group, raft, loop, leases, network, clock, onFailure })
+  const messages = new RaftMessageReceiver({ raft, loop, leases, network, clock, onFailure })
   return {
     databases,
     diskSpace,
@@ -204,7 +204,7 @@ function buildPages(
   { databases, proposals, epochs, writes, readIndexes }: RequestComponents,
   { leadership, membership, reporter }: ClusterComponents,
 ): PageComponents {
-  const { group, clock, limits, onEvent, onFailure } = context
+  const { clock, limits, onEvent, onFailure } = context
   const onStateChanged = (membersChanged: boolean): void => {
     onApplied(state)
     if (membersChanged) onMembersChanged(membership.spare.view)
@@ -223,7 +223,6 @@ function buildPages(
     onFailure,
   })
   const receiver = new SnapshotReceiver({
-    group,
     raft,
     loop,
     state,
@@ -250,7 +249,6 @@ function buildPages(
     stepDown: leadership.stepDown,
   })
   const snapshots = new SnapshotExchange({
-    group,
     raft,
     state,
     storage,

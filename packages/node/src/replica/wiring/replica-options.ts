@@ -1,6 +1,6 @@
 import type { Port } from '@quorumlite/runtime'
 import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
-import type { DiskQueue, GroupStorage, KnownMember } from '@quorumlite/storage'
+import type { DiskQueue, ReplicaStorage, KnownMember } from '@quorumlite/storage'
 import type { NodeStatus } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
@@ -15,7 +15,7 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly clusterId: Uint8Array
-  readonly storage: GroupStorage
+  readonly storage: ReplicaStorage
   readonly disk: DiskQueue
   readonly sqlPort: Port<SqlCommand, SqlReport>
   /** `openReplica` connects the network once this node has recovered its state. */

@@ -16,7 +16,6 @@ type Options = WriteServiceOptions &
 /** Builds the path of a write on the leader: admission, execution, proposal and answer. */
 export function createWrites(
   {
-    group,
     clock,
     limits,
     timing,
@@ -44,7 +43,6 @@ export function createWrites(
     wake,
   })
   const members = new DraftMembers({
-    group,
     raft,
     state,
     network,

@@ -5,7 +5,6 @@ import {
   QuorumliteError,
   failureToError,
   FENCING_CLUSTER_VERSION,
-  FLEET_CLUSTER_VERSION,
   memoryLow,
   PLACEMENT_STATES,
   requireClusterVersion,
@@ -463,7 +462,6 @@ export class WriteService {
       if (this.isOpen) this.#releaseHeld()
     }
     try {
-      requireClusterVersion(state, FLEET_CLUSTER_VERSION, 'a fleet')
       if (['observe', 'recordDrop', 'leaveFleet'].includes(change.kind))
         requireClusterVersion(state, FENCING_CLUSTER_VERSION, 'this change of a fleet')
       if (change.kind === 'createCopy' && change.value.pagesExpected > 0)

@@ -75,7 +75,6 @@ export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
     owner: { database, principal: task.principal ?? 0 },
     pagesMax: sizeLimits.of(database),
     pageCount: store.pageCount,
-    clusterVersion: services.cluster.version,
     timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
   }
 }

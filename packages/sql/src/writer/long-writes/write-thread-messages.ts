@@ -22,7 +22,6 @@ export interface LongWriteSetup {
    * The present size of the database in pages. It may exceed `pagesMax` if the limit was lowered.
    */
   readonly pageCount: number
-  readonly clusterVersion: number
   readonly timeLimit: TimeLimit
 }
 

@@ -124,7 +124,7 @@ export class WriteThreadService implements CapacityErrors {
       this.#setup = command.setup
       scratch.begin(command.setup)
     }
-    const { owner, timeLimit, clusterVersion } = this.#setup!
+    const { owner, timeLimit } = this.#setup!
     this.#running.begin(command.requestId, owner.database, owner.principal)
     const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
     const budgetFor = (first: Statement | undefined): ResultBudget => {
@@ -141,7 +141,6 @@ export class WriteThreadService implements CapacityErrors {
         const outcome = executeBatch(this.#overlay!.connection, batch, {
           budget: budgetFor(batch.statements[0]),
           temporaryBytesMax: TEMPORARY_BYTES_MAX,
-          clusterVersion,
           timer,
           connectReader: () => this.#store!.connect({ profile: 'reader' }),
           running: this.#running,
@@ -162,7 +161,7 @@ export class WriteThreadService implements CapacityErrors {
       case 'begin': {
         const failure = this.#attempt(() => {
           const { connection } = this.#open(command.setup, true)
-          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this, clusterVersion }
+          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this }
           this.#transaction = new TransactionStatements(connection, this.#running, rules)
         })
         return failure ? { failure } : {}
@@ -232,7 +231,6 @@ export class WriteThreadService implements CapacityErrors {
       checkContent(engine, overlay.connection, clock, {
         total: setup.timeLimit,
         importCompileMs: limits.importCompileMs,
-        clusterVersion: setup.clusterVersion,
       })
     } catch (error) {
       // If the disk has failed, that is reported, instead of blaming the uploaded file.

@@ -18,11 +18,10 @@ export class ShortExecutor implements TransactionExecutor {
 
   /** Begins the transaction. */
   constructor(host: TransactionHost, owner: FromStream, writer: Connection) {
-    const { running, limits, cluster } = host.services
+    const { running, limits } = host.services
     const rules = {
       temporaryBytesMax: limits.temporaryBytesMax,
       capacity: host.growth,
-      clusterVersion: cluster.version,
     }
     this.statements = new TransactionStatements(writer, running, rules)
     this.#host = host

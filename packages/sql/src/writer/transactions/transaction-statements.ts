@@ -54,16 +54,15 @@ export class TransactionStatements {
   constructor(
     writer: Connection,
     running: RunningRequest,
-    rules: Pick<WriteRules, 'temporaryBytesMax' | 'capacity' | 'clusterVersion'>,
+    rules: Pick<WriteRules, 'temporaryBytesMax' | 'capacity'>,
   ) {
-    const { temporaryBytesMax, capacity, clusterVersion } = rules
+    const { temporaryBytesMax, capacity } = rules
     this.#writer = writer
     this.#running = running
     this.#capacity = capacity
     this.#capture = ChangeCapture.of(writer)
     this.#runner = new StatementRunner(writer, 'interactive', {
       observer: this.#capture,
-      clusterVersion,
     })
     writer.begin()
     writer.allowTemporaryObjects(temporaryBytesMax)

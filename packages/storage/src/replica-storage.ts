@@ -1,4 +1,5 @@
-// The durable state of one Raft group. Appends go to the journal, pages to blocks, and all other
+// The durable state of a node's replica: its log, hard state and checkpoint.
+// Appends go to the journal, pages to blocks, and all other
 // writes to LevelDB.
 
 import assert from 'node:assert/strict'
@@ -22,9 +23,9 @@ import {
 
 import { inspectPages, pinCheckpoint, readPages } from './read-checkpoint-pages.ts'
 import { checkpointSuperseded } from './errors.ts'
-import type { RecoveredGroup } from './group-recovery.ts'
-import { GroupWriter } from './group-writer.ts'
-import { GroupLog } from './log/group-log.ts'
+import type { RecoveredReplica } from './replica-recovery.ts'
+import { SuperblockWriter } from './superblock-writer.ts'
+import { DurableLog } from './log/durable-log.ts'
 import { appendToJournal, assertAppend } from './log/log-append.ts'
 import { LogIndex } from './log/log-index.ts'
 import { stagingKey } from './rows/keys.ts'
@@ -37,7 +38,7 @@ import type {
   AppendWrite,
   Checkpoint,
   CheckpointWriter,
-  GroupStorage,
+  ReplicaStorage,
   InspectedPages,
   PinnedCheckpoint,
   SnapshotStaging,
@@ -53,20 +54,18 @@ const NO_CONF_STATE: ConfState = {
   autoLeave: false,
 }
 
-/** The parts of a node's storage that all groups use. */
+/** The parts of a node's storage that the replica uses. */
 export interface SharedStorage extends PurgedParts {
   readonly level: RowStore
   readonly sequencer: WriteSequencer
   readonly logCacheBytes: number
 }
 
-export class LevelGroupStorage implements GroupStorage {
-  readonly id: number
-  readonly #writer: GroupWriter
+export class LevelReplicaStorage implements ReplicaStorage {
+  readonly #writer: SuperblockWriter
   readonly #shared: SharedStorage
-  readonly #onLogShortened: () => Promise<void>
   readonly #installs: SnapshotInstalls
-  #log: GroupLog
+  #log: DurableLog
   #appending = false
   /** The first journal segment that the running append may use; Infinity if there is none. */
   #appendSegment = Infinity
@@ -74,43 +73,21 @@ export class LevelGroupStorage implements GroupStorage {
   #appendedEntries = 0
   #checkpointedPages = 0
 
-  /** `onLogShortened` is called when journal segments may have become obsolete. */
-  constructor(
-    shared: SharedStorage,
-    recovered: RecoveredGroup,
-    onLogShortened: () => Promise<void>,
-  ) {
-    this.id = recovered.id
+  constructor(shared: SharedStorage, recovered: RecoveredReplica) {
     this.#shared = shared
-    this.#onLogShortened = onLogShortened
-    this.#writer = new GroupWriter(shared, recovered)
+    this.#writer = new SuperblockWriter(shared, recovered)
     this.#installs = new SnapshotInstalls(
       shared.blocks,
       this.#writer,
       recovered.staging,
       (...staged) => this.#switchTo(...staged),
     )
-    this.#log = new GroupLog(shared.journal, recovered.log)
-  }
-
-  get hasDurableState(): boolean {
-    const { writeNumber, journalRecord } = this.#writer.superblock
-    return writeNumber > 0 || journalRecord > 0
+    this.#log = new DurableLog(shared.journal, recovered.log)
   }
 
   get counters(): { appends: number; appendedEntries: number; writtenPages: number } {
     const writtenPages = this.#checkpointedPages + this.#installs.writtenPages
     return { appends: this.#appends, appendedEntries: this.#appendedEntries, writtenPages }
-  }
-
-  /** The first journal segment that this group needs; Infinity if it needs none. */
-  get firstSegment(): number {
-    const [log, hardState] = [this.#log.firstSegment, this.#writer.hardStateSegment]
-    return Math.min(log ?? Infinity, hardState ?? Infinity, this.#appendSegment)
-  }
-
-  releaseSegmentsBefore(segment: number): Promise<void> {
-    return this.#writer.releaseSegmentsBefore(segment)
   }
 
   initialState(): { hardState: HardState; confState: ConfState } {
@@ -177,7 +154,7 @@ export class LevelGroupStorage implements GroupStorage {
     const { journal } = this.#shared
     const { logGeneration: generation, lastIndex } = this.#writer.superblock
     this.#appendSegment = journal.lastSegment
-    const end = { group: this.id, generation, lastIndex }
+    const end = { generation, lastIndex }
     const appended = await appendToJournal(journal, end, hardState, entries)
     this.#writer.applyAppend(hardState, appended)
     if (appended.records.length > 0) this.#log.replace(appended.records)
@@ -266,7 +243,7 @@ export class LevelGroupStorage implements GroupStorage {
         if (throughIndex >= this.firstIndex()) this.#log.compact(throughIndex)
       },
     )
-    await this.#onLogShortened()
+    await this.#trimJournal()
   }
 
   async collectGarbage(): Promise<boolean> {
@@ -322,7 +299,7 @@ export class LevelGroupStorage implements GroupStorage {
         'urgent',
         { checkpoint, roots },
         (batch) => {
-          batch.del(stagingKey(this.id))
+          batch.del(stagingKey())
           return logChange
         },
         () => {
@@ -336,12 +313,22 @@ export class LevelGroupStorage implements GroupStorage {
       if (replacesLog) this.#appending = false
     }
     this.#collectDropped(before)
-    if (replacesLog) await this.#onLogShortened()
+    if (replacesLog) await this.#trimJournal()
   }
 
-  #emptyLog(index: Index, term: Term): GroupLog {
+  /**
+   * Deletes the journal segments that the log does not need. The last one always stays, and its
+   * last record has the hard state.
+   */
+  async #trimJournal(): Promise<void> {
+    const { journal } = this.#shared
+    const needed = Math.min(this.#log.firstSegment ?? Infinity, this.#appendSegment)
+    await journal.trim(Math.min(journal.lastSegment, needed))
+  }
+
+  #emptyLog(index: Index, term: Term): DurableLog {
     const { journal, logCacheBytes } = this.#shared
-    return new GroupLog(journal, new LogIndex(index, term, logCacheBytes))
+    return new DurableLog(journal, new LogIndex(index, term, logCacheBytes))
   }
 
   /** Writes the commit index if it is not durable yet. */

@@ -1,10 +1,10 @@
-// All writes of one group to LevelDB. Each batch also contains the group's superblock, so that both
+// All writes of the replica to LevelDB. Each batch also contains the superblock, so that both
 // change atomically.
 
 import type { BlockStore } from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
 
-import { checkpointKey, superblockKey } from './rows/keys.ts'
+import { checkpointKey, REPLICA_ID, superblockKey } from './rows/keys.ts'
 import { type CheckpointRow, encodeCheckpoint } from './rows/row-codec.ts'
 import { type Superblock, type SuperblockChange, encodeSuperblock } from './rows/superblock.ts'
 import type { NumberedBatch, WritePriority, WriteSequencer } from './write-sequencer.ts'
@@ -17,8 +17,7 @@ type FillBatch = (batch: NumberedBatch) => SuperblockChange
 
 const doNothing = (): void => {}
 
-export class GroupWriter {
-  readonly id: number
+export class SuperblockWriter {
   readonly #sequencer: WriteSequencer
   readonly #blocks: BlockStore
   #superblock: Superblock
@@ -26,7 +25,6 @@ export class GroupWriter {
   #retained: Disposable | undefined
   /** The commit index on disk. The one in memory may be newer. */
   #durableCommit: Index
-  #hardStateSegment: number | undefined
 
   constructor(
     shared: {
@@ -34,19 +32,15 @@ export class GroupWriter {
       readonly blocks: BlockStore
     },
     recovered: {
-      readonly id: number
       readonly superblock: Superblock
       readonly checkpoint: CheckpointRow | undefined
-      readonly hardStateSegment: number | undefined
     },
   ) {
-    this.id = recovered.id
     this.#sequencer = shared.sequencer
     this.#blocks = shared.blocks
     this.#superblock = recovered.superblock
     if (recovered.checkpoint) this.#adoptCheckpoint(recovered.checkpoint)
     this.#durableCommit = recovered.superblock.hardState.commit
-    this.#hardStateSegment = recovered.hardStateSegment
   }
 
   get superblock(): Superblock {
@@ -55,14 +49,6 @@ export class GroupWriter {
 
   get checkpoint(): CheckpointRow | undefined {
     return this.#checkpoint
-  }
-
-  /**
-   * The journal segment with the latest hard state. Undefined if the superblock on disk has the
-   * latest hard state.
-   */
-  get hardStateSegment(): number | undefined {
-    return this.#hardStateSegment
   }
 
   /**
@@ -87,13 +73,11 @@ export class GroupWriter {
     appended: {
       readonly lastIndex: Index
       readonly journalRecord: number
-      readonly segment: number
     },
   ): void {
-    const { lastIndex, journalRecord, segment } = appended
+    const { lastIndex, journalRecord } = appended
     this.#superblock = { ...this.#superblock, hardState, lastIndex, journalRecord }
     this.#durableCommit = hardState.commit
-    this.#hardStateSegment = segment
   }
 
   /**
@@ -105,19 +89,18 @@ export class GroupWriter {
     let written = this.#superblock
     return this.#sequencer.write({
       priority,
-      owner: this.id,
+      owner: REPLICA_ID,
       fill: (batch) => {
         change = fill(batch)
         written = { ...this.#superblock, ...change, writeNumber: batch.number }
-        batch.put(superblockKey(this.id), encodeSuperblock(this.id, written))
+        batch.put(superblockKey(), encodeSuperblock(written))
       },
       applied: (writeNumber) => {
         this.#superblock = { ...this.#superblock, ...change, writeNumber }
         // If an append has ended during this write, the journal has a newer hard state than the
-        // written superblock, and its segment is still needed.
+        // written superblock.
         if (written.journalRecord === this.#superblock.journalRecord) {
           this.#durableCommit = written.hardState.commit
-          this.#hardStateSegment = undefined
         }
         applied()
       },
@@ -142,7 +125,7 @@ export class GroupWriter {
     return this.write(
       priority,
       (batch) => {
-        batch.put(checkpointKey(this.id), encodeCheckpoint(this.id, row, batch.number))
+        batch.put(checkpointKey(), encodeCheckpoint(row, batch.number))
         return { ...fill(batch), checkpointWrite: batch.number }
       },
       () => {
@@ -156,13 +139,5 @@ export class GroupWriter {
   async flush(): Promise<void> {
     if (this.#superblock.hardState.commit === this.#durableCommit) return
     await this.write('urgent', () => ({}))
-  }
-
-  /**
-   * If the latest hard state is only in a journal segment before `segment`, writes it to the
-   * superblock, so that those segments can be released.
-   */
-  async releaseSegmentsBefore(segment: number): Promise<void> {
-    if ((this.#hardStateSegment ?? Infinity) < segment) await this.write('background', () => ({}))
   }
 }

@@ -1,4 +1,4 @@
-// Reads the durable log of one group.
+// Reads the durable log.
 
 import assert from 'node:assert/strict'
 
@@ -14,7 +14,7 @@ import { readEntries } from '../journal/journal-record.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { LogIndex, LogRecord, LogRecordLocation } from './log-index.ts'
 
-export class GroupLog {
+export class DurableLog {
   readonly #journal: Pick<Journal, 'readSync'>
   readonly #index: LogIndex
   /**
