@@ -1,7 +1,7 @@
 // Functions through which the other packages of quorumlite reach the methods of `RemoteClient` that
 // the public interface `Client` does not have. internal.ts exports them.
 
-import { type FleetState, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Client, DatabaseInfo } from './api/client.ts'
 import type { Database } from './api/database.ts'
@@ -44,35 +44,6 @@ export function sharedClientOf(client: Client): Client {
   return (context && RemoteClient.ownerOf(context)) ?? client
 }
 
-/**
- * What the client's cluster has last reported of its fleet; undefined if it is in none. The client
- * learns that when it connects, and with each refresh of the members.
- */
-export function fleetStateOf(client: Client): FleetState | undefined {
-  return asRemote(client).fleetState
-}
-
-/** Whether a client routes its calls to all clusters of a fleet, and so implements `Fleet`. */
-export function reachesFleet(client: Client): boolean {
-  return RemoteDatabase.contextOf(client)?.fleet !== undefined
-}
-
-/**
- * Keeps a job that concerns all databases from silently missing those of other clusters.
- *
- * @throws QuorumliteError FLEET_REQUIRED for the client of one cluster of several
- */
-export function requireAllDatabases(client: object, job: string): void {
-  if (!(client instanceof RemoteClient) || reachesFleet(client)) return
-  const { cluster, config } = client.fleetState ?? {}
-  const others = config?.clusters.filter(
-    ({ name, state }) => name !== cluster && state !== 'drained',
-  )
-  if (!others?.length) return
-  const message = `${job} needs all databases, and this client reaches only one cluster of a fleet`
-  throw new QuorumliteError('FLEET_REQUIRED', message)
-}
-
 /** As `RemoteClient.surveyDatabases`. */
 export function surveyDatabases(
   client: Client,
@@ -102,7 +73,7 @@ export function accessRequestsOf(
 /** The client that a database handle belongs to, with that client's settings. */
 export interface DatabaseOrigin extends Pick<
   ClientContext,
-  'clock' | 'integers' | 'timeoutMs' | 'fleet'
+  'clock' | 'integers' | 'timeoutMs' | 'routing'
 > {
   readonly client: Client
   /** The client itself, or the view of it from `forwarding` that has made the handle. */
@@ -125,7 +96,7 @@ export function originOf(database: Database): DatabaseOrigin {
     const message = 'expected a database of open() or connect(), such as ql.db or a client'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
-  const { clock, integers, timeoutMs, forwardedFor, fleet } = context
+  const { clock, integers, timeoutMs, forwardedFor, routing } = context
   const view = forwardedFor ? client.forwarding(forwardedFor) : client
   return {
     client,
@@ -135,7 +106,7 @@ export function originOf(database: Database): DatabaseOrigin {
     clock,
     integers,
     timeoutMs,
-    fleet,
+    routing,
   }
 }
 

@@ -16,15 +16,13 @@ export {
   beginsConcurrent,
   checkDatabase,
   type DatabaseOrigin,
-  fleetStateOf,
   surveyDatabases,
-  requireAllDatabases,
   forwarding,
   nodeRequestsOf,
   originOf,
-  reachesFleet,
   sharedClientOf,
 } from './client-internals.ts'
+export { fleetStateOf, reachesFleet, requireAllDatabases } from './fleet-membership.ts'
 export { MIRRORS } from './reads/attachments.ts'
 export {
   type DatabaseSurvey,

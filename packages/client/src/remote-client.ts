@@ -100,15 +100,15 @@ export class RemoteClient extends RemoteDatabase implements Client {
   }
 
   /**
-   * Returns the options for the client of a fleet, whose calls go where `fleet` sends them. It has
+   * Returns the options for a client of several clusters, whose calls go where `routing` sends them. It has
    * the defaults of this client, and uses its connections for requests that name no database.
    */
-  routedBy(fleet: DatabaseRouter): RemoteClientOptions {
+  routedBy(routing: DatabaseRouter): RemoteClientOptions {
     const { clock } = this.context
     const operations = new Deadline({ clock })
     // The majority of one cluster must not end the calls to the others.
     const calls = new OpenCalls(operations, { calls: new Deadline({ clock, parent: operations }) })
-    return { ...this.#options, fleet, calls, embedded: undefined }
+    return { ...this.#options, routing, calls, embedded: undefined }
   }
 
   get position(): LogPosition | undefined {
@@ -247,7 +247,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return await this.#options.router.requestLeader(body, answer, deadline)
   }
 
-  /** For @quorumlite/fleet: sends a request that any node can answer, and that has one answer. */
+  /** Sends a request that any node can answer, and that has one answer. */
   ask<Kind extends keyof ClientResponseBodies>(
     body: ClientRequestBody,
     answer: Kind,
@@ -257,7 +257,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return reads.tryNodes(undefined, deadline, (node) => node.request(body, answer, deadline))
   }
 
-  /** For @quorumlite/fleet: executes a write exactly once, and resolves with its position. */
+  /** Executes a write exactly once, and resolves with its position. */
   async submit(operation: WriteOperation, deadline: Deadline): Promise<LogPosition> {
     return (await this.context.writes.write(operation, deadline)).position
   }
@@ -353,7 +353,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
     this.closeBegun.end(reason)
     await calls.close(reason, drainMs)
-    if (this.context.fleet) return this.context.fleet.close()
+    if (this.context.routing) return this.context.routing.close()
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, commits.whenIdle())

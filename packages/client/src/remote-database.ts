@@ -96,15 +96,15 @@ export interface ClientContext {
   /** Both are set only in a gateway. */
   readonly meter?: ResultMeter | undefined
   readonly forwardedFor?: string | undefined
-  /** Set in the client of a fleet. Each call then uses the context that this finds for it. */
-  readonly fleet?: DatabaseRouter | undefined
+  /** Set in a client of several clusters. Each call then uses the context that this finds for it. */
+  readonly routing?: DatabaseRouter | undefined
   /** True in a context from `inBackground`. */
   readonly isBackground?: boolean
 }
 
 export type RoutedOptions = ReadOptions & AttachOptions
 
-/** Finds the cluster of a database. The package @quorumlite/fleet implements it. */
+/** Finds the cluster of a database, for a client of several clusters. */
 export interface DatabaseRouter {
   /** The context of the database's cluster, if that is known and the options fit it as they are. */
   find(name: string, options: RoutedOptions): ClientContext | undefined
@@ -346,8 +346,8 @@ export class RemoteDatabase implements Database {
 
   async waitFor(position: LogPosition, options: OperationOptions = {}): Promise<void> {
     checkCallOptions({ position: position ?? null })
-    // The position may be of another cluster of the fleet, which a read can allow for.
-    if (this.context.fleet)
+    // The position may be of another cluster, which a read can allow for.
+    if (this.context.routing)
       return void (await this.query('select 1', [], {
         ...options,
         consistency: 'session',
@@ -363,9 +363,9 @@ export class RemoteDatabase implements Database {
     deadline: Deadline,
     write: (writes: ExactlyOnceRequests) => Promise<T>,
   ): Promise<T> {
-    const { fleet, writes } = this.context
-    if (!fleet) return write(writes)
-    const routed = fleet.run(name, NO_OPTIONS, deadline, (cluster) => {
+    const { routing, writes } = this.context
+    if (!routing) return write(writes)
+    const routed = routing.run(name, NO_OPTIONS, deadline, (cluster) => {
       deadline.endWith(cluster.calls.callParent(true))
       return write(cluster.writes)
     })
@@ -383,10 +383,10 @@ export class RemoteDatabase implements Database {
     deadline: Deadline,
     call: (cluster: ClientContext, options: Options) => Promise<T>,
   ): Promise<T> {
-    const { fleet, isBackground } = this.context
-    if (!fleet) return call(this.context, options)
+    const { routing, isBackground } = this.context
+    if (!routing) return call(this.context, options)
     const inCluster: typeof call = (cluster, routed) => call(inBackground(cluster), routed)
-    return fleet.run(this.name, options, deadline, isBackground ? inCluster : call)
+    return routing.run(this.name, options, deadline, isBackground ? inCluster : call)
   }
 
   #sendQuery(
@@ -396,7 +396,7 @@ export class RemoteDatabase implements Database {
     deadline: Deadline,
   ): Promise<Rows> {
     return this.#route(options, deadline, ({ reads, calls }, routed) => {
-      if (this.context.fleet) deadline.endWith(calls.callParent(routed.consistency !== 'stale'))
+      if (this.context.routing) deadline.endWith(calls.callParent(routed.consistency !== 'stale'))
       return reads.query(this.name, statement, routed, format, deadline)
     })
   }
@@ -449,8 +449,8 @@ export class RemoteDatabase implements Database {
    * is answered at once gets no deadline, whose timer would take a fifth of its time.
    */
   async #query(statement: Statement, options: QueryOptions): Promise<Rows> {
-    const { fleet, calls, isBackground } = this.context
-    const cluster = fleet ? fleet.find(this.name, options) : this.context
+    const { routing, calls, isBackground } = this.context
+    const cluster = routing ? routing.find(this.name, options) : this.context
     const embedded = cluster?.embedded
     const format = this.#toQueryFormat(options)
     const needsMajority = options.consistency !== 'stale'

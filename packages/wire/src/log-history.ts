@@ -1,24 +1,10 @@
-import type { LogPosition } from '../generated/messages.js'
 import { TERM_STARTS_MAX } from './limits.ts'
-import type { FleetState, HistoryMark } from './messages/fleet.ts'
 import type { TermStart } from './messages/replicated-state.ts'
-import { toHex } from './to-buffer.ts'
 
 /** The log of a cluster up to some position, as far as is needed to tell it from a copy's log. */
 export interface LogHistory {
   readonly position: { readonly index: number }
   readonly termStarts: readonly TermStart[]
-}
-
-/** Returns the point that a cluster of a fleet has reached, for other clusters to remember. */
-export function toHistoryMark(
-  { cluster, config }: FleetState,
-  { position, termStarts }: LogHistory & { readonly position: LogPosition },
-): HistoryMark {
-  const { admission = 0 } = config.clusters.find(({ name }) => name === cluster) ?? {}
-  const { index: termIndex = 0, timeMs: termTimeMs = 0 } = termStarts.at(-1) ?? {}
-  const timeline = toHex(position.timelineId)
-  return { cluster, timeline, admission, index: position.index, termIndex, termTimeMs }
 }
 
 /**

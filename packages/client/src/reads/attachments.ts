@@ -3,7 +3,7 @@
 import { type Attachment, checkAttachments, QuorumliteError } from '@quorumlite/wire'
 import type { AttachOptions } from '../api/options.ts'
 
-/** The option in which a fleet names the ids of the mirrors that stand for attached databases. */
+/** The option in which a `DatabaseRouter` names the ids of the mirrors that stand for attached databases. */
 export const MIRRORS: unique symbol = Symbol('mirrors')
 
 /**

@@ -1,4 +1,4 @@
-// Measures how busy each database keeps this node, for the balancer of a fleet. Either SQL or the
+// Measures how busy each database keeps this node, for the choice of databases to move. Either SQL or the
 // replica worker limits a leader: a small write takes that thread far longer than it takes SQLite.
 // The disk does not count, because it is always in use under load, and then syncs more writes at once.
 

@@ -1,16 +1,22 @@
-// Answers the requests with which the package `fleet` reads the state of a cluster.
+// The requests with which the package `fleet` reads and changes the state of a cluster.
 
 import { createHash } from 'node:crypto'
 import {
   type AccessExport,
+  checkDatabaseName,
+  checkPrincipalName,
   type ClientRequestBodies,
   type DatabaseList,
   type DatabaseState,
   DIRECTORY_DATABASE,
+  encodeFleetChange,
   encodeParameters,
   encodeStatement,
+  ENTRY_BYTES_MAX,
+  type FleetChange,
   identityOf,
   type ListDatabasesRequest,
+  MESSAGE_OVERHEAD_BYTES_MAX,
   PAGE_BYTES,
   toHistoryMark,
 } from '@quorumlite/wire'
@@ -22,7 +28,9 @@ import {
   isJoinToken,
 } from '../replica/state-machine/access-table.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
+import { checkedAccessChange } from './access/check-access-change.ts'
 import type { DatabaseLoad } from './database-load.ts'
+import { checkedSizeLimit, invalid } from './request-validation.ts'
 
 export class FleetHandler {
   readonly #replica: Replica
@@ -151,3 +159,24 @@ export function toLocateQuery({ state }: Replica, name: string): ClientRequestBo
   const statement = encodeStatement({ sql, parameters: encodeParameters([name]) })
   return { ...LINEARIZABLE, database: DIRECTORY_DATABASE, statement, window: 0 }
 }
+
+/**
+ * Validates a change of the fleet, and returns it in the form in which it enters the log.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
+ */
+export function checkedFleetChange(change: FleetChange, wallMs: number): FleetChange {
+  const { kind, value } = change
+  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, wallMs) }
+  if (kind === 'createCopy' || kind === 'changePlacement') {
+    checkDatabaseName(value.name)
+    if (value.name === DIRECTORY_DATABASE) throw invalid('the directory stays in the home')
+  }
+  if (kind === 'changePlacement') checkedSizeLimit({ database: '', pagesMax: value.pagesMax ?? 0 })
+  if (kind === 'putPrincipals') for (const { name } of value.principals) checkPrincipalName(name)
+  if (encodeFleetChange(change).length <= FLEET_CHANGE_BYTES_MAX) return change
+  throw invalid(`a change of the fleet takes at most ${FLEET_CHANGE_BYTES_MAX} bytes`)
+}
+
+/** A change has to fit into a log entry. */
+const FLEET_CHANGE_BYTES_MAX = ENTRY_BYTES_MAX - MESSAGE_OVERHEAD_BYTES_MAX

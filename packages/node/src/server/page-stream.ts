@@ -39,7 +39,7 @@ export class PageStream extends CreditStream {
     if (state.fleet && request.database !== '' && !named)
       throw state.databases.whyAbsent(request.database)
     // An earlier checkpoint may have a dropped database of this name, which the grant does not cover.
-    // In a fleet it may also have this one as a hidden copy.
+    // It may also have this one as a hidden copy.
     const appearedIndex = named?.placement?.revision ?? named?.createdIndex ?? 0
     using pinned = await this.#pin(Math.max(index, appearedIndex))
     this.#stallCheck?.cancel()

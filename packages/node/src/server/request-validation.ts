@@ -9,13 +9,7 @@ import {
   COALESCED_WRITES_MAX,
   checkAttachments,
   checkDatabaseName,
-  checkPrincipalName,
-  DIRECTORY_DATABASE,
-  encodeFleetChange,
-  ENTRY_BYTES_MAX,
-  type FleetChange,
   isCaptureSettings,
-  MESSAGE_OVERHEAD_BYTES_MAX,
   malformed,
   type Attachment,
   type ClientRequest,
@@ -24,7 +18,6 @@ import {
 } from '@quorumlite/wire'
 import { needsFleetClient } from '../replica/state-machine/fleet-changes.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { checkedAccessChange } from './access/check-access-change.ts'
 
 /**
  * Returns how many requests this message stands for, which is more than one if it has coalesced
@@ -139,27 +132,6 @@ export function requireAttached(
   })
 }
 
-/**
- * Validates a change of the fleet, and returns it in the form in which it enters the log.
- *
- * @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME
- */
-export function checkedFleetChange(change: FleetChange, wallMs: number): FleetChange {
-  const { kind, value } = change
-  if (kind === 'changeFleetAccess') return { kind, value: checkedAccessChange(value, wallMs) }
-  if (kind === 'createCopy' || kind === 'changePlacement') {
-    checkDatabaseName(value.name)
-    if (value.name === DIRECTORY_DATABASE) throw invalid('the directory stays in the home')
-  }
-  if (kind === 'changePlacement') checkedSizeLimit({ database: '', pagesMax: value.pagesMax ?? 0 })
-  if (kind === 'putPrincipals') for (const { name } of value.principals) checkPrincipalName(name)
-  if (encodeFleetChange(change).length <= FLEET_CHANGE_BYTES_MAX) return change
-  throw invalid(`a change of the fleet takes at most ${FLEET_CHANGE_BYTES_MAX} bytes`)
-}
-
-/** A change has to fit into a log entry. */
-const FLEET_CHANGE_BYTES_MAX = ENTRY_BYTES_MAX - MESSAGE_OVERHEAD_BYTES_MAX
-
-function invalid(message: string): QuorumliteError {
+export function invalid(message: string): QuorumliteError {
   return new QuorumliteError('INVALID_ARGUMENT', message)
 }

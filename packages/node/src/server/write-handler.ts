@@ -19,10 +19,10 @@ import { peekBatch } from './activity-sql.ts'
 import { ImportHandler } from './import-handler.ts'
 import type { SessionOpener } from './quotas/session-opener.ts'
 import type { Uploads } from './quotas/uploads.ts'
+import { checkedFleetChange } from './fleet-handler.ts'
 import {
   bytesOfCaptureRequest,
   checkedCaptureRequest,
-  checkedFleetChange,
   checkRequestKey,
   checkedSizeLimit,
 } from './request-validation.ts'

@@ -146,8 +146,8 @@ export class Replicator implements Follower {
   }
 
   async waitFor(given: LogPosition | undefined, options: OperationOptions = {}): Promise<void> {
-    const { client, fleet } = this.#origin
-    if (fleet) {
+    const { client, routing } = this.#origin
+    if (routing) {
       // Only a position of the database's present cluster can be compared with that of the copy.
       checkCallOptions({ position: given })
       const isReached = (): boolean => given !== undefined && this.#has(given)
@@ -177,7 +177,7 @@ export class Replicator implements Follower {
 
   apply(event: CommitEvent): void {
     // The positions of this cluster say nothing about a database that is elsewhere, or may be soon.
-    if (this.#origin.fleet && hasLeft(event)) throw isGone()
+    if (this.#origin.routing && hasLeft(event)) throw isGone()
     if (this.#copy.apply(event)) return this.advance(event.position)
     throw new QuorumliteError('UNAVAILABLE', 'the database was created as a copy of another')
   }
@@ -198,7 +198,7 @@ export class Replicator implements Follower {
       // PERMISSION_DENIED is not final here: the shared stream serves several databases, and the
       // error may be about another one. The next load finds out.
       await this.#shared.commits.follow(this, lifetime).catch((error: unknown) => {
-        const isLeft = this.#origin.fleet && FORMER_CLUSTER_CODES.has(codeOf(error)!)
+        const isLeft = this.#origin.routing && FORMER_CLUSTER_CODES.has(codeOf(error)!)
         if (isLeft || codeOf(error) === 'PERMISSION_DENIED') this.#error = error
         else this.#onError(error)
       })
@@ -265,7 +265,7 @@ export class Replicator implements Follower {
       try {
         scope.throwIfEnded()
         const catalog = await stream.catalog()
-        if (this.#origin.fleet && catalog.databases.length === 0) throw isGone()
+        if (this.#origin.routing && catalog.databases.length === 0) throw isGone()
         await copy.load(catalog, reporting(stream, onProgress), isSame, () => {
           if (!isSame || !this.#stopProbes) this.#startProbes(shared)
           this.advance(catalog.position)
@@ -281,12 +281,12 @@ export class Replicator implements Follower {
   }
 
   async #findCluster(scope: Deadline, timeoutMs: number): Promise<Shared> {
-    const { fleet, clock } = this.#origin
-    if (!fleet) return this.#shared
+    const { routing, clock } = this.#origin
+    if (!routing) return this.#shared
     const asked = { number: nextProbeNumber(), atMs: clock.nowMs() }
     using deadline = new Deadline({ clock, timeoutMs, parent: scope })
     try {
-      return sharedOf(originOf(await fleet.clientOf(this.name, deadline)))
+      return sharedOf(originOf(await routing.clientOf(this.name, deadline)))
     } catch (error) {
       if (codeOf(error) !== 'DATABASE_NOT_FOUND') throw error
       // This answer is linearizable, so it counts as a probe.

@@ -38,7 +38,7 @@ export class PageAddresses {
    * of the same name.
    */
   readonly #newest = new Map<string, { readonly database: number; readonly store: StoreState }>()
-  /** The ids of the copies that a fleet hides from clients. */
+  /** The ids of the copies that are hidden from clients. */
   readonly #hidden = new Set<number>()
   #isReplicaAttached = false
   /**

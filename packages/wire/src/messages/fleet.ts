@@ -2,6 +2,7 @@
 
 import type * as pb from '../../generated/messages.js'
 import { CLUSTER_FAMILY_BYTES } from '../limits.ts'
+import type { LogHistory } from '../log-history.ts'
 import { toHex } from '../to-buffer.ts'
 import type { AccessChange, PrincipalState } from './access.ts'
 
@@ -92,4 +93,27 @@ export interface FleetChanges extends Omit<
 
 export interface PutPrincipals extends pb.PutPrincipals {
   readonly principals: readonly PrincipalState[]
+}
+
+/** Returns the point that a cluster of a fleet has reached, for other clusters to remember. */
+export function toHistoryMark(
+  { cluster, config }: pb.FleetState,
+  { position, termStarts }: LogHistory & { readonly position: pb.LogPosition },
+): pb.HistoryMark {
+  const { admission = 0 } = config.clusters.find(({ name }) => name === cluster) ?? {}
+  const { index: termIndex = 0, timeMs: termTimeMs = 0 } = termStarts.at(-1) ?? {}
+  const timeline = toHex(position.timelineId)
+  return { cluster, timeline, admission, index: position.index, termIndex, termTimeMs }
+}
+
+/** The name of the first cluster of a fleet. */
+export const HOME_CLUSTER = 'c1'
+/** The folder of a fleet's archive that has an archive for each cluster but the home. */
+export const CLUSTERS_FOLDER = 'clusters/'
+
+/** The URL of a cluster's archive. That of the home stays where it was before the fleet. */
+export function archiveUrlOf(url: string, cluster: string): string {
+  if (cluster === HOME_CLUSTER || typeof url !== 'string') return url
+  const at = url.includes('://') && url.includes('?') ? url.indexOf('?') : url.length
+  return `${url.slice(0, at).replace(/\/+$/, '')}/${CLUSTERS_FOLDER}${cluster}${url.slice(at)}`
 }

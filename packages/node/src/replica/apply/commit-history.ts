@@ -42,7 +42,7 @@ export interface Detail {
   readonly drafts?: readonly { readonly id: number; readonly owner: Database }[]
   /** Whether the entry has turned a provisional or hidden database into an ordinary one. */
   readonly confirms?: boolean
-  /** True if a fleet hid the database from clients, both before and after the entry. */
+  /** True if the database was hidden from clients, both before and after the entry. */
   readonly isHidden?: boolean
   /** True if the entry has hidden the database, which has moved to another cluster. */
   readonly hasMoved?: boolean

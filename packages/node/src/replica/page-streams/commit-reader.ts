@@ -15,7 +15,7 @@ import type { Database } from '../state-machine/database-catalog.ts'
 export interface CommitSelection {
   /** Whether the client wants the pages of commits. If false, it gets only notices of them. */
   readonly pages: boolean
-  /** Whether the client wants the copies that a fleet hides, as the archive does. */
+  /** Whether the client wants the hidden copies of databases, as the archive does. */
   readonly withHidden?: boolean
   /**
    * Whether the client wants the changes of this database. For a draft, the argument is its target.

@@ -67,7 +67,7 @@ export class AccessTable {
     return [...this.principals()].flatMap(({ name, grants }) => (grants.has(database) ? name : []))
   }
 
-  /** Replaces principals and their tokens by those that the home of the fleet has. */
+  /** Replaces principals and their tokens by those that another cluster has exported. */
   replace({ names, principals, tokens }: Omit<PutPrincipals, 'timeline' | 'revision'>): void {
     this.#revision = {}
     const replaced = new Set(names)

@@ -61,7 +61,7 @@ export type ApplyResult =
   | { readonly kind: 'configured'; readonly confState: ConfState }
 
 interface MaybeHidden {
-  /** True for a copy that a fleet hides from clients. */
+  /** True for a copy whose state hides it from clients. */
   readonly isHidden?: boolean
 }
 

@@ -36,7 +36,7 @@ export interface Database {
   pagesMax: number
   /** Whether the database was created for a load that may still fail. Clients do not see it yet. */
   provisional?: boolean | undefined
-  /** The role of this copy in a fleet. Without one, it is active. */
+  /** The state of this copy, which moves between clusters change. Without one, it is active. */
   placement?: Placement | undefined
 }
 
@@ -63,7 +63,7 @@ const NONE: readonly Draft[] = []
  * The databases of a group, by id and by name. The catalog changes only when entries are applied,
  * and never reuses an id. Methods ignore drafts unless their name or comment mentions them. A
  * provisional database has an id and pages, but is neither listed nor found by its name until its
- * first commit. Neither are the hidden copies of a fleet, of which one name can have several.
+ * first commit. Neither are the hidden copies, of which one name can have several.
  */
 export class DatabaseCatalog {
   readonly #byId = new Map<number, Database>()
@@ -106,7 +106,7 @@ export class DatabaseCatalog {
     return this.#provisional
   }
 
-  /** The copies of a fleet that are not active. */
+  /** The copies that are not active. */
   get unsettled(): ReadonlySet<Database> {
     return this.#unsettled
   }
@@ -248,7 +248,7 @@ export class DatabaseCatalog {
     return this.copiesOf(name).findLast((it) => stateOf(it) === 'mirror' && (!id || it.id === id))
   }
 
-  /** Whether a fleet keeps clients from this database. */
+  /** Whether clients are kept from this database. */
   isHidden(database: Database): boolean {
     return !isServing(database) || (this.isUnconfirmed && database.name !== DIRECTORY_DATABASE)
   }

@@ -1,0 +1,36 @@
+// All that the driver knows of fleets. The packages that have to cover all databases ask it, because
+// @quorumlite/fleet builds on them.
+
+import { type FleetState, QuorumliteError } from '@quorumlite/wire'
+import type { Client } from './api/client.ts'
+import { RemoteClient } from './remote-client.ts'
+import { RemoteDatabase } from './remote-database.ts'
+
+/**
+ * What the client's cluster has last reported of its fleet; undefined if it is in none. The client
+ * learns that when it connects, and with each refresh of the members.
+ */
+export function fleetStateOf(client: Client): FleetState | undefined {
+  return (client as RemoteClient).fleetState
+}
+
+/** Whether a client routes its calls to all clusters of a fleet, and so implements `Fleet`. */
+export function reachesFleet(client: Client): boolean {
+  return RemoteDatabase.contextOf(client)?.routing !== undefined
+}
+
+/**
+ * Keeps a job that concerns all databases from silently missing those of other clusters.
+ *
+ * @throws QuorumliteError FLEET_REQUIRED for the client of one cluster of several
+ */
+export function requireAllDatabases(client: object, job: string): void {
+  if (!(client instanceof RemoteClient) || reachesFleet(client)) return
+  const { cluster, config } = client.fleetState ?? {}
+  const others = config?.clusters.filter(
+    ({ name, state }) => name !== cluster && state !== 'drained',
+  )
+  if (!others?.length) return
+  const message = `${job} needs all databases, and this client reaches only one cluster of a fleet`
+  throw new QuorumliteError('FLEET_REQUIRED', message)
+}
